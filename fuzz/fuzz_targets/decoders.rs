@@ -1,6 +1,6 @@
 //! Connects libFuzzer to the target of `tests/hostile` that `OTTLA_FUZZ_TARGET` names. `cargo xtask long fuzz` runs all of them.
 //!
-//! To repeat a finding: `OTTLA_FUZZ_TARGET=login RUSTC_BOOTSTRAP=1 cargo fuzz run decoders FILE`.
+//! To repeat a finding: `OTTLA_FUZZ_TARGET=login fuzz/target/*/release/decoders fuzz/artifacts/FILE`.
 
 #![no_main]
 

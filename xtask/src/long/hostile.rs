@@ -1,11 +1,12 @@
 //! The long runs of `tests/hostile`: attacks on a running broker, and its fuzz targets under libFuzzer.
 
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
 use super::{Finding, cargo, ensure_subcommand, listen};
-use crate::{build, place};
+use crate::{build, place, program, progress};
 
 /// Marks the lines of a test's output that are recorded.
 const RESULT: &str = "result: ";
@@ -24,16 +25,13 @@ pub(super) fn fuzz(minutes: u64) -> Result<Finding> {
     let (targets, mut failure) = results(&mut ignored_test("fuzz::write_corpus"), "fuzz-corpus")?;
     ensure!(failure.is_none(), "write the fuzzer's seeds: {}", failure.unwrap_or_default());
     let folder = place::checkout().join("fuzz");
-    // The fuzzer is a workspace of its own, and has to test the same versions of dependencies.
-    std::fs::copy(place::checkout().join("Cargo.lock"), folder.join("Cargo.lock"))
-        .context("copy Cargo.lock to fuzz/")?;
+    let fuzzer = build_fuzzer(&folder)?;
     let seconds = (60 * minutes).div_ceil(targets.len() as u64).max(1);
     let mut figures = Vec::new();
     for target in targets {
-        let mut command = Command::new("cargo");
-        // The sanitizer's flags are unstable; this lets the toolchain that builds the product take them.
-        command.env("RUSTC_BOOTSTRAP", "1").env("OTTLA_FUZZ_TARGET", &target).current_dir(&folder);
-        command.args(["fuzz", "run", "decoders", &format!("corpus/{target}"), "--", "-timeout=120"]);
+        let mut command = Command::new(&fuzzer);
+        command.env("OTTLA_FUZZ_TARGET", &target).current_dir(&folder);
+        command.args([&format!("corpus/{target}"), &format!("-artifact_prefix=artifacts/{target}-"), "-timeout=120"]);
         command.arg(format!("-max_total_time={seconds}"));
         // libFuzzer ends with: Done 12345 runs in 60 second(s)
         let is_last = |line: &str| line.starts_with("Done ");
@@ -43,6 +41,23 @@ pub(super) fn fuzz(minutes: u64) -> Result<Finding> {
         failure = failure.or(failed);
     }
     Ok(Finding { name: "fuzz", seeds: format!("{minutes} min"), figures: figures.join(", "), failure })
+}
+
+/// Builds the fuzzer once for all targets, so that the sources may change during the run.
+fn build_fuzzer(folder: &Path) -> Result<PathBuf> {
+    // The fuzzer is a workspace of its own, and has to test the same versions of dependencies.
+    std::fs::copy(place::checkout().join("Cargo.lock"), folder.join("Cargo.lock"))
+        .context("copy Cargo.lock to fuzz/")?;
+    std::fs::create_dir_all(folder.join("artifacts")).context("create fuzz/artifacts")?;
+    let (triple, output) = (build::Target::host()?.triple, folder.join("target"));
+    let step = progress::step("build the fuzzer");
+    let mut command = Command::new("cargo");
+    // Our crates forbid unsafe code, so an address sanitizer would only reduce the number of runs.
+    command.args(["fuzz", "build", "--sanitizer", "none", "--codegen-units", "4", "--target", &triple]);
+    // Some of the fuzzer's flags are unstable; this lets the toolchain that builds the product take them.
+    program::run(command.arg("--target-dir").arg(&output).env("RUSTC_BOOTSTRAP", "1").current_dir(folder))?;
+    step.done();
+    Ok(output.join(triple).join("release/decoders"))
 }
 
 fn ignored_test(name: &str) -> Command {
