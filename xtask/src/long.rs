@@ -3,6 +3,7 @@
 //!
 //! `simulation` runs nodes, or with `--clusters` clusters, in simulated worlds of seeds that were not run before; `log-crashes`
 //! loses the power at every operation of many more scripts than the tests do; `quorum` tries every order of more events;
+//! `odd-values` plans with every odd value in every field;
 //! `cluster` kills, stops and restarts real processes in random order; `upgrade` changes the version of a cluster on Kubernetes and
 //! goes back; `fuzz` looks for bytes that break a decoder; `hostile-frames`, `half-open` and `scanners` attack a running broker;
 //! `dependencies` holds all crates that we use against deny.toml. What fails prints the command that shows it again, and leaves
@@ -55,6 +56,8 @@ enum Run {
     },
     /// A quorum in every order of more events than the tests take.
     Quorum,
+    /// The operator's plan with every odd value in every place of its resources and objects.
+    OddValues,
     /// Three brokers as processes, to which in random order happens what the tests do to them in a fixed one.
     Cluster {
         /// End after so many minutes.
@@ -110,6 +113,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Simulation { minutes, seeds, from, clusters } => simulation(*minutes, *seeds, *from, *clusters)?,
         Run::LogCrashes { seeds, from } => log_crashes(*seeds, *from)?,
         Run::Quorum => quorum()?,
+        Run::OddValues => odd_values()?,
         Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
         Run::Upgrade { from } => upgrade(from)?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
@@ -180,6 +184,14 @@ fn quorum() -> Result<Finding> {
     let (figures, failure) =
         listen(&mut command, "quorum", "a quorum in every order", |line| line.contains(" states"))?;
     Ok(Finding { name: "quorum", seeds: "every order".to_owned(), figures: figures.join(", "), failure })
+}
+
+fn odd_values() -> Result<Finding> {
+    let mut command = cargo(&["test", "--package", "ottla-plan", "--test", "plan", "odd::no_value"]);
+    command.env("OTTLA_ALL_ODD_VALUES", "1");
+    let (figures, failure) =
+        listen(&mut command, "odd-values", "plans with odd values", |line| line.starts_with("test result"))?;
+    Ok(Finding { name: "odd-values", seeds: "every value".to_owned(), figures: figures.join(", "), failure })
 }
 
 fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {

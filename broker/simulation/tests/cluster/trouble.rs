@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_simulation::cluster::trouble::run;
 
-/// Seeds of the tests of every change: about 13 virtual hours.
-const SEEDS: Range<u64> = 0..1000;
+/// Seeds of the tests of every change: about three virtual hours. `cargo xtask long simulation --clusters` runs thousands.
+const SEEDS: Range<u64> = 0..250;
 
 fn seeds() -> Range<u64> {
     let Ok(asked) = std::env::var("OTTLA_CLUSTERS") else { return SEEDS };

@@ -1,4 +1,6 @@
 //! The law that no resource stops the operator for everybody: whatever stands anywhere in it, a plan comes out.
+//!
+//! Every place gets some of the odd values. `cargo xtask long odd-values` gives it all of them.
 
 use std::collections::BTreeSet;
 
@@ -45,19 +47,25 @@ fn places(kind: Kind) -> Vec<Path> {
     places.into_iter().collect()
 }
 
-/// Runs a check for every place of a kind with odd values there, on all cores. The sections of what is not built are many
-/// and are read by nobody, so there the values take turns.
+/// The values for the place with this index: every `step`th in turn, or all in a long run.
+fn in_turn(values: &[Value], place: usize, step: usize) -> impl Iterator<Item = &Value> {
+    let step = if std::env::var_os("OTTLA_ALL_ODD_VALUES").is_some() { 1 } else { step };
+    values.iter().skip(place % step).step_by(step)
+}
+
+/// Runs a check for every place of a kind with odd values there, on all cores. Templates and the sections of what is not built
+/// have many places that the plan hardly reads, so each of those gets one value.
 fn everywhere(kind: Kind, check: impl Fn(&Path, Value) + Sync) {
     const UNBUILT: [&str; 4] = ["spec.zookeeper", "spec.cruiseControl", "spec.kafkaExporter", "spec.jmxTrans"];
     let is_unbuilt = |text: &str| UNBUILT.iter().any(|section| text.starts_with(section));
+    let values = odd_values();
     let cases: Vec<(Path, Value)> = places(kind)
         .into_iter()
         .enumerate()
         .flat_map(|(place, path)| {
-            let (values, text) = (odd_values(), path.to_string());
-            let step = if is_unbuilt(&text) || text.contains(".template.") { values.len() / 4 } else { 1 };
-            let values = values.into_iter().skip(if step == 1 { 0 } else { place % step }).step_by(step);
-            values.map(move |value| (path.clone(), value))
+            let text = path.to_string();
+            let step = if is_unbuilt(&text) || text.contains(".template.") { values.len() } else { 2 };
+            in_turn(&values, place, step).map(move |value| (path.clone(), value.clone()))
         })
         .collect();
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
@@ -128,8 +136,8 @@ fn no_value_in_what_stands_stops_the_operator() {
         pointers(&body, "", &mut places);
         for (at, place) in places.iter().enumerate() {
             // What we read of an object is in its metadata and in numbers; elsewhere the values take turns.
-            let step = if place.contains("annotations") || place.contains("replicas") { 1 } else { 7 };
-            for value in values.iter().skip(at % step).step_by(step) {
+            let step = if place.contains("annotations") || place.contains("replicas") { 1 } else { values.len() };
+            for value in in_turn(&values, at, step) {
                 let mut odd = body.clone();
                 *odd.pointer_mut(place).unwrap() = value.clone();
                 let mut world = namespace.world.clone();
