@@ -35,12 +35,8 @@ pub struct Arguments {
 /// When something does not build, or a server fails under the load.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let broker = build::broker_to_measure()?;
-    let mut bench = Command::new(env!("CARGO"));
-    bench
-        .args(["run", "--quiet", "--release", "--package", "ottla-performance", "--", "--rounds"])
-        .arg(arguments.rounds.to_string())
-        .env("OTTLA_BROKER", broker)
-        .current_dir(place::checkout());
+    let mut bench = Command::new(build::release_binary("ottla-performance", "ottla-performance")?);
+    bench.arg("--rounds").arg(arguments.rounds.to_string()).env("OTTLA_BROKER", broker).current_dir(place::checkout());
     bench.args(arguments.brief.then_some("--brief"));
     bench.args(["--kills", &arguments.kills.to_string()]);
     bench.args(arguments.only.iter().flat_map(|server| ["--only", server]));

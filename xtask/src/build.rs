@@ -13,6 +13,9 @@ use serde_json::Value;
 
 use crate::{place, program, progress};
 
+/// The packages of the images. Selecting both gives their dependencies one set of features, so that those are compiled once.
+const IN_IMAGES: [&str; 2] = ["ottla-server", "ottla-operator"];
+
 /// The platform that binaries are built for, one of Linux whose standard library is installed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
@@ -85,12 +88,14 @@ pub fn release_binary(package: &str, binary: &str) -> Result<PathBuf> {
 pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
     let mut flags = std::env::var("RUSTFLAGS").unwrap_or_default();
     flags.push_str(" -C target-feature=+crt-static");
+    let packages: &[&str] = if IN_IMAGES.contains(&package) { &IN_IMAGES } else { &[package] };
     let step = progress::step(format!("build {binary}"));
     // With --target named, the flags reach what is shipped and not the macros and build scripts, which cannot be static.
     // Of a failure only what the compiler complains of is shown: what it builds, it tells in a form for programs.
     let told = program::feed(
         Command::new("cargo")
-            .args(["build", "--release", "--locked", "--package", package, "--bin", binary])
+            .args(["build", "--release", "--locked", "--bin", binary])
+            .args(packages.iter().flat_map(|package| ["--package", package]))
             .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])
             .env("RUSTFLAGS", flags.trim())
             .current_dir(place::checkout()),

@@ -6,6 +6,7 @@
 // A program has no users: `pub` means that another module may call it.
 #![allow(unreachable_pub)]
 
+mod background;
 mod bench;
 mod build;
 mod chart;

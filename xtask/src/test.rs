@@ -8,7 +8,8 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 
-use crate::{chart, demo, kubernetes, packages, place, tidy};
+use crate::background::Background;
+use crate::{chart, demo, kubernetes, packages, place, progress, tidy};
 
 /// What `cargo xtask test` is told.
 #[derive(clap::Args)]
@@ -47,26 +48,34 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     packages::ensure(packages::CLIENTS)?;
     tidy::run()?;
     cargo("formatting", &["fmt", "--all", "--check"])?;
+    let builds = if arguments.quick { Vec::new() } else { prepare_slow_rings()? };
     cargo("lints", &["clippy", "--workspace", "--all-targets", "--quiet", "--", "--deny", "warnings"])?;
     let mut fast = vec!["test", "--workspace"];
     fast.extend(SLOW.iter().chain([&END_TO_END]).flat_map(|package| ["--exclude", package]));
     cargo("unit, golden and property tests", &fast)?;
     if !arguments.quick {
-        packages::ensure(packages::KERBEROS)?;
-        packages::ensure(&[packages::SSLSCAN])?;
         chart::run(&chart::Arguments { check: true })?;
         // As their own tests build them: `cargo build` would compile half of their dependencies again, without tests' features.
         let programs = ["--package", "ottla-server", "--package", "ottla-cli", "--package", "ottla-operator"];
         cargo("the programs", &[&["test", "--quiet", "--no-run"], &programs[..]].concat())?;
         let slow = SLOW.iter().try_for_each(|package| suite(package));
-        let passed = slow.and_then(|()| end_to_end());
         // The API server that the tests have started ends with them, whatever came of them.
         let ended = kubernetes::control_plane_down();
-        passed?;
+        slow?;
         ended?;
+        let step = progress::step("finish the release build and the programs of Kubernetes");
+        builds.into_iter().for_each(Background::finish);
+        step.done();
+        end_to_end()?;
     }
     println!("every ring passed in {} s", began.elapsed().as_secs());
     Ok(())
+}
+
+/// Installs the packages of the slow rings, and starts to build what only the last ring needs.
+fn prepare_slow_rings() -> Result<Vec<Background>> {
+    packages::ensure(&[packages::KERBEROS, &[packages::SSLSCAN], &packages::for_nodes()].concat())?;
+    Ok(vec![Background::start(&["kubernetes", "prepare"])?, Background::start(&["images", "--prepare"])?])
 }
 
 /// The README's first command, and what else a user does, on a Kubernetes of its own: one that somebody uses stays up.

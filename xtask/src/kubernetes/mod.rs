@@ -1,5 +1,5 @@
-//! `cargo xtask kubernetes`: a real Kubernetes on a plain Debian machine, compiled from its own published modules,
-//! without Docker and without an image registry; or, with `--context NAME`, a cluster that is there already.
+//! `cargo xtask kubernetes`: a real Kubernetes on a plain Debian machine, without Docker and without an image registry;
+//! or, with `--context NAME`, a cluster that is there already.
 //!
 //! In reading order: [`layout`] says where everything is, [`programs`] gets what it is made of, beside Debian's packages,
 //! [`processes`] keeps it running, then its parts from [`certificates`] to [`storage`]; [`up`] and [`down`] put them together.
@@ -60,6 +60,8 @@ enum Act {
         #[arg(long, conflicts_with = "nodes")]
         context: Option<String>,
     },
+    /// Gets the packages and programs that `up` needs, and starts nothing.
+    Prepare,
     /// Ends what `up` started and removes what it made.
     Down {
         /// The control plane that was started alone.
@@ -102,6 +104,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             println!("Ready. In a shell:\n  {}", access.shell_setup());
             Ok(())
         }
+        Act::Prepare => up::prepare(),
         Act::Down { control_plane_only } => down::down(&layout(*control_plane_only)?),
         Act::Load { archives, context } => {
             let access = existing(context.as_deref())?;
@@ -144,7 +147,7 @@ pub fn existing(context: Option<&str>) -> Result<Access> {
     }
 }
 
-/// helm itself, for what needs no cluster. Compiled if it is missing.
+/// helm itself, for what needs no cluster. Installed if it is missing.
 pub fn helm() -> Result<PathBuf> {
     programs::ensure(&[&programs::HELM])?;
     programs::HELM.program("helm")

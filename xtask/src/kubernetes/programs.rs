@@ -1,10 +1,12 @@
-//! The programs that a Kubernetes is made of and that Debian does not have (or has too old), compiled from their
-//! published Go modules: which ones, in which version, with which flags; and the cache that keeps them.
+//! The programs that a Kubernetes is made of and that Debian does not have (or has too old): which ones, in which version, and
+//! the cache that keeps them.
 //!
-//! Each family has its own go.mod and go.sum in `xtask/modules/`, since their dependencies disagree; the sums pin every
-//! byte that is compiled. What Debian has is in [`crate::packages`].
+//! All can be compiled from their Go modules. Each family has its own go.mod and go.sum in `xtask/modules/`, since their
+//! dependencies disagree. Where micromamba is installed, the largest come from conda-forge instead, in seconds
+//! (docs/decisions/0041-the-time-of-ci.md). What Debian has is in [`crate::packages`].
 
-use std::fs;
+use std::fmt;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -16,9 +18,9 @@ use crate::{program, progress};
 /// Programs that come from one module and are compiled together.
 pub struct Family {
     /// The folder in `xtask/modules/`.
-    pub name: &'static str,
-    /// Shown, and part of the name in the cache.
-    pub version: &'static str,
+    name: &'static str,
+    /// The version that go.mod requires.
+    module_version: &'static str,
     /// go.mod as it is committed.
     module: &'static str,
     /// go.sum as it is committed.
@@ -30,6 +32,14 @@ pub struct Family {
     stamps: &'static str,
     /// What it takes on two cores with nothing cached, so that a person knows whether to wait.
     minutes: f32,
+    prebuilt: Option<Prebuilt>,
+}
+
+/// A family's packages in conda-forge.
+#[derive(Clone, Copy)]
+struct Prebuilt {
+    version: &'static str,
+    packages: &'static [&'static str],
 }
 
 macro_rules! family {
@@ -38,13 +48,14 @@ macro_rules! family {
             $($field: $value,)*
             ..Family {
                 name: $name,
-                version: $version,
+                module_version: $version,
                 module: include_str!(concat!("../../modules/", $name, "/go.mod")),
                 sums: include_str!(concat!("../../modules/", $name, "/go.sum")),
                 cgo: false,
                 tags: "",
                 stamps: "",
                 minutes: $minutes,
+                prebuilt: None,
             }
         }
     };
@@ -58,25 +69,42 @@ pub const KUBERNETES: Family = family!(
     // Without these `kubectl version` and version checks of charts see v0.0.0.
     stamps: "-X k8s.io/component-base/version.gitVersion=v1.36.3 \
              -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=36",
+    prebuilt: Some(Prebuilt { version: "1.34.3", packages: &["kubernetes-server", "kubernetes-node", "kubernetes-client"] }),
 );
 /// containerd, its shim and ctr.
 pub const CONTAINERD: Family = family!("containerd", "2.4.2", 1.6);
 /// Debian's runc 1.1 is too old for containerd 2.4, which writes specifications of version 1.3.
 pub const RUNC: Family = family!("runc", "1.5.2", 0.2, cgo: true, tags: "seccomp");
 /// The cluster's DNS.
-pub const COREDNS: Family = family!("coredns", "1.15.0", 3.0);
+pub const COREDNS: Family =
+    family!("coredns", "1.15.0", 3.0, prebuilt: Some(Prebuilt { version: "1.8.4", packages: &["coredns"] }));
 /// Volumes as directories that a pod without root may write; the controller manager's own host paths cannot be.
 pub const LOCAL_PATH: Family = family!("local-path", "0.0.30", 1.5);
 /// Installs the chart.
-pub const HELM: Family = family!("helm", "4.3.1", 2.5);
+pub const HELM: Family =
+    family!("helm", "4.3.1", 2.5, prebuilt: Some(Prebuilt { version: "4.2.0", packages: &["kubernetes-helm"] }));
 
 /// Everything that a cluster with nodes needs, the longest first.
 pub const ALL: [&Family; 6] = [&KUBERNETES, &CONTAINERD, &RUNC, &COREDNS, &LOCAL_PATH, &HELM];
 
+/// Set this variable to compile every family, which tests the newer versions.
+const COMPILE: &str = "OTTLA_COMPILE_KUBERNETES";
+
 impl Family {
+    /// The packages that this machine installs; `None` if it compiles the family.
+    fn prebuilt(&self) -> Option<Prebuilt> {
+        let is_possible = cfg!(target_arch = "x86_64") && program::find("micromamba").is_some();
+        self.prebuilt.filter(|_| is_possible && std::env::var_os(COMPILE).is_none())
+    }
+
+    /// The version that this machine uses.
+    pub fn version(&self) -> &'static str {
+        self.prebuilt().map_or(self.module_version, |prebuilt| prebuilt.version)
+    }
+
     /// Where the programs are, or will be.
     pub fn directory(&self) -> Result<PathBuf> {
-        Ok(cache::folder("kubernetes/programs")?.join(format!("{}-{}", self.name, self.version)))
+        Ok(cache::folder("kubernetes/programs")?.join(format!("{}-{}", self.name, self.version())))
     }
 
     /// One program of the family, which [`ensure`] has put there.
@@ -84,18 +112,27 @@ impl Family {
         Ok(self.directory()?.join("bin").join(name))
     }
 
-    /// Whether the programs in the cache were compiled from exactly this module with exactly these flags.
+    /// Whether the programs in the cache are complete and follow the current recipe.
     fn is_built(&self) -> Result<bool> {
         Ok(fs::read_to_string(self.directory()?.join("recipe")).is_ok_and(|recipe| recipe == self.recipe()))
     }
 
     /// All that decides what comes out, kept beside the programs once they are complete.
     fn recipe(&self) -> String {
+        if let Some(prebuilt) = self.prebuilt() {
+            return format!("conda-forge {}", prebuilt.packages.join(" "));
+        }
         format!("cgo {} tags [{}] stamps [{}]\n{}\n{}", self.cgo, self.tags, self.stamps, self.module, self.sums)
     }
 }
 
-/// Which of `families` have yet to be compiled.
+impl fmt::Display for Family {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} {}", self.name, self.version())
+    }
+}
+
+/// Which of `families` are not in the cache.
 pub fn missing<'f>(families: &[&'f Family]) -> Result<Vec<&'f Family>> {
     let mut missing = Vec::new();
     for family in families {
@@ -106,42 +143,71 @@ pub fn missing<'f>(families: &[&'f Family]) -> Result<Vec<&'f Family>> {
     Ok(missing)
 }
 
-/// How long compiling `families` takes on two cores, in words.
-pub fn estimate(families: &[&Family]) -> String {
-    let minutes: f32 = families.iter().map(|family| family.minutes).sum();
-    format!("about {} min on two cores", minutes.ceil())
-}
-
-/// Compiles what is missing of `families`.
-pub fn ensure(families: &[&Family]) -> Result<()> {
-    for family in missing(families)? {
-        build(family).with_context(|| format!("compile {} {}", family.name, family.version))?;
+/// Describes what it takes to get `families`: one line for each source.
+pub fn describe(families: &[&Family]) -> Vec<String> {
+    let (installed, compiled): (Vec<&Family>, Vec<&Family>) =
+        families.iter().partition(|family| family.prebuilt().is_some());
+    let names = |families: &[&Family]| families.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let mut lines = Vec::new();
+    if !installed.is_empty() {
+        lines.push(format!("downloads {} from conda-forge", names(&installed)));
     }
-    Ok(())
+    if !compiled.is_empty() {
+        let minutes: f32 = compiled.iter().map(|family| family.minutes).sum();
+        lines.push(format!("compiles {} with Go, once, about {} min on two cores", names(&compiled), minutes.ceil()));
+    }
+    lines
 }
 
-fn build(family: &Family) -> Result<()> {
+/// Installs or compiles what is missing of `families`.
+pub fn ensure(families: &[&Family]) -> Result<()> {
+    missing(families)?.into_iter().try_for_each(|family| provide(family).with_context(|| format!("get {family}")))
+}
+
+fn provide(family: &Family) -> Result<()> {
     let directory = family.directory()?;
-    // A recipe beside half of the programs would be a lie: it goes first and comes back last.
+    let lock = File::create(directory.with_file_name(format!("{}.lock", family.name))).context("create the lock")?;
+    lock.lock().context("wait for another process that does the same")?;
+    if family.is_built()? {
+        return Ok(());
+    }
+    // The recipe marks the programs as complete, so it is removed first and written last.
     if directory.exists() {
         fs::remove_dir_all(&directory).with_context(|| format!("clear {}", directory.display()))?;
     }
+    match family.prebuilt() {
+        Some(prebuilt) => install(family, prebuilt, &directory)?,
+        None => compile(family, &directory)?,
+    }
+    fs::write(directory.join("recipe"), family.recipe()).context("write the recipe")
+}
+
+fn install(family: &Family, prebuilt: Prebuilt, directory: &Path) -> Result<()> {
+    let step = progress::step(format!("download {family}"));
+    let mut command = Command::new("micromamba");
+    command.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"]);
+    command.arg(directory).args(prebuilt.packages.iter().map(|package| format!("{package}=={}", prebuilt.version)));
+    program::run(&mut command).with_context(|| format!("install from conda-forge; {COMPILE}=1 compiles instead"))?;
+    step.done();
+    Ok(())
+}
+
+fn compile(family: &Family, directory: &Path) -> Result<()> {
     let programs = directory.join("bin");
     fs::create_dir_all(&programs).with_context(|| format!("make {}", programs.display()))?;
     fs::write(directory.join("go.mod"), family.module).context("write go.mod")?;
     fs::write(directory.join("go.sum"), family.sums).context("write go.sum")?;
 
-    let mut step = progress::step(format!("compile {} {}", family.name, family.version));
+    let mut step = progress::step(format!("compile {family}"));
     step.note("fetching modules");
     let mut compiled = 0;
-    program::run_logged(&mut go_build(family, &directory, &programs), &directory.join("build.log"), |line| {
+    program::run_logged(&mut go_build(family, directory, &programs), &directory.join("build.log"), |line| {
         // `go build -v` names each package as it is compiled, and each module as it is fetched.
         if !line.starts_with("go: ") {
             compiled += 1;
         }
         step.note(format!("{compiled} packages, {line}"));
     })?;
-    fs::write(directory.join("recipe"), family.recipe()).context("write the recipe")?;
     step.done();
     Ok(())
 }
@@ -151,6 +217,8 @@ fn go_build(family: &Family, directory: &Path, programs: &Path) -> Command {
     let mut command = Command::new("nice");
     command
         .args(["-n", "15", "go", "build", "-v", "-mod=readonly", "-trimpath", "-buildvcs=false", "-tags", family.tags])
+        // The linker drops debug information, so the compiler need not produce it.
+        .arg("-gcflags=all=-dwarf=false")
         .args(["-ldflags", &format!("-s -w {}", family.stamps)])
         .arg("-o")
         .arg(format!("{}/", programs.display()))
@@ -171,12 +239,12 @@ mod tests {
     fn every_module_file_requires_the_version_that_is_shown() {
         for family in ALL {
             assert!(
-                family.module.split_whitespace().any(|word| word == format!("v{}", family.version)),
+                family.module.split_whitespace().any(|word| word == format!("v{}", family.module_version)),
                 "xtask/modules/{}/go.mod does not require v{}",
                 family.name,
-                family.version
+                family.module_version
             );
         }
-        assert!(KUBERNETES.stamps.contains(KUBERNETES.version));
+        assert!(KUBERNETES.stamps.contains(KUBERNETES.module_version));
     }
 }

@@ -26,7 +26,7 @@ impl State {
     pub fn now(nodes: u8) -> Result<Self> {
         let boot =
             fs::read_to_string("/proc/sys/kernel/random/boot_id").context("read the id of the machine's start")?;
-        let versions = programs::ALL.iter().map(|family| format!("{} {}", family.name, family.version)).collect();
+        let versions = programs::ALL.iter().map(ToString::to_string).collect();
         Ok(Self { boot: boot.trim().to_owned(), versions, nodes })
     }
 

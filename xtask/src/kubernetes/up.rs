@@ -30,9 +30,14 @@ pub fn whole(nodes: u8) -> Result<Access> {
     if !rustix::process::geteuid().is_root() {
         bail!("a Kubernetes with nodes makes bridges, mounts and control groups, which needs root: run this as root");
     }
-    packages::ensure(&packages::for_nodes())?;
-    programs::ensure(&programs::ALL)?;
+    prepare()?;
     bring_up(&layout, nodes)
+}
+
+/// Gets the packages and programs of a cluster with nodes.
+pub fn prepare() -> Result<()> {
+    packages::ensure(&packages::for_nodes())?;
+    programs::ensure(&programs::ALL)
 }
 
 /// etcd and an API server alone: no root, no nodes, ready in seconds.
@@ -51,7 +56,7 @@ fn announce(layout: &Layout, packages: &[Package], families: &[&Family]) -> Resu
     if State::read(layout).is_some() && missing_packages.is_empty() && missing_programs.is_empty() {
         return Ok(());
     }
-    println!("A local Kubernetes {}. This is what happens on this machine:", KUBERNETES.version);
+    println!("A local Kubernetes {}. This is what happens on this machine:", KUBERNETES.version());
     if missing_packages.is_empty() {
         println!("  - Debian packages: all there");
     } else {
@@ -59,10 +64,9 @@ fn announce(layout: &Layout, packages: &[Package], families: &[&Family]) -> Resu
     }
     if missing_programs.is_empty() {
         println!("  - programs: all in the cache");
-    } else {
-        let names: Vec<String> =
-            missing_programs.iter().map(|family| format!("{} {}", family.name, family.version)).collect();
-        println!("  - compiles {} with Go, once, {}", names.join(", "), programs::estimate(&missing_programs));
+    }
+    for line in programs::describe(&missing_programs) {
+        println!("  - {line}");
     }
     match layout.shape {
         Shape::Whole => println!(
