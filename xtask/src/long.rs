@@ -109,6 +109,8 @@ struct Finding {
 /// # Errors
 /// When the run found something, or could not be begun.
 pub fn run(arguments: &Arguments) -> Result<()> {
+    // Before the run, because work goes on beside it.
+    let commit = commit()?;
     let finding = match &arguments.run {
         Run::Simulation { minutes, seeds, from, clusters } => simulation(*minutes, *seeds, *from, *clusters)?,
         Run::LogCrashes { seeds, from } => log_crashes(*seeds, *from)?,
@@ -125,7 +127,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         }
         Run::Dependencies { advisories } => dependencies(*advisories)?,
     };
-    note(&finding)?;
+    note(&finding, &commit)?;
     match finding.failure {
         None => Ok(()),
         Some(failure) => bail!("{} found something:\n{failure}", finding.name),
@@ -270,9 +272,9 @@ fn ensure_subcommand(name: &str, version: &str) -> Result<()> {
 }
 
 /// Adds the line to docs/runs.md.
-fn note(finding: &Finding) -> Result<()> {
+fn note(finding: &Finding, commit: &str) -> Result<()> {
     let outcome = if finding.failure.is_some() { "**failed**: " } else { "" };
-    let (date, commit) = (date()?, commit()?);
+    let date = date()?;
     let Finding { name, seeds, figures, .. } = finding;
     let line = format!("| {date} | {name} | {commit} | {seeds} | {outcome}{figures} |\n");
     let path = place::checkout().join("docs").join("runs.md");
