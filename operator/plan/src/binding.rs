@@ -175,8 +175,33 @@ impl Binding {
     }
 
     fn may_use<K: Marker>(&self, source: &CustomResource<K>) -> bool {
-        let mut allowed = source.annotation(names::ALLOW_ACCESS_FROM).unwrap_or_default().split(',').map(str::trim);
-        source.namespace() == self.namespace || allowed.any(|name| name == "*" || name == self.namespace)
+        source.namespace() == self.namespace
+            || source.annotation(names::ALLOW_ACCESS_FROM).is_some_and(|list| self.is_in(list))
+    }
+
+    fn is_in(&self, namespaces: &str) -> bool {
+        namespaces.split(',').map(str::trim).any(|name| name == "*" || name == self.namespace)
+    }
+
+    /// The author of a KafkaUser can name any Secret as its password, so only that Secret can consent to leaving its namespace.
+    fn check_password(&self, user: &KafkaUser, credentials: &Object) -> Result<(), Finding> {
+        let is_allowed = match world::annotation(&credentials.body, names::PASSWORD_CONSENT) {
+            Some(list) => self.is_in(list),
+            // Strimzi and earlier releases copied passwords without the annotation.
+            None => authentication(user) != Some("scram-sha-512") || user.spec["authentication"]["password"].is_null(),
+        };
+        if is_allowed || user.namespace() == self.namespace {
+            return Ok(());
+        }
+        let message = format!(
+            "spec.user: the password of KafkaUser {}/{} comes from a Secret that does not allow access from this namespace; ask the \
+             owner of that Secret to add {} to its annotation {}",
+            user.namespace(),
+            user.name(),
+            self.namespace,
+            names::ALLOW_ACCESS_FROM
+        );
+        Err(refusal(Reason::MissingResource, message))
     }
 
     /// Returns the cluster and the user, if both exist and may be used.
@@ -184,6 +209,9 @@ impl Binding {
         let kafka = observed.kafka.as_ref().filter(|kafka| self.may_use(kafka));
         let kafka = kafka.ok_or_else(|| self.unavailable("spec.kafka", &self.kafka))?;
         let user = observed.user.as_ref().filter(|user| self.may_use(user));
+        if let Some((user, credentials)) = user.zip(observed.credentials.as_ref()) {
+            self.check_password(user, credentials)?;
+        }
         let user = self.user.as_ref().map(|named| user.ok_or_else(|| self.unavailable("spec.user", named)));
         Ok((kafka, user.transpose()?))
     }

@@ -58,8 +58,10 @@ pub const NODE_POOLS: &str = "strimzi.io/node-pools";
 pub const SKIP_SCALE_DOWN_CHECK: &str = "strimzi.io/skip-broker-scaledown-check";
 /// Annotation that users set on a topic: `false` leaves the topic alone.
 pub const MANAGED: &str = "strimzi.io/managed";
-/// Annotation that users set on a cluster or a user: the other namespaces whose KafkaAccess resources may refer to it.
+/// Annotation that users set on a cluster, a user or a password's Secret: the other namespaces whose KafkaAccess resources may use it.
 pub const ALLOW_ACCESS_FROM: &str = "ottla.io/allow-access-from";
+/// Annotation of a user's Secret whose password was copied from another Secret: the [`ALLOW_ACCESS_FROM`] of that Secret, or empty.
+pub const PASSWORD_CONSENT: &str = "ottla.io/password-consent";
 /// Label of the record of a cluster's topics: the cluster. It is not [`CLUSTER`], which marks what a Kafka resource is made of.
 pub const TOPICS_OF: &str = "ottla.io/topics-of";
 /// Annotation of that record: the Kafka resource and the definition of topics under which it was made.

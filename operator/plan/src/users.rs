@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 use self::asked::{Asked, Authentication, PasswordSource};
 pub use self::clients_ca::ClientsCa;
-use self::secret::Contents;
+use self::secret::{Contents, OwnPassword};
 use crate::certificates;
 use crate::difference::is_as_wanted;
 use crate::finding::{Finding, Findings, Reason, Subject};
@@ -317,7 +317,7 @@ fn password_change(
 }
 
 /// The password that a user has chosen.
-fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut Findings) -> Decided<String> {
+fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut Findings) -> Decided<OwnPassword> {
     let PasswordSource { path, secret: name, entry } = source;
     let wrong = |why: &str| refusal(Reason::InvalidResource, format!("{path} names {why}"));
     let Some(secret) = secret else {
@@ -333,7 +333,7 @@ fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut
     let text = text.ok_or_else(|| {
         wrong(&format!("the key {entry} of the Secret {name}, which holds no text: write the password there"))
     })?;
-    // The password is copied into the user's Secret, and by a KafkaAccess into other namespaces. That must not expose the key of a CA.
+    // The password is copied into the user's Secret, which applications mount. That must not expose the key of a CA.
     if text.contains("PRIVATE KEY-----") {
         return Err(wrong(&format!(
             "the key {entry} of the Secret {name}, which holds a private key: name a password"
@@ -345,7 +345,7 @@ fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut
         );
         findings.warn(&Subject::User, Reason::UnsupportedFields, message);
     }
-    Ok(text)
+    Ok(OwnPassword { text, consent: stored.annotations.remove(names::ALLOW_ACCESS_FROM).unwrap_or_default() })
 }
 
 /// Whether a Secret was made for this KafkaUser, or for one of its name that is gone, or by Strimzi for it.

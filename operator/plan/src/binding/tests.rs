@@ -205,3 +205,29 @@ fn a_new_protocol_reaches_applications_only_when_brokers_use_it() {
         assert!(case.entries().contains(expected), "{generation} {phase}: {}", case.entries());
     }
 }
+
+#[test]
+fn a_copied_password_leaves_its_namespace_only_with_the_consent_of_its_source() {
+    for namespace in ["shop", "streams"] {
+        let mut case = Case::new(namespace, "scram-sha-512");
+        case.allow("*", "*");
+        for (has_reference, consent, is_exported) in [
+            (true, None, false),
+            (true, Some("shop"), true),
+            (true, Some("billing"), false),
+            (false, Some(""), false),
+            (false, None, true),
+        ] {
+            case.observed.user.as_mut().unwrap().spec["authentication"]["password"] =
+                json!(has_reference.then(|| json!({})));
+            case.observed.credentials.as_mut().unwrap().body["metadata"]["annotations"][names::PASSWORD_CONSENT] =
+                json!(consent);
+            let message = case.settle();
+            assert_eq!(
+                case.observed.secrets.len(),
+                usize::from(is_exported || namespace == "streams"),
+                "{consent:?}: {message}"
+            );
+        }
+    }
+}

@@ -34,6 +34,15 @@ pub(super) struct Contents {
     pub(super) issued: Option<String>,
     /// Why a certificate that is due was not issued.
     pub(super) complaint: Option<String>,
+    /// The namespaces that may get the password, if it came from another Secret.
+    consent: Option<String>,
+}
+
+/// A password that was read from another Secret.
+pub(super) struct OwnPassword {
+    pub(super) text: String,
+    /// The namespaces that this Secret allows access from.
+    pub(super) consent: String,
 }
 
 type Data = BTreeMap<String, Vec<u8>>;
@@ -107,7 +116,7 @@ fn keystore(
 /// Decides what the Secret of a user with a password holds. A random password stays until somebody asks for another one.
 pub(super) fn with_password(
     name: &str,
-    own: Option<String>,
+    own: Option<OwnPassword>,
     stored: &Secret,
     around: &Circumstances<'_>,
 ) -> Result<Contents, String> {
@@ -115,16 +124,18 @@ pub(super) fn with_password(
         let text = stored.data.get(PASSWORD).filter(|_| !is_renewal_requested(stored))?;
         String::from_utf8(text.clone()).ok().filter(|text| !text.is_empty())
     };
-    let password = match own.or_else(held) {
-        Some(password) => password,
-        None => (around.fresh.password)().map_err(|error| error.to_string())?,
+    let (password, consent) = match (own, held()) {
+        (Some(own), _) => (own.text, Some(own.consent)),
+        // A copied password stays when its `secretKeyRef` is removed, so its restriction has to stay too.
+        (None, Some(held)) => (held, stored.annotations.get(names::PASSWORD_CONSENT).cloned()),
+        (None, None) => ((around.fresh.password)().map_err(|error| error.to_string())?, None),
     };
     let jaas = format!(
         "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{name}\" password=\"{}\";",
         quoted(&password)
     );
     let data = [(PASSWORD.to_owned(), password.into_bytes()), (JAAS.to_owned(), jaas.into_bytes())];
-    Ok(Contents { data: data.into(), ..Contents::default() })
+    Ok(Contents { data: data.into(), consent, ..Contents::default() })
 }
 
 /// A text as Java's reader of such configurations takes it between quotation marks.
@@ -160,6 +171,7 @@ pub(super) fn render(
     }
     let mut annotations = template.annotations.clone();
     annotations.extend(without_request(request, stored, FORCE_RENEW).annotations);
+    annotations.extend(contents.consent.clone().map(|list| (names::PASSWORD_CONSENT.to_owned(), list)));
     let mut labels = validate::inherited(&resource.metadata, around.settings);
     labels.extend(template.labels.clone());
     labels.extend(names::user_labels(resource.label(names::CLUSTER).unwrap_or_default(), resource.name()));

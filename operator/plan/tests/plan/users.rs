@@ -401,3 +401,22 @@ fn a_password_is_not_read_by_an_invalid_name() {
     let mallory = user("mallory", with_password_from("../../other/secrets/a", "password"));
     assert_eq!(ottla_plan::users::secrets(&mallory, &Cluster::default().controller).1, None);
 }
+
+#[test]
+fn a_copied_password_carries_the_consent_of_its_source_until_it_is_replaced() {
+    let (mut cluster, mut alice) = (Cluster::default(), user("alice", with_password_from("database", "password")));
+    let consent = |cluster: &Cluster| cluster.stored("alice").annotations.remove(names::PASSWORD_CONSENT);
+    let source = Secret { data: [("password".to_owned(), b"chosen".to_vec())].into(), ..Secret::named("database") };
+    let shared = Secret { annotations: names::keys([(names::ALLOW_ACCESS_FROM, "shop")]), ..source.clone() };
+    for (source, expected) in [(shared, "shop"), (source, "")] {
+        cluster.store(&source, &json!({}));
+        cluster.settle(&mut alice);
+        assert_eq!(consent(&cluster).as_deref(), Some(expected));
+    }
+    alice.spec = scram();
+    cluster.settle(&mut alice);
+    assert_eq!((cluster.passwords["alice"].as_str(), consent(&cluster).as_deref()), ("chosen", Some("")));
+    cluster.secrets.get_mut("alice").unwrap().body["metadata"]["annotations"][FORCE_RENEW] = json!("true");
+    cluster.settle(&mut alice);
+    assert_eq!((cluster.passwords["alice"].as_str(), consent(&cluster)), (RANDOM, None));
+}
