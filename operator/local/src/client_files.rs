@@ -74,7 +74,8 @@ fn configuration(kafka: &Kafka, user: &KafkaUser, entries: &[(String, Vec<u8>)],
         Some(String::from_utf8_lossy(&entry.1).replace('\\', "\\\\"))
     };
     let authentication = user.spec["authentication"]["type"].as_str()?;
-    let listener = ClientListener::all(kafka).into_iter().find(|listener| listener.accepts(Some(authentication)))?;
+    let fitting = ClientListener::all(kafka).into_iter().filter(|listener| listener.accepts(Some(authentication)));
+    let listener = fitting.min_by_key(ClientListener::is_custom)?;
     let mut lines =
         vec![("bootstrap.servers", listener.bootstrap?), ("security.protocol", listener.protocol.to_owned())];
     if listener.has_tls {

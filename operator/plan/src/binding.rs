@@ -263,6 +263,7 @@ impl Binding {
         let mut fitting = ClientListener::all(kafka);
         fitting.retain(|listener| user.is_none_or(|user| listener.accepts(authentication(user))));
         fitting.sort_by(|one, other| one.preference().cmp(&other.preference()));
+        fitting.sort_by_key(|listener| user.is_some() && listener.is_custom());
         let names = fitting.iter().map(|listener| listener.name.as_str()).collect::<Vec<_>>().join(", ");
         let condition = user.map(|user| format!(" that authenticates KafkaUser {}", user.name())).unwrap_or_default();
         match &self.listener {

@@ -22,6 +22,8 @@ pub struct ClientListener {
     /// The certificates to trust, in PEM.
     pub certificates: String,
     authentication: Option<String>,
+    /// Whether a listener of type `custom` enables SCRAM-SHA-512.
+    has_scram: bool,
     is_internal: bool,
 }
 
@@ -42,7 +44,12 @@ impl ClientListener {
                 Some("custom") => section.field("sasl").flag().unwrap_or(false),
                 Some(_) => true,
             };
+            let mechanisms = section.field("listenerConfig").field("sasl.enabled.mechanisms");
+            let lists = mechanisms.elements().into_iter().chain([mechanisms]).filter_map(|place| place.text());
+            let has_scram =
+                is_sasl && lists.flat_map(|list| list.split(',')).any(|name| name.trim() == "SCRAM-SHA-512");
             ClientListener {
+                has_scram,
                 name: asked.name,
                 has_tls: asked.has_tls,
                 protocol: Listener::protocol_with(asked.has_tls, is_sasl),
@@ -61,8 +68,14 @@ impl ClientListener {
         match (self.authentication.as_deref(), user) {
             (None, _) => false,
             (Some(_), None) | (Some("tls"), Some("tls-external")) => true,
+            (Some("custom"), Some("scram-sha-512")) => self.has_scram,
             (Some(listener), Some(user)) => listener == user,
         }
+    }
+
+    /// Returns whether the authentication is of type `custom`. Such a listener is a user's last choice, since Strimzi never chooses it.
+    pub fn is_custom(&self) -> bool {
+        self.authentication.as_deref() == Some("custom")
     }
 
     /// The sort key among listeners that fit. It is Strimzi's, so that an application keeps its listener after a migration.

@@ -231,3 +231,17 @@ fn a_copied_password_leaves_its_namespace_only_with_the_consent_of_its_source() 
         }
     }
 }
+
+#[test]
+fn a_custom_listener_with_scram_fits_and_is_the_last_choice() {
+    for (mechanisms, fits) in
+        [(json!("PLAIN, SCRAM-SHA-512"), true), (json!(["SCRAM-SHA-512"]), true), (json!("SCRAM-SHA-256"), false)]
+    {
+        let mut case = Case::new("streams", "scram-sha-512");
+        case.observed.kafka.as_mut().unwrap().spec["kafka"]["listeners"][3]["authentication"] =
+            json!({"type": "custom", "sasl": true, "listenerConfig": {"sasl.enabled.mechanisms": mechanisms}});
+        assert!(case.settle() == "Ready" && case.entries().contains("servers=scram2"));
+        case.access.spec["kafka"]["listener"] = json!("scram1");
+        assert_eq!(case.settle() == "Ready", fits, "{mechanisms}");
+    }
+}
