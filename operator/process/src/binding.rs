@@ -10,7 +10,7 @@ use futures::channel::mpsc;
 use kube::api::{Api, ListParams};
 use kube::runtime::controller::{Action, Config, Controller};
 use kube::runtime::{reflector, watcher};
-use ottla_crds::resource::Marker;
+use ottla_crds::resource::{Marker, OfKafka};
 use ottla_crds::{CustomResource, KafkaAccess, Kind};
 use ottla_plan::binding::{Binding, ObservedBinding, Reference, binding_failed};
 use ottla_plan::{REFUSED, names};
@@ -19,7 +19,7 @@ use serde_json::Value;
 use crate::context::{Context, now};
 use crate::dependents::Trigger;
 use crate::error::{Attempt, Error, doubled};
-use crate::glimpse::AccessGlimpse;
+use crate::glimpse::{AccessGlimpse, KafkaGlimpse};
 use crate::settings::Scope;
 use crate::watched::Failures;
 use crate::{apply, kubernetes, observe, report, wake};
@@ -96,6 +96,9 @@ impl Bindings {
             return Ok(Action::await_change());
         }
         let written = match Binding::read(access, now()) {
+            Ok(binding) if self.is_of_another_operator(access, &binding.kafka).await? => {
+                return Ok(Action::requeue(self.context.settings.full_interval));
+            }
             Ok(binding) => self.write(access, &binding).await,
             Err(status) => Ok(status),
         };
@@ -105,6 +108,20 @@ impl Bindings {
         }
         report::status(client, access, &written?).await?;
         Ok(Action::requeue(self.context.settings.full_interval))
+    }
+
+    /// Returns whether the cluster exists and the resource selector excludes it.
+    async fn is_of_another_operator(&self, access: &KafkaAccess, kafka: &Reference) -> Result<bool, Error> {
+        let Some(selector) = &self.context.settings.selector else { return Ok(false) };
+        if self.read::<OfKafka>(access, kafka).await?.is_none() {
+            return Ok(false);
+        }
+        let Reference { namespace, name, .. } = kafka;
+        let api = kubernetes::resources::<KafkaGlimpse>(&self.context.client, Some(namespace));
+        let selected = ListParams::default().labels(selector).fields(&format!("metadata.name={name}"));
+        let found =
+            api.list(&selected).await.attempt(|| format!("match Kafka {namespace}/{name} with the selector"))?;
+        Ok(found.items.is_empty())
     }
 
     /// Brings the Secret up to date, and returns the status.
@@ -146,5 +163,22 @@ impl Bindings {
         self.context.dependents.subscribe(source, access.namespace(), access.name(), &self.trigger);
         let api: Api<CustomResource<K>> = Api::namespaced(self.context.client.clone(), namespace);
         api.get_opt(name).await.attempt(|| format!("read {} {namespace}/{name}", K::NAME))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pretended::{NAMESPACE, Server};
+
+    #[tokio::test]
+    async fn a_binding_is_left_alone_if_the_selector_excludes_its_cluster() {
+        let server = Server::start().await;
+        let mut context = server.context();
+        context.settings.selector = Some("operator=ottla".to_owned());
+        let bindings = Bindings { context: Arc::new(context), trigger: mpsc::unbounded().0 };
+        let access = KafkaAccess::new(NAMESPACE, "app", serde_json::json!({"kafka": {"name": "my-cluster"}}));
+        assert_eq!(bindings.work(&access).await.unwrap(), Action::requeue(bindings.context.settings.full_interval));
+        assert_eq!(Vec::from_iter(server.state().requests.keys()), ["GET kafkas", "GET kafkas all"]);
     }
 }

@@ -213,6 +213,8 @@ impl State {
                 self.apply(name, &change);
                 self.resources.get(*name).cloned()
             }
+            // No Kafka resource matches a selector.
+            ("GET", ["kafkas"]) => Some(json!({"metadata": {}, "items": []})),
             ("GET", ["configmaps"]) => {
                 let items: Vec<&Value> = self.configs.values().collect();
                 Some(json!({"metadata": {"resourceVersion": "1"}, "items": items}))
