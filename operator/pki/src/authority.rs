@@ -129,6 +129,16 @@ impl Authority {
         pem(self.chain.iter().take(signing).chain(self.retired.values().filter_map(|chain| chain.first())))
     }
 
+    /// Returns whether `ca.crt` is evidently a mistake: it is no valid CA certificate, or the key belongs not to it but to one that is
+    /// `trusted` so far. A missing or unrelated key proves nothing, since those who issue certificates elsewhere keep the real one.
+    pub fn has_wrong_certificate(&self, trusted: &[Certificate], now: Timestamp) -> bool {
+        let has_key = |certificate: &Certificate| self.key.as_ref().is_some_and(|key| certificate.belongs_to(key));
+        let is_wrong = |current: &Certificate| {
+            current.check_authority(now).is_err() || (!has_key(current) && trusted.iter().any(has_key))
+        };
+        !self.is_external && self.chain.first().is_none_or(is_wrong)
+    }
+
     /// Returns the current certificate and its key, after checking that both can be used.
     pub(crate) fn current(&self, now: Timestamp) -> Result<(&Certificate, &PrivateKey), Fault> {
         let (certificates, keys) = &self.secrets;

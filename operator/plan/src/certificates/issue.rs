@@ -24,8 +24,8 @@ struct Issuer<'a> {
     now: Timestamp,
     upkeep: Upkeep,
     authority: Option<&'a Authority>,
-    /// The authorities of users' certificates, as a PEM file; nothing where no listener asks for such.
-    clients: Option<String>,
+    /// The authority of users' certificates, if it can be read.
+    clients: Option<&'a Authority>,
     /// Whether a broker has yet to learn the address of its machine. Most come back to the one that they had, so no name is dropped.
     awaits_hosts: bool,
     /// Who signs; nothing while that is not known, or if cert-manager does.
@@ -55,7 +55,7 @@ pub(super) fn to_all(
     };
     let upkeep = upkeep(cluster, Role::Cluster, now);
     let clients = match clients_ca {
-        Known::Whole(authority) => Some(authority.truststore()),
+        Known::Whole(authority) => Some(&**authority),
         Known::Nothing | Known::Broken(_) => None,
     };
     let mut issuer = Issuer {
@@ -137,8 +137,7 @@ impl Issuer<'_> {
         let mut entries = BTreeMap::new();
         let listeners = &self.cluster.listeners;
         if listeners.iter().any(|listener| listener.authentication == Authentication::Tls) {
-            let clients = self.clients.clone().filter(|text| !text.is_empty()).map(String::into_bytes);
-            let clients = clients.or_else(|| present.data.get(names::CLIENTS_TRUSTSTORE).cloned());
+            let clients = self.clients_truststore(present);
             entries.extend(clients.map(|text| (names::CLIENTS_TRUSTSTORE.to_owned(), text)));
         }
         for listener in listeners {
@@ -147,6 +146,14 @@ impl Issuer<'_> {
             entries.extend(identity.map(|identity| (entry, identity.keystore().into_bytes())));
         }
         entries
+    }
+
+    /// The CAs of users. Brokers keep those that they have while `ca.crt` is wrong, which would lock all users out.
+    fn clients_truststore(&self, present: &Secret) -> Option<Vec<u8>> {
+        let held = present.data.get(names::CLIENTS_TRUSTSTORE);
+        let trusted = held.and_then(|text| Certificate::read_all(text).ok()).unwrap_or_default();
+        let authority = self.clients.filter(|ca| trusted.is_empty() || !ca.has_wrong_certificate(&trusted, self.now));
+        authority.map(|ca| ca.truststore().into_bytes()).filter(|text| !text.is_empty()).or_else(|| held.cloned())
     }
 
     /// The entry with whom the owner of a Secret trusts. It stays as it is while the authority cannot sign: nodes that trusted a

@@ -194,3 +194,23 @@ fn nodes_that_cannot_report_are_restarted_for_a_new_key_only_and_only_until_they
         assert_eq!((restarts(&plans), namespace.data(CERTIFICATE).len()), (expected, 3), "{request} of {name}");
     }
 }
+
+#[test]
+fn a_wrong_certificate_in_a_provided_clients_ca_locks_nobody_out() {
+    let ((mut namespace, kafka, mut pools), (other, _)) = (cluster(), built(&smallest()));
+    let mut kafka = with(&kafka, "/clientsCa", json!({"generateCertificateAuthority": false}));
+    let trusted = |namespace: &Namespace| namespace.data("my-cluster-brokers-node-certs")["clients-ca.crt"].clone();
+    let (before, foreign) = (trusted(&namespace), other.data(CLIENTS_CERTIFICATE)["ca.crt"].clone());
+    let leaf = other.data(OPERATOR)["cluster-operator.crt"].clone();
+    // Without a key, another CA cannot be told from a deliberate change.
+    for (has_key, stored, expected) in [(true, &foreign, &before), (false, &leaf, &before), (false, &foreign, &foreign)]
+    {
+        if !has_key {
+            namespace.world.remove(&secret(CLIENTS_KEY));
+        }
+        store(&mut namespace, CLIENTS_CERTIFICATE, [("ca.crt".to_owned(), stored.clone())].into());
+        namespace.converge(&mut kafka, &mut pools);
+        assert_eq!(trusted(&namespace), *expected);
+        check_said(&kafka, "the CA cannot be used");
+    }
+}
