@@ -219,7 +219,8 @@ impl Issuer<'_> {
             Some(Ok(held)) => {
                 let due = self.authority.and_then(|ca| ca.decide_reissue(&held, wanted, &self.upkeep, self.now));
                 let is_unfit = !algorithm::fits(self.cluster, &held.key, present);
-                (Some(held), due.or(is_unfit.then_some(Due::Key)))
+                let due = due.or(is_unfit.then_some(Due::Key)).filter(|_| !self.must_keep(&held.chain[0]));
+                (Some(held), due)
             }
         };
         let identity = match due {
@@ -249,6 +250,13 @@ impl Issuer<'_> {
         identity
     }
 
+    /// Returns whether a certificate of the previous key has to stay, because some nodes would refuse one of the new key. A provided CA
+    /// does not keep its previous key to sign with.
+    fn must_keep(&self, held: &Certificate) -> bool {
+        let Some(authority) = self.authority.filter(|ca| ca.awaits_trust(self.now)) else { return false };
+        self.now < held.expires && authority.trusted().skip(1).any(|previous| held.is_signed_by(previous))
+    }
+
     /// Decides which generations of the cluster CA a pod carries once it has loaded its Secret.
     fn decide_carried(&self, identities: &[Identity]) -> Keys {
         let Some(authority) = self.usable_authority() else {
@@ -262,8 +270,10 @@ impl Issuer<'_> {
 
     /// The annotation of a Secret whose keys are elliptic by request. It stays as it is while no key can be replaced.
     fn algorithm_note(&self, present: &Secret) -> Option<(String, String)> {
+        let was_elliptic = present.annotations.contains_key(names::KEY_ALGORITHM);
         let is_elliptic = match self.signer {
-            Some(Err(_)) => present.annotations.contains_key(names::KEY_ALGORITHM),
+            Some(Err(_)) => was_elliptic,
+            Some(Ok(_)) if was_elliptic && self.authority.is_some_and(|ca| ca.awaits_trust(self.now)) => true,
             _ => self.cluster.key_algorithm == Some(KeyAlgorithm::Ecdsa),
         };
         is_elliptic.then(|| (names::KEY_ALGORITHM.to_owned(), KeyAlgorithm::Ecdsa.name().to_owned()))

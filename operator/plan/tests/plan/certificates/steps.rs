@@ -214,3 +214,29 @@ fn a_wrong_certificate_in_a_provided_clients_ca_locks_nobody_out() {
         check_said(&kafka, "the CA cannot be used");
     }
 }
+
+#[test]
+fn a_new_key_of_a_provided_cluster_ca_replaces_no_certificate_before_all_trust_it() {
+    let ((mut namespace, kafka, mut pools), (other, _)) = (cluster(), built(&smallest()));
+    let mut kafka = with(&kafka, "/clusterCa", json!({"generateCertificateAuthority": false}));
+    let mut certificates = other.data(CERTIFICATE);
+    certificates.insert("ca-old.crt".to_owned(), namespace.data(CERTIFICATE)["ca.crt"].clone());
+    for (name, data, annotation) in [
+        (CERTIFICATE, certificates, "strimzi.io/ca-cert-generation"),
+        (KEY, other.data(KEY), "strimzi.io/ca-key-generation"),
+    ] {
+        store(&mut namespace, name, data);
+        namespace.act(&Action::Annotate { key: secret(name), annotation, value: Some("1".to_owned()) });
+    }
+    kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"bootstrap": {"alternativeNames": ["new.example"]}});
+    for pod in namespace.stale.clone() {
+        namespace.reconcile(&mut kafka, &mut pools);
+        namespace.stale.remove(&pod);
+        namespace.load_certificates(&pod);
+        check_mutual_trust(&namespace);
+    }
+    namespace.converge(&mut kafka, &mut pools);
+    let shown = &namespace.keystores["my-cluster-brokers-0"][1];
+    assert!(trusts(&other.data(CERTIFICATE)["ca.crt"], shown));
+    assert!(Certificate::read_all(shown).unwrap()[0].names.contains(&"new.example".parse().unwrap()));
+}
