@@ -65,10 +65,14 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         Some(cluster) => decide(kafka, cluster, inquiry, settings, now, &mut findings),
         None => Plan::default(),
     };
+    let mut renewal = None;
     if !findings.refusals.is_empty() {
         // What runs goes on as it is.
         inquiry.need_no_keys();
-        standing::tell_expiry(kafka, inquiry, now, &mut findings);
+        renewal = standing::decide_renewal(kafka, inquiry, settings, now, &mut findings);
+        if renewal.is_none() {
+            standing::tell_expiry(kafka, inquiry, now, &mut findings);
+        }
         decided = Plan { objects: decided.objects, ..Plan::default() };
     }
     let cluster = cluster.filter(|_| findings.refusals.is_empty());
@@ -88,7 +92,11 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
     let status = status::of_kafka(&report);
     let pool_statuses = status::of_pools(&report, pools);
     let Some(cluster) = cluster else {
-        return Plan { notes, status, pool_statuses, ..standing::plan(kafka, inquiry, settings) };
+        let mut plan = Plan { notes, status, pool_statuses, ..standing::plan(kafka, inquiry, settings) };
+        if let Some(renewal) = renewal {
+            renewal.add_to(&mut plan, inquiry);
+        }
+        return plan;
     };
     Plan {
         // A restart that takes too long is an outage from then on.

@@ -23,6 +23,7 @@
 //! assert_eq!(plan.status["conditions"][0]["reason"], "Creating");
 //! ```
 
+mod accepted;
 mod access;
 mod addresses;
 pub mod binding;

@@ -90,6 +90,8 @@ pub struct Cluster {
     pub users: Option<UserController>,
     /// Fingerprint of what the user asks for.
     pub asked_for: String,
+    /// The resources as text, kept for the time when a later version is refused.
+    pub record: Option<String>,
     /// Whether and how the cluster is founded.
     pub founding: Founding,
 }

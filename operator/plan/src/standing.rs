@@ -1,22 +1,28 @@
-//! Clusters for which nothing is planned, because they are paused or refused. Their brokers run on and their topics are
-//! served all the same, so the plan says where the brokers are.
+//! Clusters whose resource is paused or refused. Their brokers keep running, and their topics and users are still served. The
+//! certificates of a refused cluster are renewed by its [last accepted](crate::accepted) spec.
 
 use ottla_crds::Kafka;
 use ottla_pki::Certificate;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
+use crate::accepted;
 use crate::access;
-use crate::certificates;
+use crate::addresses;
+use crate::certificates::{self, Certificates};
+use crate::difference;
 use crate::document::Document;
 use crate::finding::{Findings, Reason, Subject};
 use crate::hosts;
+use crate::model::{Cluster, UserController};
 use crate::names;
 use crate::object::ObjectKind;
-use crate::plan::Plan;
+use crate::ownership;
+use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::racks;
-use crate::settings::Settings;
+use crate::render;
+use crate::settings::{KeyPattern, Settings};
 use crate::status;
 use crate::validate;
 use crate::world;
@@ -24,7 +30,65 @@ use crate::world;
 /// How long before their expiry a refused cluster tells of its certificates: the default of `renewalDays`.
 const NOTICE_MS: i64 = 30 * 24 * 60 * 60 * 1000;
 
-/// Adds to a refusal that the cluster's certificates expire soon, since nothing is renewed until the resource is corrected.
+/// The certificates of a refused cluster, as its last accepted spec asks for them.
+pub(crate) struct Renewal {
+    cluster: Cluster,
+    certificates: Certificates,
+}
+
+/// Decides about the certificates of a refused cluster. Returns `None` if no accepted spec is known, or if that is refused too.
+pub(crate) fn decide_renewal(
+    kafka: &Kafka,
+    inquiry: &Inquiry<'_>,
+    settings: &Settings,
+    now: Timestamp,
+    findings: &mut Findings,
+) -> Option<Renewal> {
+    if !is_standing(kafka, inquiry) {
+        return None;
+    }
+    let (accepted, pools) = accepted::recall(kafka, inquiry)?;
+    let (cluster, mut found) = validate::validate(&accepted, &Vec::from_iter(&pools), inquiry.world, settings);
+    let mut cluster = cluster?;
+    for (authority, field) in [(&mut cluster.cluster_ca, "clusterCa"), (&mut cluster.clients_ca, "clientsCa")] {
+        // The user may have stored a CA of their own already, which must not be overwritten.
+        authority.is_kept &= kafka.spec[field]["generateCertificateAuthority"] != false;
+    }
+    // Certificates list the addresses of listeners.
+    addresses::decide(&mut cluster, inquiry, now, &mut found);
+    let mut certificates = certificates::decide(&mut cluster, inquiry, now, &mut found);
+    if !found.refusals.is_empty() || !ownership::foreign(&cluster, &certificates.secrets, inquiry).is_empty() {
+        inquiry.need_no_keys();
+        return None;
+    }
+    findings
+        .warnings
+        .extend(found.warnings.into_iter().filter(|warning| warning.reason == Reason::CertificateAuthority));
+    cluster.trusted.clone_from(&certificates.authorities);
+    certificates.secrets.iter_mut().for_each(render::mark);
+    Some(Renewal { cluster, certificates })
+}
+
+impl Renewal {
+    /// Adds the steps that write Secrets and note what pods have loaded. No pod is restarted.
+    pub(crate) fn add_to(self, plan: &mut Plan, inquiry: &Inquiry<'_>) {
+        let Renewal { cluster, certificates } = self;
+        let writes = difference::changes(&certificates.secrets, inquiry.world).actions;
+        let pending = writes.iter().map(Action::target).collect();
+        let loaded = certificates::loaded::decide(&cluster, &certificates, &pending, inquiry);
+        if !writes.is_empty() {
+            // `Progress` needs them to hold a certificate back when its key could not be written.
+            plan.objects = certificates.secrets;
+        }
+        plan.actions.extend(writes.into_iter().chain(loaded.actions));
+        plan.waits.extend(loaded.waits);
+        plan.issued = certificates.issued;
+        plan.again_at = certificates.due_at;
+        status::update_certificates(&mut plan.status, &cluster);
+    }
+}
+
+/// Adds to a refusal that the cluster's certificates expire soon, for a cluster that has no [`Renewal`].
 pub(crate) fn tell_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) {
     if inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name())).is_none() {
         return;
@@ -42,15 +106,9 @@ pub(crate) fn tell_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp, 
 }
 
 /// A plan that changes nothing but the labels and annotations without which pods do not start. It has the address of the brokers and the
-/// controllers of topics and users if the cluster stands, which is told by the service that leads to its brokers: we made it, and it belongs
-/// to this very resource.
+/// controllers of topics and users if the cluster stands.
 pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) -> Plan {
-    let key = ObjectKind::Service.named(names::bootstrap_service(kafka.name()));
-    let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
-    let service = inquiry.world.get(&key);
-    // Strimzi's has the same name and the same owner.
-    let is_ours = |body: &&Value| world::is_marked_ours(body, kafka.name()) && world::is_owned_by(body, uid);
-    if service.filter(is_ours).is_none_or(world::is_terminating) {
+    if !is_standing(kafka, inquiry) {
         return Plan::default();
     }
     let document = Document::new("spec", &kafka.spec);
@@ -60,8 +118,31 @@ pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) ->
         actions,
         access: Some(access::to_cluster(kafka.name(), kafka.namespace(), inquiry)),
         topics: validate::topics(kafka, &document.place(), settings, &mut Findings::default()),
-        users: validate::users(kafka, &document.place(), settings, &mut Findings::default()),
+        users: users(kafka, inquiry, settings),
         ..Plan::default()
+    }
+}
+
+/// Returns whether this operator has made the bootstrap Service for this very resource.
+fn is_standing(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
+    let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
+    let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
+    // Strimzi's has the same name and the same owner.
+    let is_ours = |body: &Value| world::is_marked_ours(body, kafka.name()) && world::is_owned_by(body, uid);
+    service.is_some_and(|body| is_ours(body) && !world::is_terminating(body))
+}
+
+/// Returns the controller of users by the last accepted spec. If that is unknown, users are served but none is removed.
+fn users(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) -> Option<UserController> {
+    let read = |kafka: &Kafka| {
+        validate::users(kafka, &Document::new("spec", &kafka.spec).place(), settings, &mut Findings::default())
+    };
+    match accepted::recall(kafka, inquiry) {
+        Some((accepted, _)) => read(&accepted),
+        None => Some(UserController {
+            ignored: KeyPattern::read(".*").expect("it is a regular expression"),
+            ..read(kafka)?
+        }),
     }
 }
 

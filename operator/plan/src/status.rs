@@ -424,6 +424,17 @@ fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<String, Val
     status.insert("registeredNodeIds".to_owned(), json!(ids));
 }
 
+/// Updates the certificates of the listeners in a status, and nothing else. KafkaAccess resources take them from there.
+pub(crate) fn update_certificates(status: &mut Value, cluster: &Cluster) {
+    for shown in status.get_mut("listeners").and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some(listener) =
+            cluster.listeners.iter().find(|listener| listener.has_tls && shown["name"] == listener.name)
+        {
+            shown["certificates"] = json!(certificates(cluster, listener));
+        }
+    }
+}
+
 /// The certificates by which clients know the brokers at a listener: those of authorities, or the user's own.
 fn certificates(cluster: &Cluster, listener: &Listener) -> Vec<String> {
     match listener.own_certificate.as_ref().and_then(|own| own.identity.as_ref()) {

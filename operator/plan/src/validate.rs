@@ -32,6 +32,7 @@ pub(crate) use nodes::{pools_of, present_roles};
 pub(crate) use template::metadata;
 pub(crate) use users::read as users;
 
+use crate::accepted;
 use crate::document::{Document, Place};
 use crate::finding::{Findings, Reason, Subject};
 use crate::fingerprint;
@@ -147,6 +148,7 @@ fn read(
     let broker_count = nodes::broker_count(&part, pools);
     let asked: Vec<Value> = pools.iter().map(|pool| json!([pool.spec, pool.metadata.labels])).collect();
     let asked_for = fingerprint::of_value(&json!([kafka.spec, kafka.metadata.labels, asked]));
+    let record = accepted::record(kafka, pools);
     let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
     let founding = founding::decide(kafka, &mut pools, world, findings);
     let mut listeners = listeners::read(&part, &pools, &world.ground, findings);
@@ -182,6 +184,7 @@ fn read(
         topics: topics(kafka, spec, settings, findings),
         users: users(kafka, spec, settings, findings),
         asked_for,
+        record,
         founding,
         pools,
         departing: Vec::new(),

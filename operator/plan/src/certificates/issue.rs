@@ -9,6 +9,7 @@ use ottla_pki::{Authority, Carried, Certificate, Due, Fault, Identity, KeySize, 
 use ottla_vocabulary::Timestamp;
 
 use super::{Certificates, Known, algorithm, cert_manager, complaint, remembered, stored, upkeep};
+use crate::accepted;
 use crate::addresses;
 use crate::finding::{Findings, Reason, Subject};
 use crate::ground;
@@ -186,6 +187,7 @@ impl Issuer<'_> {
         let trusted = truststore.as_ref().map(|(_, text)| Certificate::read_all(text).unwrap_or_default());
         certificates.authorities = trusted.iter().flatten().map(Certificate::pem).collect();
         secret.data.extend(truststore);
+        secret.data.extend(self.cluster.record.clone().map(|text| (accepted::ENTRY.to_owned(), text.into_bytes())));
         secret.annotations.extend(self.algorithm_note(&present));
         secret.annotations.extend(cert_manager::remember(&certificates.requests, &present, self.inquiry));
         secret

@@ -4,6 +4,7 @@
 mod algorithm;
 mod bad_input;
 mod cert_manager;
+mod refused;
 mod steps;
 
 use std::collections::BTreeMap;

@@ -342,11 +342,3 @@ fn what_is_not_understood_of_a_listener_opens_nothing() {
         ["spec.kafka.authorisation is not a field of Kafka: did you mean authorization?"]
     );
 }
-
-#[test]
-fn a_refused_cluster_tells_when_its_certificates_are_about_to_expire() {
-    let (world, wrong) =
-        (standing(&smallest(), &[]), crate::support::with(&smallest(), "/kafka/replicas", json!("many")));
-    let tells = |plan: Plan| messages(&plan.status).concat().contains("no certificate is renewed until");
-    assert!(!tells(plan_in(&world, &wrong, &[])) && tells(plan_later(&world, &wrong)));
-}

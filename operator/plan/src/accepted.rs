@@ -1,0 +1,54 @@
+//! The last accepted version of a Kafka resource and its pools. Certificates and users follow it while a later version is refused.
+//!
+//! It is an entry of the operator's Secret, because a spec may contain passwords. See decision 0040.
+
+use std::collections::BTreeMap;
+
+use ottla_crds::{Kafka, KafkaNodePool};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::certificates;
+use crate::names::{self, Keys};
+use crate::question::Inquiry;
+
+/// The entry of the Secret.
+pub(crate) const ENTRY: &str = "accepted.json";
+/// A larger record is not kept: a Secret holds 1 MiB, and the certificates have to fit.
+const BYTES_MAX: usize = 512 * 1024;
+/// The annotations that certificates depend on.
+const ANNOTATIONS: [&str; 2] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS];
+
+/// Later releases read this, so a new field needs a default.
+#[derive(Serialize, Deserialize)]
+struct Record {
+    labels: Option<Keys>,
+    annotations: Keys,
+    spec: Value,
+    /// The specs of the pools, by name.
+    pools: BTreeMap<String, Value>,
+}
+
+/// Returns the text that [`recall`] reads, unless it is too large.
+pub(crate) fn record(kafka: &Kafka, pools: &[&KafkaNodePool]) -> Option<String> {
+    let annotation = |key: &str| Some((key.to_owned(), kafka.annotation(key)?.to_owned()));
+    let record = Record {
+        labels: kafka.metadata.labels.clone(),
+        annotations: ANNOTATIONS.into_iter().filter_map(annotation).collect(),
+        spec: kafka.spec.clone(),
+        pools: pools.iter().map(|pool| (pool.name().to_owned(), pool.spec.clone())).collect(),
+    };
+    serde_json::to_string(&record).ok().filter(|text| text.len() <= BYTES_MAX)
+}
+
+/// Returns the resource and its pools as they were last accepted, with the present status.
+pub(crate) fn recall(kafka: &Kafka, inquiry: &Inquiry<'_>) -> Option<(Kafka, Vec<KafkaNodePool>)> {
+    let secret = certificates::stored(inquiry, &names::operator_certificates(kafka.name()))?.ok()?;
+    let record: Record = serde_json::from_slice(secret.data.get(ENTRY)?).ok()?;
+    let mut accepted = kafka.clone();
+    accepted.metadata.labels = record.labels;
+    accepted.metadata.annotations = Some(record.annotations);
+    accepted.spec = record.spec;
+    let pools = record.pools.into_iter().map(|(name, spec)| KafkaNodePool::new(kafka.namespace(), &name, spec));
+    Some((accepted, pools.collect()))
+}
