@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_authorization::Rule;
+use ottla_authorization::{Permission, Rule};
 use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::admin::credentials::NewCredential;
 use ottla_client::{Admin, ClientError};
@@ -82,7 +82,8 @@ impl KnownUsers {
         (change != UserChange::default()).then_some(change)
     }
 
-    /// Has the brokers change users. What is refused for one user stops none of the others; its other changes may have been made.
+    /// Has the brokers change users. What is refused for one user stops none of the others; that user still loses
+    /// revoked rights, but gains none that neither its old nor its new rules give (decision 0040).
     ///
     /// # Errors
     /// When the brokers do not answer. What was changed until then is not known, so users have to be read again.
@@ -92,11 +93,29 @@ impl KnownUsers {
         changes: &BTreeMap<String, UserChange>,
     ) -> Result<Refused, ClientError> {
         let mut refused = Refused::new();
-        let rules = |part: fn(&UserChange) -> &BTreeSet<Rule>| -> Vec<(&String, &Rule)> {
-            changes.iter().flat_map(|(name, change)| part(change).iter().map(move |rule| (name, rule))).collect()
-        };
         // New rules first: nobody is without a right in between that both the old and the new rules give.
-        for part in rules(|change| &change.create).chunks(RULES_MAX) {
+        let denials = select(changes, Permission::Deny, |_, change| Some(&change.create));
+        self.create(admin, &denials, &mut refused).await?;
+        let grants =
+            select(changes, Permission::Allow, |name, change| (!refused.contains_key(name)).then_some(&change.create));
+        self.create(admin, &grants, &mut refused).await?;
+        let revoked = select(changes, Permission::Allow, |_, change| Some(&change.delete));
+        self.delete(admin, &revoked, &mut refused).await?;
+        let lifted =
+            select(changes, Permission::Deny, |name, change| (!refused.contains_key(name)).then_some(&change.delete));
+        self.delete(admin, &lifted, &mut refused).await?;
+        let of_passwords = self.change_passwords(admin, changes, &refused).await?;
+        refused.extend(of_passwords);
+        Ok(refused)
+    }
+
+    async fn create(
+        &mut self,
+        admin: &mut Admin,
+        rules: &[(&String, &Rule)],
+        refused: &mut Refused,
+    ) -> Result<(), ClientError> {
+        for part in rules.chunks(RULES_MAX) {
             let new: Vec<Rule> = part.iter().map(|(_, rule)| (*rule).clone()).collect();
             for ((name, rule), answer) in part.iter().zip(admin.create_acls(&new).await?) {
                 match answer {
@@ -105,7 +124,16 @@ impl KnownUsers {
                 }
             }
         }
-        for part in rules(|change| &change.delete).chunks(RULES_MAX) {
+        Ok(())
+    }
+
+    async fn delete(
+        &mut self,
+        admin: &mut Admin,
+        rules: &[(&String, &Rule)],
+        refused: &mut Refused,
+    ) -> Result<(), ClientError> {
+        for part in rules.chunks(RULES_MAX) {
             let old: Vec<_> = part.iter().map(|(_, rule)| exactly(rule)).collect();
             for ((name, rule), answer) in part.iter().zip(admin.delete_acls(&old).await?) {
                 match answer {
@@ -114,18 +142,20 @@ impl KnownUsers {
                 }
             }
         }
-        refused.extend(self.change_passwords(admin, changes).await?);
-        Ok(refused)
+        Ok(())
     }
 
     async fn change_passwords(
         &mut self,
         admin: &mut Admin,
         changes: &BTreeMap<String, UserChange>,
+        refused: &Refused,
     ) -> Result<Refused, ClientError> {
         let (mut set, mut delete) = (Vec::new(), Vec::new());
         for (name, change) in changes {
             match &change.password {
+                // The Secret of a refused user is not written, so its clients would not learn the new password.
+                Some(PasswordChange::Set { .. }) if refused.contains_key(name) => {}
                 Some(PasswordChange::Set { password, salt }) => {
                     set.push(NewCredential::new(name, MECHANISM, password, salt.clone().into_bytes()));
                     // Each takes milliseconds.
@@ -169,6 +199,18 @@ impl KnownUsers {
             }
         }
     }
+}
+
+/// Returns the rules with one permission from a part of each change, with the names of their users.
+fn select<'a>(
+    changes: &'a BTreeMap<String, UserChange>,
+    permission: Permission,
+    part: impl Fn(&str, &'a UserChange) -> Option<&'a BTreeSet<Rule>>,
+) -> Vec<(&'a String, &'a Rule)> {
+    let rules = changes
+        .iter()
+        .flat_map(|(name, change)| part(name, change).into_iter().flatten().map(move |rule| (name, rule)));
+    rules.filter(|(_, rule)| rule.permission == permission).collect()
 }
 
 fn by_name(found: Vec<Rule>) -> BTreeMap<String, BTreeSet<Rule>> {

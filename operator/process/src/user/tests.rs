@@ -189,3 +189,20 @@ async fn acls_stay_where_the_operator_does_not_manage_them() {
     assert_eq!(principals(&broker), ["User:stray"]);
     assert!(!broker.state().passwords.contains_key("stray"));
 }
+
+#[tokio::test]
+async fn a_refused_rule_widens_no_rights_and_changes_no_password() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    let held = |topic: &str| ("User:alice".to_owned(), topic.to_owned());
+    broker.state().rules.extend(["kept", "revoked", "denied-old"].map(held));
+    broker.state().passwords.insert("alice".to_owned(), b"old".to_vec());
+    broker.state().refused = Some("denied-new");
+    let rule = |kind: &str, topic: &str| json!({"type": kind, "resource": {"type": "topic", "name": topic}, "operation": "Read"});
+    let mut alice = spec("scram-sha-512");
+    alice["spec"]["authorization"]["acls"] =
+        json!([rule("allow", "kept"), rule("allow", "*"), rule("deny", "denied-new")]);
+    server.state().apply("alice", &alice);
+    operate(&server, &broker, server.until(|state| state.resources["alice"]["status"].is_object())).await;
+    assert_eq!(broker.state().rules, BTreeSet::from(["kept", "denied-old"].map(held)));
+    assert_eq!(broker.state().passwords["alice"], b"old");
+}

@@ -37,13 +37,13 @@ pub(super) struct Broker {
 /// What the broker has.
 #[derive(Default)]
 pub(super) struct State {
-    /// Names of topics that principals may read.
+    /// Names of topics that principals may read, or may not if the name begins with `denied`.
     pub(super) rules: BTreeSet<(String, String)>,
     /// The salted passwords of users.
     pub(super) passwords: BTreeMap<String, Vec<u8>>,
     /// The requests, in their order.
     pub(super) requests: Vec<ApiKey>,
-    /// The principal for which rules are refused.
+    /// The principal or topic for which rules are refused.
     pub(super) refused: Option<&'static str>,
 }
 
@@ -92,7 +92,7 @@ impl State {
             ApiKey::CreateAcls => {
                 let request = CreateAclsRequest::read(&mut reader, version).unwrap();
                 let results = request.creations.iter().map(|new| {
-                    if self.refused == Some(&*new.principal) {
+                    if self.refused.is_some_and(|name| name == new.principal || name == new.resource_name) {
                         return AclCreationResult {
                             error_code: ErrorCode::InvalidRequest.into(),
                             ..Default::default()
@@ -155,7 +155,7 @@ impl State {
                 principal: principal.clone().into(),
                 host: "*".into(),
                 operation: 3,
-                permission_type: 3,
+                permission_type: if topic.starts_with("denied") { 2 } else { 3 },
             }]
             .into(),
         };
