@@ -9,12 +9,16 @@ use ottla_client::admin::credentials::NewCredential;
 use ottla_client::{Admin, ClientError};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{PasswordChange, UserChange, name_of};
-use ottla_vocabulary::ScramMechanism;
+use ottla_vocabulary::{ScramMechanism, Secret};
 use ottla_wire::ErrorCode;
 
 /// As many rules are created or deleted with one request. Controllers write the records of a request as one batch, which Kafka limits to
 /// 10,000.
 const RULES_MAX: usize = 1000;
+
+/// The number of users of a cluster whose credentials are computed at once. Each takes milliseconds on a thread that also resolves names,
+/// so the queue has to stay short.
+pub const COMPUTED_MAX: usize = 4;
 
 /// The mechanism of users' passwords. Passwords for others are not the operator's.
 const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
@@ -157,9 +161,7 @@ impl KnownUsers {
                 // The Secret of a refused user is not written, so its clients would not learn the new password.
                 Some(PasswordChange::Set { .. }) if refused.contains_key(name) => {}
                 Some(PasswordChange::Set { password, salt }) => {
-                    set.push(NewCredential::new(name, MECHANISM, password, salt.clone().into_bytes()));
-                    // Each takes milliseconds.
-                    tokio::task::yield_now().await;
+                    set.push((name, password, salt));
                 }
                 Some(PasswordChange::Delete) => delete.push((name.as_str(), MECHANISM)),
                 None => {}
@@ -168,6 +170,7 @@ impl KnownUsers {
         if set.is_empty() && delete.is_empty() {
             return Ok(Refused::new());
         }
+        let set = derive(&set).await;
         let mut answers = admin.alter_scram_credentials(&set, &delete).await?;
         let is_gone =
             |error: &ClientError| matches!(error, ClientError::Refused { code: ErrorCode::ResourceNotFound, .. });
@@ -199,6 +202,22 @@ impl KnownUsers {
             }
         }
     }
+}
+
+/// Derives credentials from names, passwords and salts, on several threads.
+async fn derive(passwords: &[(&String, &Secret, &String)]) -> Vec<NewCredential> {
+    let mut credentials = Vec::new();
+    for part in passwords.chunks(COMPUTED_MAX) {
+        let mut running = Vec::new();
+        for &(name, password, salt) in part {
+            let (name, password, salt) = (name.clone(), password.clone(), salt.clone().into_bytes());
+            running.push(tokio::task::spawn_blocking(move || NewCredential::new(&name, MECHANISM, &password, salt)));
+        }
+        for credential in running {
+            credentials.push(credential.await.expect("hashing a password does not panic"));
+        }
+    }
+    credentials
 }
 
 /// Returns the rules with one permission from a part of each change, with the names of their users.

@@ -77,7 +77,7 @@ fn main() -> Result<ExitCode> {
             // One thread: the operator waits nearly always, and each further thread costs memory.
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
-                // Names are resolved there, nothing else.
+                // They resolve names, and compute the credentials of users.
                 .max_blocking_threads(4)
                 .build()
                 .context("start the runtime")?;

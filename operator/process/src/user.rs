@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
 use kube::Resource;
-use ottla_administration::users::{KnownUsers, Refused};
+use ottla_administration::users::{COMPUTED_MAX, KnownUsers, Refused};
 use ottla_client::ClientError;
 use ottla_crds::resource::OfKafkaUser;
 use ottla_crds::{KafkaUser, Kind};
@@ -20,7 +20,7 @@ use ottla_plan::model::UserController;
 use ottla_plan::users::{
     Circumstances, ClientsCa, Fresh, ObservedUser, UserChange, UserPlan, plan_user, secrets, user_failed, user_unserved,
 };
-use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED};
+use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED, Settings};
 use serde_json::Value;
 
 use crate::clusters::{Clusters, Key, Link, Part};
@@ -70,6 +70,13 @@ struct Task {
     secrets: Result<[Option<Object>; 2], Error>,
 }
 
+/// The [`Circumstances`] of a batch, in a form that threads can share.
+struct Common {
+    controller: UserController,
+    clients_ca: ClientsCa,
+    settings: Settings,
+}
+
 /// The result of planning for a user, before anything is written.
 enum Outcome {
     Planned(Box<UserPlan>),
@@ -106,9 +113,12 @@ impl Care for Users {
         let tasks = stream::iter(members).map(|member| self.task(member, controller)).buffered(WRITES_MAX);
         let tasks: Vec<Task> = tasks.collect().await;
         let clients_ca = self.clients_ca(&key.1, link, controller, &tasks).await;
-        let settings = &self.context.settings.plan;
-        let around = Circumstances { controller, clients_ca: &clients_ca, settings, fresh: Fresh::RANDOM };
-        match self.control(&key, link, &mut memory, &tasks, &around).await {
+        let common = Arc::new(Common {
+            controller: controller.clone(),
+            clients_ca,
+            settings: self.context.settings.plan.clone(),
+        });
+        match self.control(&key, link, &mut memory, &tasks, &common).await {
             Ok(outcomes) => {
                 let written = tasks.into_iter().zip(outcomes);
                 let written = written.map(|(task, outcome)| self.conclude(task, outcome, interval, began));
@@ -170,7 +180,7 @@ impl Users {
         link: &Link,
         memory: &mut Memory,
         tasks: &[Task],
-        around: &Circumstances<'_>,
+        common: &Arc<Common>,
     ) -> Result<Vec<Outcome>, Unreached> {
         let Memory { connection, known: memory } = memory;
         let admin = connection.open(&link.access).await?;
@@ -180,9 +190,10 @@ impl Users {
                 Some(kept) => kept,
                 None => (Instant::now(), KnownUsers::read(admin).await?),
             };
-            let (mut plans, mut changes) = (Vec::new(), self.farewells(key, &known, around.controller));
-            for task in tasks {
-                let mut plan = plan(task, &known, around);
+            let planned = stream::iter(tasks).map(|task| plan(task, &known, Arc::clone(common)));
+            let mut plans: Vec<UserPlan> = planned.buffered(COMPUTED_MAX).collect().await;
+            let mut changes = self.farewells(key, &known, &common.controller);
+            for (task, plan) in tasks.iter().zip(&mut plans) {
                 let change = std::mem::take(&mut plan.change);
                 if change != UserChange::default() {
                     let (created, deleted) = (change.create.len(), change.delete.len());
@@ -191,9 +202,6 @@ impl Users {
                     tracing::info!(%user, rules_created = created, rules_deleted = deleted, password = has_password, "change a user");
                     changes.insert(task.user.name().to_owned(), change);
                 }
-                plans.push(plan);
-                // Certificates take milliseconds to sign.
-                tokio::task::yield_now().await;
             }
             let refused = if changes.is_empty() { Refused::new() } else { known.change(admin, &changes).await? };
             *memory = Some((read_at, known)).filter(|_| refused.is_empty());
@@ -333,21 +341,27 @@ impl Users {
     }
 }
 
-/// Plans for a user. One that cannot be read gets nothing but a status.
-fn plan(task: &Task, known: &KnownUsers, around: &Circumstances<'_>) -> UserPlan {
+/// Plans for a user on another thread, since signing a certificate takes milliseconds. A user that cannot be read gets only a status.
+async fn plan(task: &Task, known: &KnownUsers, common: Arc<Common>) -> UserPlan {
     let name = task.user.name();
     if !task.glimpse.is_whole() {
         let status = user_failed(&task.user, "spec is nested too deeply to be read", now());
         return UserPlan { status: Some(status), ..UserPlan::default() };
     }
-    let Ok([secret, own_password]) = &task.secrets else { return UserPlan::default() };
-    let observed = ObservedUser {
-        secret: secret.as_ref(),
-        own_password: own_password.as_ref(),
-        rules: known.rules(name),
-        has_password: known.has_password(name),
-    };
-    plan_user(&task.user, observed, around, now())
+    let Ok([secret, own_password]) = task.secrets.as_ref().cloned() else { return UserPlan::default() };
+    let (user, rules) = (task.user.clone(), known.rules(name).cloned());
+    let has_password = known.has_password(name).map_err(str::to_owned);
+    let planned = tokio::task::spawn_blocking(move || {
+        let observed = ObservedUser {
+            secret: secret.as_ref(),
+            own_password: own_password.as_ref(),
+            rules: rules.as_ref(),
+            has_password: has_password.as_ref().copied().map_err(String::as_str),
+        };
+        let Common { controller, clients_ca, settings } = &*common;
+        plan_user(&user, observed, &Circumstances { controller, clients_ca, settings, fresh: Fresh::RANDOM }, now())
+    });
+    planned.await.expect("planning does not panic")
 }
 
 #[cfg(test)]
