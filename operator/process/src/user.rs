@@ -61,6 +61,8 @@ struct Users {
 struct Memory {
     connection: Connection,
     known: Option<(Instant, KnownUsers)>,
+    /// Whether the last pass removed as many users as it may, so that the next one should follow soon.
+    has_more_farewells: bool,
 }
 
 /// A user that is due, with its Secret and the one that has a password of the user's choice.
@@ -123,7 +125,8 @@ impl Care for Users {
                 let written = tasks.into_iter().zip(outcomes);
                 let written = written.map(|(task, outcome)| self.conclude(task, outcome, interval, began));
                 let next = stream::iter(written).buffer_unordered(WRITES_MAX).collect().await;
-                done(memory, next, Some(interval))
+                let again = if memory.has_more_farewells { INTERVAL_MIN } else { interval };
+                done(memory, next, Some(again))
             }
             Err(unreached) => {
                 memory.known = None;
@@ -182,7 +185,7 @@ impl Users {
         tasks: &[Task],
         common: &Arc<Common>,
     ) -> Result<Vec<Outcome>, Unreached> {
-        let Memory { connection, known: memory } = memory;
+        let Memory { connection, known: memory, has_more_farewells } = memory;
         let admin = connection.open(&link.access).await?;
         let worked = async {
             let kept = memory.take().filter(|(read_at, _)| read_at.elapsed() < KNOWN_MAX);
@@ -193,6 +196,7 @@ impl Users {
             let planned = stream::iter(tasks).map(|task| plan(task, &known, Arc::clone(common)));
             let mut plans: Vec<UserPlan> = planned.buffered(COMPUTED_MAX).collect().await;
             let mut changes = self.farewells(key, &known, &common.controller);
+            let is_full = changes.len() == FAREWELLS_MAX;
             for (task, plan) in tasks.iter().zip(&mut plans) {
                 let change = std::mem::take(&mut plan.change);
                 if change != UserChange::default() {
@@ -204,6 +208,7 @@ impl Users {
                 }
             }
             let refused = if changes.is_empty() { Refused::new() } else { known.change(admin, &changes).await? };
+            *has_more_farewells = is_full && refused.len() < FAREWELLS_MAX;
             *memory = Some((read_at, known)).filter(|_| refused.is_empty());
             Ok::<_, ClientError>((plans, refused))
         };

@@ -206,3 +206,15 @@ async fn a_refused_rule_widens_no_rights_and_changes_no_password() {
     assert_eq!(broker.state().rules, BTreeSet::from(["kept", "denied-old"].map(held)));
     assert_eq!(broker.state().passwords["alice"], b"old");
 }
+
+#[tokio::test]
+async fn users_beyond_the_limit_of_one_pass_are_removed_without_waiting_for_the_interval() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    broker.state().passwords.extend((0..=FAREWELLS_MAX).map(|number| (format!("user-{number}"), Vec::new())));
+    operate(&server, &broker, async {
+        while !broker.state().passwords.is_empty() {
+            tokio::task::yield_now().await;
+        }
+    })
+    .await;
+}
