@@ -180,6 +180,9 @@ fn look_at_pool<'a>(
     if !world.get(&wanted.key).is_some_and(is_observed) {
         if !is_changing {
             roll.waits.push(Wait::StatefulSetObserved(wanted.key.name.clone()));
+        } else {
+            // A node that is down holds back restarts in other pools, also while its StatefulSet is being replaced.
+            roll.waits.extend(pool.nodes.iter().take(pool.started).filter_map(|node| outage(node, world)));
         }
         return Vec::new();
     }
@@ -189,19 +192,13 @@ fn look_at_pool<'a>(
     // Pods get an added volume in their order, and none while the old volumes are needed once more: see `widen`.
     let mut is_behind = pool.storage_now != pool.storage;
     for node in pool.nodes.iter().take(pool.started) {
-        let pod = match world.named(ObjectKind::Pod, &node.pod) {
-            None => {
-                roll.waits.push(Wait::PodCreated(node.pod.clone()));
-                continue;
-            }
-            Some(pod) if world::is_terminating(pod) => {
-                roll.waits.push(Wait::PodGone(node.pod.clone()));
-                continue;
-            }
-            Some(pod) => pod,
+        let Some(pod) = world.named(ObjectKind::Pod, &node.pod) else {
+            roll.waits.push(Wait::PodCreated(node.pod.clone()));
+            continue;
         };
-        if !world::is_ready(pod) {
-            roll.waits.push(Wait::PodReady(node.pod.clone(), why_not_ready(pod)));
+        roll.waits.extend(outage(node, world));
+        if world::is_terminating(pod) {
+            continue;
         }
         let is_lacking = widen::lacks_volume(pool, pod);
         let is_next = !(is_lacking && is_behind);
@@ -224,6 +221,15 @@ fn look_at_pool<'a>(
         }
     }
     due
+}
+
+/// Returns the wait for a pod that exists and does not serve.
+fn outage(node: &Node, world: &World) -> Option<Wait> {
+    let pod = world.named(ObjectKind::Pod, &node.pod)?;
+    if world::is_terminating(pod) {
+        return Some(Wait::PodGone(node.pod.clone()));
+    }
+    (!world::is_ready(pod)).then(|| Wait::PodReady(node.pod.clone(), why_not_ready(pod)))
 }
 
 /// A request to restart a whole pool is handed on to its pods, and taken back once every pod has it: a pod's request goes with

@@ -7,7 +7,7 @@ use ottla_plan::{Action, ObjectKind, Plan, Settings};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, built, labelled, messages, smallest, state, with, write};
+use crate::support::{Namespace, built, built_of, labelled, messages, pool, smallest, state, with, write};
 
 const ADDRESS: &str = "my-cluster-kafka-0.my-cluster-kafka-brokers.streams.svc:9091";
 
@@ -284,4 +284,16 @@ fn no_controller_is_restarted_while_the_others_are_no_majority_and_the_active_on
     let restarted =
         steps.filter(|action| matches!(action, Action::RestartPod { .. })).map(|action| action.target().name);
     assert_eq!(restarted.collect::<Vec<_>>(), ["my-cluster-kafka-2", "my-cluster-kafka-0"]);
+}
+
+#[test]
+fn a_node_that_is_down_holds_back_other_pools_while_its_stateful_set_is_replaced() {
+    let mut pools = [pool("a", 1, &json!(["controller", "broker"])), pool("b", 1, &json!(["broker"]))];
+    let (mut namespace, kafka) = built_of(&mut pools);
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-a-0"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    namespace.act(&Action::Annotate { key, annotation, value: Some("true".to_owned()) });
+    namespace.world.remove(&ObjectKind::StatefulSet.named("my-cluster-b")).unwrap();
+    assert_eq!(restarts(&[namespace.plan(&kafka, &pools)]), 1);
+    namespace.unsettle("my-cluster-b-1");
+    assert_eq!(restarts(&[namespace.plan(&kafka, &pools)]), 0);
 }
