@@ -1,4 +1,5 @@
 //! Compares the permissions that the chart grants with the requests that the operator makes, and with an upper bound.
+//! The same resources provoke the events that are searched for secrets.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -85,22 +86,28 @@ fn create_leftovers(server: &Kubectl, namespace: &str) {
     }
 }
 
-#[test]
-fn the_operator_uses_the_permissions_that_it_is_granted_and_no_others() {
-    let server = api_server();
+/// Applies the resources in a new namespace, and starts an operator for it.
+fn start(server: &Kubectl, name: &str) -> (String, Operator) {
     server.define_routes();
-    let namespace = server.namespace("permissions");
+    let namespace = server.namespace(name);
     for mut document in documents(&checkout().join("tests/kubernetes/tests/permissions/resources.yaml")) {
         document["metadata"]["namespace"] = json!(namespace);
         server.apply(&document);
     }
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
     let operator = Operator::start(&kubeconfig, &namespace, &[("STRIMZI_LOG_LEVEL", "info,kube_client=debug")]);
-    let patch = |target: &[&str], patch: Value| {
-        server.run(
-            &[&["--namespace", &namespace, "patch", "--type=merge", "--patch", &patch.to_string()], target].concat(),
-        );
-    };
+    (namespace, operator)
+}
+
+fn merge(server: &Kubectl, namespace: &str, target: &[&str], patch: &Value) {
+    server.run(&[&["--namespace", namespace, "patch", "--type=merge", "--patch", &patch.to_string()], target].concat());
+}
+
+#[test]
+fn the_operator_uses_the_permissions_that_it_is_granted_and_no_others() {
+    let server = api_server();
+    let (namespace, operator) = start(server, "permissions");
+    let patch = |target: &[&str], patch: Value| merge(server, &namespace, target, &patch);
     eventually("the binding is ready", || {
         server.get(&namespace, "kafkaaccess", "app")["status"]["binding"].is_object()
     });
@@ -155,4 +162,58 @@ fn the_chart_grants_nothing_that_leads_out_of_a_namespace() {
         "create pods",
     ];
     assert_eq!(granted(|_| true).iter().find(|each| forbidden.iter().any(|word| each.contains(word))), None);
+}
+
+/// Returns a piece of each private key of the cluster, both as text and as a Secret encodes it.
+fn pieces_of_keys(server: &Kubectl, namespace: &str) -> Vec<String> {
+    let pieces = |(name, entry): (&str, &str)| {
+        let (text, secret) =
+            (server.secret_entry(namespace, name, entry).unwrap(), server.get(namespace, "secret", name));
+        [text.lines().nth(2).unwrap().to_owned(), secret["data"][entry].as_str().unwrap()[120..160].to_owned()]
+    };
+    let keys = [
+        ("c-cluster-ca", "ca.key"),
+        ("c-clients-ca", "ca.key"),
+        ("c-a-node-certs", "c-a-0.pem"),
+        ("c-cluster-operator-certs", "cluster-operator.key"),
+    ];
+    keys.into_iter().flat_map(pieces).collect()
+}
+
+#[test]
+fn events_of_restarts_and_refused_writes_reveal_no_secret() {
+    let server = api_server();
+    let (namespace, operator) = start(server, "events");
+    let patch = |target: &[&str], patch: Value| merge(server, &namespace, target, &patch);
+    let events = || server.run(&["--namespace", &namespace, "get", "events", "--output=json"]);
+    eventually("the StatefulSet exists", || {
+        server.try_run(&["--namespace", &namespace, "get", "statefulset/c-a"], "").is_ok()
+    });
+    create_node(server, &namespace);
+    let jaas = r#"org.apache.kafka.common.security.plain.PlainLoginModule required user_a="marked-password";"#;
+    let config = json!({"sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": jaas});
+    let authentication = json!({"type": "custom", "sasl": true, "listenerConfig": config});
+    let marked = json!({
+        "listeners": [{"name": "plain", "port": 9092, "type": "internal", "tls": false, "authentication": authentication}],
+        "config": {"delegation.token.secret.key": "marked-token-key", "ssl.keystore.password": "marked-forbidden"},
+        "template": {"kafkaContainer": {"env": [{"name": "API_KEY", "value": "marked-variable"}]}},
+    });
+    patch(&["kafka/c"], json!({"spec": {"kafka": marked}}));
+    eventually("a restart is reported", || {
+        let generation = server.get(&namespace, "statefulset", "c-a")["metadata"]["generation"].clone();
+        patch(&["statefulset/c-a", "--subresource=status"], json!({"status": {"observedGeneration": generation}}));
+        events().contains("was restarted")
+    });
+
+    // The API server refuses the next write of a Secret with a key and the marked spec, and the event quotes its answer.
+    patch(&["secret/c-cluster-operator-certs"], json!({"immutable": true}));
+    patch(&["kafka/c"], json!({"spec": {"kafka": {"config": {"delegation.token.secret.key": "marked-other-key"}}}}));
+    eventually("the refusal is reported", || events().contains("Secret c-cluster-operator-certs: "));
+
+    let secrets = [pieces_of_keys(server, &namespace), vec!["marked-".to_owned()]].concat();
+    for text in [events(), server.get(&namespace, "kafka", "c")["status"].to_string(), operator.log()] {
+        assert_eq!(text.lines().find(|line| secrets.iter().any(|secret| line.contains(secret))), None);
+    }
+    // Other tests serve all namespaces, and would keep failing on this cluster.
+    server.run(&["--namespace", &namespace, "delete", "kafka/c"]);
 }
