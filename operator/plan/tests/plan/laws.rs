@@ -59,9 +59,16 @@ fn effective(plan: &Plan) -> Vec<Object> {
                 *text = kept.map(|(key, value)| format!("{key}={value}\n")).collect::<String>().into();
             }
         }
+        // A copy of the spec differs whether or not a field has any effect.
+        body.get_mut("data").and_then(Value::as_object_mut).map(|data| data.remove("accepted.json"));
         for place in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
             if let Some(annotations) = body.pointer_mut(place).and_then(Value::as_object_mut) {
-                let derived = ["ottla.io/applied", "strimzi.io/configuration-hash", "strimzi.io/revision"];
+                let derived = [
+                    "ottla.io/applied",
+                    "ottla.io/template-origin",
+                    "strimzi.io/configuration-hash",
+                    "strimzi.io/revision",
+                ];
                 annotations.retain(|key, _| !derived.contains(&key.as_str()));
             }
         }
@@ -74,6 +81,7 @@ fn shows(plan: &Plan, base: &Plan, leaf: &Leaf) -> bool {
     let has_changed = !plan.objects.is_empty()
         && (effective(plan) != effective(base)
             || plan.topics != base.topics
+            || plan.users != base.users
             || plan.access != base.access
             || plan.again_at != base.again_at
             || plan.questions != base.questions);
