@@ -6,6 +6,7 @@ use crate::catalogue;
 use crate::error::Complaint;
 use crate::key::Update;
 use crate::layers::{bare_key, listener_key};
+use crate::ottla;
 use crate::properties::Properties;
 
 /// Whom a dynamic broker configuration is for.
@@ -61,7 +62,9 @@ fn none(offenders: &[&str], rule: &str) -> Result<(), Complaint> {
 }
 
 fn is_fixed(name: &str) -> bool {
-    authorization::is_known(name) || catalogue::broker_key(name).is_some_and(|key| key.update == Update::ReadOnly)
+    authorization::is_known(name)
+        || ottla::is_fixed(name)
+        || catalogue::broker_key(name).is_some_and(|key| key.update == Update::ReadOnly)
 }
 
 fn needs_a_broker(name: &str) -> bool {

@@ -81,6 +81,11 @@ pub fn is_known(name: &str) -> bool {
     KEYS.iter().any(|(key, ..)| *key == name)
 }
 
+/// Returns whether this is one of our own keys that only a restart changes.
+pub(crate) fn is_fixed(name: &str) -> bool {
+    is_known(name) && name != RATE_PER_IP
+}
+
 impl OttlaConfig {
     pub(crate) fn read(properties: &Properties, file: &Properties, complaints: &mut Vec<Complaint>) -> OttlaConfig {
         let mut config = OttlaConfig::default();

@@ -187,6 +187,14 @@ fn nobody_becomes_a_super_user_at_run_time() {
 }
 
 #[test]
+fn our_own_keys_are_accepted_at_run_time_only_if_they_take_effect() {
+    let is_accepted =
+        |key: &&str| validate_dynamic_configs(&[(*key, "1")].into_iter().collect(), Scope::Broker).is_ok();
+    let accepted: Vec<&str> = ottla_config::ottla::KEYS.iter().map(|(key, ..)| *key).filter(is_accepted).collect();
+    assert_eq!(accepted, ["ottla.max.connection.creation.rate.per.ip"]);
+}
+
+#[test]
 fn a_dynamic_value_wins_over_the_file_and_over_other_units_of_the_same_setting() {
     let (config, _) = load("log.retention.hours=24\nmessage.max.bytes=5000").expect("a good file");
     assert_eq!(config.topic_defaults.retention_ms, 24 * 3_600_000);
