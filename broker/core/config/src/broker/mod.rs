@@ -122,7 +122,7 @@ impl BrokerConfig {
         broker: Properties,
     ) -> Result<(BrokerConfig, Warnings), ConfigErrors> {
         let (changed, warnings) = BrokerConfig::of_layers(Layers { file: self.layers.file.clone(), cluster, broker })?;
-        sasl::check_providers_unchanged(&changed)?;
+        sasl::check_providers_unchanged(self, &changed)?;
         Ok((changed, warnings))
     }
 

@@ -69,12 +69,14 @@ pub(super) fn read(
 
 /// Rejects dynamic settings that change how tokens are validated. They would let an administrator of configurations choose
 /// which URLs and files a node reads, and whose tokens it believes.
-pub(super) fn check_providers_unchanged(changed: &BrokerConfig) -> Result<(), ConfigErrors> {
-    if changed.oauth().next().is_none() {
+pub(super) fn check_providers_unchanged(current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), ConfigErrors> {
+    let added_to = |base: &BrokerConfig| changed.oauth().find(|one| !base.oauth().any(|known| known == *one));
+    if added_to(current).is_none() {
         return Ok(());
     }
+    // A mechanism that was disabled dynamically may come back with the settings of the file.
     let (of_file, _) = BrokerConfig::load(&changed.layers.file)?;
-    let Some((listener, mechanism, _)) = changed.oauth().find(|one| !of_file.oauth().any(|known| known == *one)) else {
+    let Some((listener, mechanism, _)) = added_to(&of_file) else {
         return Ok(());
     };
     let message = format!(
