@@ -110,9 +110,8 @@ impl Security {
 
 /// Refuses a client that has the name of a node. The authorizer knows only names, and nodes are super users.
 fn check_unreserved(shell: &Shell, peer: &Peer) -> Result<(), String> {
-    let (config, listener) = (shell.node.config(), &peer.listener.name);
-    let is_between_nodes = config.listeners.is_controller(listener) || *listener == config.listeners.inter_broker;
-    if !is_between_nodes && config.ottla.reserved_principals.contains(&peer.principal) {
+    let config = shell.node.config();
+    if !peer.listener.is_between_nodes(&config) && config.ottla.reserved_principals.contains(&peer.principal) {
         return Err(format!("{} is in {RESERVED_PRINCIPALS}, and this listener is for clients", peer.principal));
     }
     Ok(())

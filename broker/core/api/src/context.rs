@@ -75,7 +75,7 @@ impl<'a> Context<'a> {
 
     /// Whether the request came over a listener by which nodes speak to each other.
     pub(crate) fn is_between_nodes(&self) -> bool {
-        self.is_at_controller() || self.peer.listener.name == self.view.config.listeners.inter_broker
+        self.peer.listener.is_between_nodes(self.view.config)
     }
 
     /// Whether the peer may do this. If not, what it asks for is refused.

@@ -64,6 +64,13 @@ pub struct Listener {
     pub role: ListenerRole,
 }
 
+impl Listener {
+    /// Returns whether nodes connect to each other over this listener.
+    pub fn is_between_nodes(&self, config: &BrokerConfig) -> bool {
+        self.role == ListenerRole::Controller || self.name == config.listeners.inter_broker
+    }
+}
+
 /// What a listener serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ListenerRole {
