@@ -52,6 +52,9 @@ pub struct Running {
     health: Health,
 }
 
+/// Listeners with their bound sockets.
+type Sockets = Vec<(Arc<Served>, TcpListener)>;
+
 /// How the process's descriptors are shared out, so that neither many partitions nor many clients take the others'.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Descriptors {
@@ -99,13 +102,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let clocks = Clocks::start();
     // 1. What is asked for.
     let options = &host::settle(&rack::settle(options).await?).await?;
-    let (config, warnings) = settings::load(options)?;
-    for warning in warnings {
-        tracing::warn!("{warning}");
-    }
-    if config.authorization.as_ref().is_some_and(|authorization| authorization.allows_unmentioned) {
-        tracing::warn!("allow.everyone.if.no.acl.found is true: resources without an ACL are open to every client");
-    }
+    let config = load_config(options)?;
     let stores = Stores::load(&config)?;
     let kerberos = Kerberos::load(&config)?;
     let addresses = addresses(&config, &stores).await?;
@@ -114,6 +111,77 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let descriptors = Descriptors::of(ottla_disk::raise_descriptor_limit());
     tracing::info!(files = descriptors.files, connections = descriptors.clients, "shared out the descriptors");
     // 2. The addresses: an address that is taken is found out before anything is written.
+    let (sockets, http_socket) = bind_all(options, &config, addresses, metrics)?;
+    steps.done("bound the listeners");
+    // 3. Health, from now on to the end: recovering logs may take longer than Kubernetes waits for a sign of life.
+    let exposition = Arc::new(Exposition::new(Handle::current()));
+    let health = Health::start(http_socket, exposition.clone())?;
+    // Certificates may change meanwhile, too.
+    let (mut beside, fixed) = (JoinSet::new(), Arc::new(config.clone()));
+    let refreshing = beside.spawn(stores.clone().keep_fresh(move || Arc::clone(&fixed)));
+    let services = Arc::new(Services::start(&config, for_service).await?);
+    // 4. The directories, the metadata log, the partitions; until the broker is in service.
+    let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
+    let network = Arc::new(TcpNetwork::new(&config, stores.clone()));
+    let node = open(config.clone(), Arc::clone(&threads), network, descriptors.files).await?;
+    let audit = AuditLog::default();
+    let hooks = Hooks {
+        loggers: Box::new(levels.clone()),
+        audit: Box::new(audit.clone()),
+        kerberos: kerberos.acceptor(),
+        policy: services.policy(),
+        reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services)))),
+        ..Hooks::default()
+    };
+    let shell = Shell::new(Apis::new(node, hooks), Disks::new(threads), clocks, audit.clone(), services);
+    exposition.on_open(Arc::clone(&shell), sockets.iter().map(|(served, _)| Arc::clone(served)).collect());
+    steps.done("opened the node");
+    // 5. The tasks beside the connections.
+    beside.spawn(free_buffers(Arc::clone(&shell)));
+    beside.spawn(audit.keep_summing_up());
+    refreshing.abort();
+    let node = Arc::clone(&shell.node);
+    beside.spawn(stores.keep_fresh(move || node.config()));
+    let node = Arc::clone(&shell.node);
+    beside.spawn(kerberos.keep_fresh(move || node.config()));
+    // 6. Other controllers, without whom it may never be known who leads; then, once the broker is in service, everybody.
+    let mut accepting = JoinSet::new();
+    let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
+        sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
+    accept_all(&shell, &config, for_nodes, descriptors.controllers, &mut beside)?;
+    shell.node.enter_service().await?;
+    steps.done("entered service");
+    accept_all(&shell, &config, for_clients, descriptors.clients, &mut accepting)?;
+    steps.done("accept connections");
+    let identity = shell.node.identity();
+    tracing::info!(
+        cluster_id = %identity.cluster_id,
+        node_id = identity.node_id.0,
+        millis = steps.start.elapsed().as_millis() as u64,
+        "serving"
+    );
+    Ok(Running { shell, accepting, beside, health })
+}
+
+/// Reads the configuration and logs its warnings.
+fn load_config(options: &Serve) -> Result<BrokerConfig> {
+    let (config, warnings) = settings::load(options)?;
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    if config.authorization.as_ref().is_some_and(|authorization| authorization.allows_unmentioned) {
+        tracing::warn!("allow.everyone.if.no.acl.found is true: resources without an ACL are open to every client");
+    }
+    Ok(config)
+}
+
+/// Binds the listeners and the metrics port.
+fn bind_all(
+    options: &Serve,
+    config: &BrokerConfig,
+    addresses: Vec<(Arc<Served>, SocketAddr)>,
+    metrics: SocketAddr,
+) -> Result<(Sockets, TcpListener)> {
     let (send, receive) = (config.network.send_buffer_bytes, config.network.receive_buffer_bytes);
     let buffers = Buffers { send, receive };
     let backlog = config.network.listen_backlog;
@@ -129,77 +197,27 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // Whoever starts a second broker on a machine has to move all of its ports, and is told of all at once.
     refusals.extend(http_socket.as_ref().err().map(ToString::to_string));
     ensure!(refusals.is_empty(), "{}", refusals.join("\n"));
-    let http_socket = http_socket?;
-    steps.done("bound the listeners");
-    // 3. Health, from now on to the end: recovering logs may take longer than Kubernetes waits for a sign of life.
-    let exposition = Arc::new(Exposition::new(Handle::current()));
-    let health = Health::start(http_socket, exposition.clone())?;
-    // Certificates may change meanwhile, too.
-    let (mut beside, fixed) = (JoinSet::new(), Arc::new(config.clone()));
-    let refreshing = beside.spawn(stores.clone().keep_fresh(move || Arc::clone(&fixed)));
-    let services = Arc::new(Services::start(&config, for_service).await?);
-    // 4. The directories, the metadata log, the partitions; until the broker is in service.
-    let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
-    let network = Arc::new(TcpNetwork::new(&config, stores.clone()));
-    let node = open(config.clone(), Arc::clone(&threads), network, descriptors.files).await?;
-    let audit = AuditLog::default();
-    let (loggers, to_audit) = (Box::new(levels.clone()), Box::new(audit.clone()));
-    let apis = Apis::new(
-        node,
-        Hooks {
-            loggers,
-            audit: to_audit,
-            kerberos: kerberos.acceptor(),
-            policy: services.policy(),
-            reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services)))),
-            ..Hooks::default()
-        },
-    );
-    let shell = Shell::new(apis, Disks::new(threads), clocks, audit.clone(), services);
-    exposition.on_open(Arc::clone(&shell), sockets.iter().map(|(served, _)| Arc::clone(served)).collect());
-    steps.done("opened the node");
-    // 5. The tasks beside the connections.
-    beside.spawn(free_buffers(Arc::clone(&shell)));
-    beside.spawn(audit.keep_summing_up());
-    refreshing.abort();
-    let node = Arc::clone(&shell.node);
-    beside.spawn(stores.keep_fresh(move || node.config()));
-    let node = Arc::clone(&shell.node);
-    beside.spawn(kerberos.keep_fresh(move || node.config()));
-    // 6. Other controllers, without whom it may never be known who leads; then, once the broker is in service, everybody.
+    Ok((sockets, http_socket?))
+}
+
+/// Starts accepting on listeners that share a limit on connections.
+fn accept_all(
+    shell: &Arc<Shell>,
+    config: &BrokerConfig,
+    sockets: Sockets,
+    connections_max: usize,
+    tasks: &mut JoinSet<()>,
+) -> Result<()> {
     let limits = Limits {
         frame_bytes_max: config.network.request_bytes_max as usize,
         idle_max: config.network.connection_idle_max.unwrap_or(Duration::from_secs(u64::from(u32::MAX))),
     };
-    let (clients, controllers) =
-        (Arc::new(Crowd::new(descriptors.clients)), Arc::new(Crowd::new(descriptors.controllers)));
-    let mut accepting = JoinSet::new();
-    let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
-        sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
-    for (served, socket) in for_nodes {
-        tell_listening(&served, &socket)?;
-        beside.spawn(accept(Arc::clone(&shell), socket, served, limits, Arc::clone(&controllers)));
+    let crowd = Arc::new(Crowd::new(connections_max));
+    for (served, socket) in sockets {
+        let address = socket.local_addr().context("read a listener's address")?;
+        tracing::info!(listener = %served.listener.name, %address, "listening");
+        tasks.spawn(accept(Arc::clone(shell), socket, served, limits, Arc::clone(&crowd)));
     }
-    shell.node.enter_service().await?;
-    steps.done("entered service");
-    for (served, socket) in for_clients {
-        tell_listening(&served, &socket)?;
-        accepting.spawn(accept(Arc::clone(&shell), socket, served, limits, Arc::clone(&clients)));
-    }
-    steps.done("accept connections");
-    let identity = shell.node.identity();
-    tracing::info!(
-        cluster_id = %identity.cluster_id,
-        node_id = identity.node_id.0,
-        millis = steps.start.elapsed().as_millis() as u64,
-        "serving"
-    );
-    Ok(Running { shell, accepting, beside, health })
-}
-
-fn tell_listening(served: &Served, socket: &TcpListener) -> Result<()> {
-    let address = socket.local_addr().context("read a listener's address")?;
-    tracing::info!(listener = %served.listener.name, %address, "listening");
     Ok(())
 }
 
