@@ -43,6 +43,7 @@ pub mod produce;
 mod producer_ids;
 mod ranks;
 mod reconfigure;
+mod refusal_log;
 mod relocations;
 pub mod replicas;
 mod settings;

@@ -119,7 +119,9 @@ impl<F: Files> Replicas<F> {
         options: ProduceOptions,
         now: Now,
     ) -> Result<Appended, NotWritten> {
-        self.with_decompressor(|decompressor| partition.produce(&self.disks, batch, options, now, decompressor))
+        self.with_decompressor(|decompressor| {
+            partition.produce(&self.disks, batch, options, now, decompressor, &self.refusals)
+        })
     }
 
     fn with_decompressor<T>(&self, act: impl FnOnce(&mut Decompressor) -> T) -> T {

@@ -29,6 +29,7 @@ use crate::entropy::Entropy;
 use crate::metadata_log::metadata_partition;
 use crate::partition::{Followers, Partition, Phase};
 use crate::ranks;
+use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
 use crate::settings::{self, TopicSettings};
 use crate::throttle::Throttles;
@@ -61,6 +62,7 @@ pub struct Replicas<F: Files> {
     topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
     /// What no topic of the present has: the traffic of deleted ones, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
+    pub(crate) refusals: RefusalLog,
     pub(crate) decompressors: Mutex<Vec<Decompressor>>,
     /// Produce requests that wait. Futures cannot be listed, so they are counted.
     pub(crate) waiting_produces: Arc<AtomicUsize>,
@@ -103,6 +105,7 @@ impl<F: Files> Replicas<F> {
             found: Lock::new(ranks::TABLE, Some(found)),
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
+            refusals: RefusalLog::default(),
             decompressors: Mutex::default(),
             waiting_produces: Arc::default(),
             is_closing: AtomicBool::new(false),

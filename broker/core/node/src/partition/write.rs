@@ -10,6 +10,7 @@ use ottla_wire::ErrorCode;
 
 use super::{Partition, Phase, Standing};
 use crate::produce::ProduceOptions;
+use crate::refusal_log::RefusalLog;
 
 /// When a producer counts a batch as written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +74,7 @@ impl<F: Files> Partition<F> {
         options: ProduceOptions,
         now: Now,
         decompressor: &mut Decompressor,
+        refusals: &RefusalLog,
     ) -> Result<Appended, NotWritten> {
         let settings = self.settings.load();
         let rules = ProduceRules { produce_version: options.version, ..settings.rules };
@@ -81,7 +83,7 @@ impl<F: Files> Partition<F> {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
                 self.append(disks, batch, Origin::Client, options.acks, None, now)
             }
-            Err(refusal) => Err(refused(&refusal, &self.name)),
+            Err(refusal) => Err(refused(&refusal, &self.name, refusals, now)),
         };
         match &appended {
             Ok((_, records)) => self.counts.produced(bytes.len() as u64, *records),
@@ -231,11 +233,11 @@ impl<F: Files> Partition<F> {
     }
 }
 
-fn refused(refusal: &Refusal, name: &TopicPartition) -> NotWritten {
+fn refused(refusal: &Refusal, name: &TopicPartition, log: &RefusalLog, now: Now) -> NotWritten {
     let records = refusal.records.iter().map(|record| (record.index, record.message(name))).collect();
     let message = refusal.message(name);
     // The one who must find the client that sends such batches reads this log, not the client's.
-    tracing::info!(partition = %name, "refused a batch: {message}");
+    log.on_refused(name, &message, now.instant);
     NotWritten {
         code: ErrorCode::from_code(refusal.rejection().code()),
         message: Some(message),

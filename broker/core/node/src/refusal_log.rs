@@ -1,0 +1,55 @@
+//! Logs why batches were refused, at a bounded rate: a producer can send bad batches faster than a disk takes the lines.
+
+use ottla_vocabulary::{Duration, Instant, TopicPartition};
+use parking_lot::Mutex;
+
+const PERIOD: Duration = Duration::from_secs(10);
+/// The lines of one period: enough to show several faulty producers. The metrics count every refusal by topic.
+const LINES_MAX: u32 = 50;
+
+/// The log of refused batches, shared by all partitions of a node.
+#[derive(Debug, Default)]
+pub(crate) struct RefusalLog(Mutex<Allowance>);
+
+#[derive(Debug, Default)]
+struct Allowance {
+    period_end: Instant,
+    lines_left: u32,
+    omitted: u64,
+}
+
+impl RefusalLog {
+    pub(crate) fn on_refused(&self, partition: &TopicPartition, message: &str, now: Instant) {
+        let Some(omitted) = self.0.lock().take(now) else { return };
+        let omitted_before = (0 < omitted).then_some(omitted);
+        tracing::info!(%partition, omitted_before, "refused a batch: {message}");
+    }
+}
+
+impl Allowance {
+    /// Takes a line if one is left, and returns the number of refusals omitted since the previous line.
+    fn take(&mut self, now: Instant) -> Option<u64> {
+        if self.period_end <= now {
+            (self.period_end, self.lines_left) = (now + PERIOD, LINES_MAX);
+        }
+        if self.lines_left == 0 {
+            self.omitted += 1;
+            return None;
+        }
+        self.lines_left -= 1;
+        Some(std::mem::take(&mut self.omitted))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_of_refused_batches_is_counted_instead_of_logged() {
+        let mut allowance = Allowance::default();
+        let mut take = |millis| allowance.take(Instant::from_millis(millis));
+        assert_eq!((0..10_000).filter_map(&mut take).collect::<Vec<_>>(), [0; 50]);
+        assert_eq!([take(10_000), take(10_001)], [Some(9950), Some(0)]);
+    }
+}
