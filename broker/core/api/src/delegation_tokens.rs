@@ -79,8 +79,8 @@ pub(crate) fn renew<F: Files>(
     context: &Context<'_>,
     request: &RenewDelegationTokenRequest<'_>,
 ) -> Result<Decided<F>, Failure> {
-    let change =
-        TokenChange { sender: &context.peer.principal, hmac: &request.hmac, period_ms: request.renew_period_ms };
+    let id = controller.find_token(context.view.config, &request.hmac);
+    let change = TokenChange { sender: &context.peer.principal, id: id.as_ref(), period_ms: request.renew_period_ms };
     let decision =
         controller.decide(context.view.config, |cluster, _| decide_renew_token(cluster, change, context.now.wall));
     conclude(controller, context, decision, renewed)
@@ -91,8 +91,9 @@ pub(crate) fn expire<F: Files>(
     context: &Context<'_>,
     request: &ExpireDelegationTokenRequest<'_>,
 ) -> Result<Decided<F>, Failure> {
+    let id = controller.find_token(context.view.config, &request.hmac);
     let change =
-        TokenChange { sender: &context.peer.principal, hmac: &request.hmac, period_ms: request.expiry_time_period_ms };
+        TokenChange { sender: &context.peer.principal, id: id.as_ref(), period_ms: request.expiry_time_period_ms };
     let decision =
         controller.decide(context.view.config, |cluster, _| decide_expire_token(cluster, change, context.now.wall));
     conclude(controller, context, decision, expired)

@@ -18,6 +18,7 @@ pub mod log;
 pub mod replay;
 pub mod sessions;
 pub mod snapshot;
+pub mod token_index;
 pub mod versions;
 
 pub use decide::{Context, Decision, Outcome, Record, Refusal};

@@ -25,9 +25,9 @@ impl TokenKey {
         hmac::sign(&self.0, id.as_bytes()).as_ref().to_vec()
     }
 
-    /// Returns, in constant time, whether `claimed` is the HMAC of a token.
-    pub fn verifies(&self, id: &str, claimed: &[u8]) -> bool {
-        hmac::verify(&self.0, id.as_bytes(), claimed).is_ok()
+    /// Returns a hash of an HMAC. Unlike the HMAC, it can be stored and compared in variable time.
+    pub fn fingerprint(hmac: &[u8]) -> Vec<u8> {
+        hash(ScramMechanism::Sha256, hmac)
     }
 
     /// Returns the SCRAM password of a token.

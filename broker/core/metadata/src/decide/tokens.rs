@@ -32,8 +32,8 @@ pub struct NewToken {
 pub struct TokenChange<'a> {
     /// The sender of the request.
     pub sender: &'a Principal,
-    /// The HMAC, which identifies the token.
-    pub hmac: &'a [u8],
+    /// The id of the token whose HMAC the request has, if there is such a token.
+    pub id: Option<&'a String>,
     /// The requested time from now until the token expires.
     pub period_ms: i64,
 }
@@ -58,7 +58,7 @@ pub fn decide_create_token(
 
 /// Renews a token for at most `delegation.token.expiry.time.ms`, and replies with the time at which it expires.
 pub fn decide_renew_token(context: Context<'_>, change: TokenChange<'_>, now: Timestamp) -> Outcome<Timestamp> {
-    outcome(find(context, change.hmac).and_then(|(config, token)| {
+    outcome(find(context, change.id).and_then(|(config, token)| {
         check_unexpired(token, now)?;
         check_renewer(token, change.sender)?;
         Ok(expiring_at(token, after(now, change.period_ms, config.validity)))
@@ -67,7 +67,7 @@ pub fn decide_renew_token(context: Context<'_>, change: TokenChange<'_>, now: Ti
 
 /// Sets when a token expires, and replies with that time. A negative period removes the token at once.
 pub fn decide_expire_token(context: Context<'_>, change: TokenChange<'_>, now: Timestamp) -> Outcome<Timestamp> {
-    outcome(find(context, change.hmac).and_then(|(_, token)| {
+    outcome(find(context, change.id).and_then(|(_, token)| {
         check_renewer(token, change.sender)?;
         if change.period_ms < 0 {
             return Ok((vec![removal(token)], now));
@@ -120,12 +120,10 @@ fn draw_id(context: Context<'_>, random: &mut Random<'_>) -> String {
     }
 }
 
-/// Finds a token by trying each id. An index would put secrets into the image.
-fn find<'a>(context: Context<'a>, hmac: &[u8]) -> Result<(&'a TokenConfig, &'a Token), Refusal> {
+fn find<'a>(context: Context<'a>, id: Option<&String>) -> Result<(&'a TokenConfig, &'a Token), Refusal> {
     let config = enabled(context)?;
-    let key = TokenKey::new(&config.secret_key);
-    let found = context.image.tokens.iter().find(|(id, _)| key.verifies(id, hmac));
-    found.map(|(_, token)| (config, &**token)).ok_or_else(|| Refusal::of(ErrorCode::DelegationTokenNotFound))
+    let found = id.and_then(|id| context.image.tokens.get(id));
+    found.map(|token| (config, &**token)).ok_or_else(|| Refusal::of(ErrorCode::DelegationTokenNotFound))
 }
 
 fn check_unexpired(token: &Token, now: Timestamp) -> Result<(), Refusal> {

@@ -6,8 +6,10 @@ use ottla_metadata::decide::activate::decide_activate;
 use ottla_metadata::decide::elect::decide_balance_leaders;
 use ottla_metadata::decide::tokens::decide_sweep_tokens;
 use ottla_metadata::log::{Control, encode_epoch_start};
+use ottla_metadata::token_index::TokenIndex;
 use ottla_metadata::{Metadata, Sessions};
 use ottla_quorum::{Action, Answer, EpochStart, Event};
+use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Duration, Now, Offset};
 
 use super::brokers::GRACE;
@@ -24,6 +26,14 @@ impl<F: Files> Controller<F> {
         self.fence_silent(config, now);
         self.balance_leaders(config, now);
         self.sweep_tokens(config, now);
+    }
+
+    /// Returns the id of the delegation token with this HMAC. Finds none unless this node leads.
+    pub fn find_token(&mut self, config: &BrokerConfig, hmac: &[u8]) -> Option<String> {
+        let leading = self.leading.as_mut()?;
+        // The key changes only by a restart, so the index stays valid.
+        let key = TokenKey::new(&config.tokens.as_ref()?.secret_key);
+        leading.token_index.find(&leading.state.image().tokens, hmac, |id| key.hmac(id))
     }
 
     /// Removes expired delegation tokens periodically.
@@ -170,7 +180,7 @@ impl<F: Files> Controller<F> {
         let replication = &config.replication;
         let balance_at = replication.leader_rebalance.then(|| now.instant + replication.leader_rebalance_interval);
         let sweep_at = config.tokens.as_ref().map(|tokens| now.instant + tokens.sweep_interval);
-        self.leading = Some(Leading { state, sessions, balance_at, sweep_at });
+        self.leading = Some(Leading { state, sessions, balance_at, sweep_at, token_index: TokenIndex::default() });
         self.append_whole(&decision.records, now);
         if self.refusal.is_some() {
             // What an empty log begins with is missing; nothing can be decided on top of that.

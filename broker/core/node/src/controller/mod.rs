@@ -33,6 +33,7 @@ use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::place::Random;
 use ottla_metadata::decide::{self, Record};
+use ottla_metadata::token_index::TokenIndex;
 use ottla_metadata::{Image, Metadata, Sessions, SnapshotId};
 use ottla_quorum::{Quorum, ReplicaKey, Timeouts, Voters};
 use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
@@ -123,6 +124,7 @@ struct Leading {
     balance_at: Option<Instant>,
     /// When expired delegation tokens are removed next.
     sweep_at: Option<Instant>,
+    token_index: TokenIndex,
 }
 
 /// What a controller begins with.

@@ -1,0 +1,64 @@
+//! Finds a delegation token by its HMAC. The active controller keeps this index beside the image, because HMACs depend on
+//! `delegation.token.secret.key` and replay must not.
+
+use std::collections::BTreeMap;
+
+use ottla_sasl::TokenKey;
+
+use crate::image::Tokens;
+
+/// The ids of tokens by the fingerprints of their HMACs.
+#[derive(Debug, Default)]
+pub struct TokenIndex {
+    /// The tokens as of the last lookup.
+    indexed: Tokens,
+    ids: BTreeMap<Vec<u8>, String>,
+}
+
+impl TokenIndex {
+    /// Returns the id of the token with this HMAC. Calls `hmac_of` only for the ids that were added or removed since the last lookup.
+    pub fn find(&mut self, tokens: &Tokens, hmac: &[u8], mut hmac_of: impl FnMut(&str) -> Vec<u8>) -> Option<String> {
+        for (id, before, after) in tokens.differing(&self.indexed) {
+            if before.is_none() {
+                self.ids.insert(TokenKey::fingerprint(&hmac_of(id)), id.clone());
+            } else if after.is_none() {
+                self.ids.remove(&TokenKey::fingerprint(&hmac_of(id)));
+            }
+        }
+        self.indexed = tokens.clone();
+        self.ids.get(&TokenKey::fingerprint(hmac)).cloned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use ottla_wire::DelegationTokenRecord;
+
+    use super::*;
+    use crate::image::Token;
+
+    #[test]
+    fn a_lookup_computes_hmacs_only_for_added_and_removed_tokens() {
+        let token = || Arc::new(Token::from_record(&DelegationTokenRecord::default()));
+        let (mut tokens, mut index) = (Tokens::default(), TokenIndex::default());
+        let mut find = |tokens: &Tokens, id: &str| {
+            let mut computed = 0;
+            let found = index.find(tokens, id.as_bytes(), |id| {
+                computed += 1;
+                id.into()
+            });
+            (found.as_deref() == Some(id), computed)
+        };
+        for id in 0..500 {
+            tokens.insert(id.to_string(), token());
+        }
+        assert_eq!([find(&tokens, "7"), find(&tokens, "new")], [(true, 500), (false, 0)]);
+        tokens.insert("7".to_owned(), token());
+        assert_eq!(find(&tokens, "7"), (true, 0));
+        tokens.remove(&"7".to_owned());
+        tokens.insert("new".to_owned(), token());
+        assert_eq!([find(&tokens, "7"), find(&tokens, "new")], [(false, 2), (true, 0)]);
+    }
+}
