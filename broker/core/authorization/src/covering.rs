@@ -1,7 +1,6 @@
 //! Finds the rules for a resource among many that are sorted: by binary search for its name, and for prefixes by a walk that jumps
 //! from one beginning of the name to the next.
 
-use std::cmp::Ordering;
 use std::sync::Arc;
 
 use ottla_vocabulary::Uuid;
@@ -18,34 +17,26 @@ pub(crate) fn covering<'r, 'n>(
     kind: ResourceType,
     name: &'n str,
 ) -> impl Iterator<Item = &'r Rule> + use<'r, 'n> {
-    let of_type = |wanted: PatternType| {
-        section(sorted, |rule| (rule.pattern.resource_type, rule.pattern.pattern_type).cmp(&(kind, wanted)))
+    let literal = move |name: &'n str| {
+        let wanted = (kind, PatternType::Literal, name.as_bytes());
+        let begin = sorted.partition_point(|(rule, _)| key(rule) < wanted);
+        sorted[begin..].iter().map(|(rule, _)| rule.as_ref()).take_while(move |rule| key(rule) == wanted)
     };
-    let literal = of_type(PatternType::Literal);
-    let of_name = |wanted: &str| section(literal, |rule| rule.pattern.name.as_str().cmp(wanted));
-    let of_all = if name == ALL_NAMES { &[][..] } else { of_name(ALL_NAMES) };
-    let literal = of_name(name).iter().chain(of_all).map(|(rule, _)| rule.as_ref());
-    literal.chain(Prefixes::new(of_type(PatternType::Prefixed), name))
+    let of_all = literal(ALL_NAMES).filter(move |_| name != ALL_NAMES);
+    literal(name).chain(of_all).chain(Prefixes { left: up_to(sorted, kind, name.as_bytes()), kind, name })
 }
 
-/// Returns the rules that are in this place of an order by which all are sorted.
-fn section(sorted: &[Entry], place: impl Fn(&Rule) -> Ordering) -> &[Entry] {
-    let begin = sorted.partition_point(|(rule, _)| place(rule).is_lt());
-    let rest = &sorted[begin..];
-    &rest[..rest.partition_point(|(rule, _)| place(rule).is_eq())]
+/// Returns the pattern of a rule in a form that sorts like the rules.
+fn key(rule: &Rule) -> (ResourceType, PatternType, &[u8]) {
+    (rule.pattern.resource_type, rule.pattern.pattern_type, rule.pattern.name.as_bytes())
 }
 
 /// The rules whose pattern is a beginning of a name, the longest first.
 struct Prefixes<'r, 'n> {
-    /// What is left to be looked at: all rules of one kind up to some beginning of the name.
+    /// The rules that have not been examined: all that sort up to some prefix of the name.
     left: &'r [Entry],
+    kind: ResourceType,
     name: &'n str,
-}
-
-impl<'r, 'n> Prefixes<'r, 'n> {
-    fn new(prefixed: &'r [Entry], name: &'n str) -> Prefixes<'r, 'n> {
-        Prefixes { left: up_to(prefixed, name.as_bytes()), name }
-    }
 }
 
 impl<'r> Iterator for Prefixes<'r, '_> {
@@ -54,18 +45,22 @@ impl<'r> Iterator for Prefixes<'r, '_> {
     fn next(&mut self) -> Option<&'r Rule> {
         loop {
             let ((last, _), others) = self.left.split_last()?;
-            let (pattern, name) = (last.pattern.name.as_bytes(), self.name.as_bytes());
+            let ((kind, pattern_type, pattern), name) = (key(last), self.name.as_bytes());
+            if (kind, pattern_type) != (self.kind, PatternType::Prefixed) {
+                return None;
+            }
             let shared = pattern.iter().zip(name).take_while(|(a, b)| a == b).count();
             if shared == pattern.len() {
                 self.left = others;
                 return Some(last);
             }
             // No beginning of the name that is longer than what they share stands before this rule.
-            self.left = up_to(others, &name[..shared]);
+            self.left = up_to(others, kind, &name[..shared]);
         }
     }
 }
 
-fn up_to<'r>(prefixed: &'r [Entry], name: &[u8]) -> &'r [Entry] {
-    &prefixed[..prefixed.partition_point(|(rule, _)| rule.pattern.name.as_bytes() <= name)]
+/// Returns the rules that do not sort after those for this prefix.
+fn up_to<'r>(sorted: &'r [Entry], kind: ResourceType, prefix: &[u8]) -> &'r [Entry] {
+    &sorted[..sorted.partition_point(|(rule, _)| key(rule) <= (kind, PatternType::Prefixed, prefix))]
 }
