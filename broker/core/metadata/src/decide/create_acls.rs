@@ -13,6 +13,10 @@ use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 use crate::image::access_rules::to_record;
 use crate::image::features::MetadataVersion;
 
+/// The most rules of a cluster: a hundred for each of 5,000 users. Every node keeps all rules in memory, so a runaway script would
+/// otherwise bring down all nodes at once, and again at each start.
+const RULES_MAX: usize = 500_000;
+
 /// Creates access rules. The reply says of each whether it exists now; one that existed before, or comes twice, is no error.
 pub fn decide_create_acls(
     context: Context<'_>,
@@ -28,13 +32,26 @@ pub fn decide_create_acls(
         }
         results.push(checked);
     }
-    if RECORDS_MAX < created.len() {
-        let message = "Unable to perform excessively large batch operation.";
-        return outcome(Err(Refusal::new(ErrorCode::PolicyViolation, message)));
+    if let Err(refusal) = check_count(context.image.access_rules.len(), created.len()) {
+        return outcome(Err(refusal));
     }
     let mut ids = BTreeSet::new();
     let records = created.into_iter().map(|rule| Record::from(to_record(draw_id(context, random, &mut ids), rule)));
     outcome(Ok((records.collect(), results)))
+}
+
+fn check_count(existing: usize, new: usize) -> Result<(), Refusal> {
+    if RECORDS_MAX < new {
+        return Err(Refusal::new(ErrorCode::PolicyViolation, "Unable to perform excessively large batch operation."));
+    }
+    if RULES_MAX.saturating_sub(existing) < new {
+        let message = format!(
+            "A cluster can have at most {RULES_MAX} ACLs (got {}); delete some, or use prefixed ACLs.",
+            existing + new
+        );
+        return Err(Refusal::new(ErrorCode::PolicyViolation, message));
+    }
+    Ok(())
 }
 
 /// A random id that no rule has.
@@ -95,4 +112,16 @@ fn check_host(version: MetadataVersion, host: &str) -> Result<(), Refusal> {
     }
     let refuse = |why| Refusal::new(ErrorCode::InvalidRequest, format!("Invalid CIDR notation '{host}': {why}"));
     Range::parse(host).map(drop).map_err(refuse)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_cluster_takes_no_new_acls() {
+        assert_eq!(check_count(RULES_MAX - 2, 2), Ok(()));
+        assert_eq!(check_count(RULES_MAX - 2, 3).unwrap_err().code, ErrorCode::PolicyViolation);
+        assert_eq!(check_count(RULES_MAX + 1, 0), Ok(()), "repeating an existing rule is never an error");
+    }
 }
