@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ottla_api::{Answer, Close, Peer, Session};
+use ottla_api::{Answer, Close, Peer, Session, expects_no_answer};
 use ottla_waiting::{BoxFuture, Soon};
 use tokio::io::Interest;
 
@@ -88,9 +88,11 @@ async fn requests(
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let answer = guarded(shell, peer, frames.bytes(&frame));
+        let outlives_peer = matches!(answer, Ok(Soon::Later(_))) && expects_no_answer(frames.bytes(&frame));
         frames.done(frame);
         let answer = match answer {
             Ok(Soon::Now(answer)) => answer,
+            Ok(Soon::Later(answer)) if outlives_peer => tokio::time::timeout(limits.idle_max, answer).await.ok()?,
             Ok(Soon::Later(answer)) => wait(stream, answer, limits.idle_max).await?,
             Err(panic) => return Some(panic),
         };

@@ -68,5 +68,6 @@ pub use audit::{Audit, NoAudit};
 pub use authorizer::{Authorizer, StandardAuthorizer};
 pub use configs::{FixedLoggers, Loggers, Reports};
 pub use peer::{Listener, ListenerRole, Peer, Proof};
+pub use produce::expects_no_answer;
 pub use quotas::{NoQuotas, Quotas};
 pub use sasl::{PendingLogin, Session, Step};

@@ -15,7 +15,7 @@ use ottla_waiting::Soon;
 use ottla_wire::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
-use ottla_wire::{Budget, ErrorCode, ProduceRequest, ProduceResponse, Records};
+use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
 use crate::answer::{Answer, Answered, Close, Failure, now};
 use crate::apis::Apis;
@@ -38,6 +38,13 @@ const RECORDS_TOLD_MAX: usize = 1000;
 
 /// What became of a batch.
 type Outcome = Result<Written, NotWritten>;
+
+/// Returns whether a frame is a produce with acks 0. Its client may disconnect at once, which does not cancel the request.
+pub fn expects_no_answer(frame: &[u8]) -> bool {
+    let mut reader = Reader::new(frame);
+    let Ok((ApiKey::Produce, header)) = RequestHeader::read_frame(&mut reader) else { return false };
+    ProduceRequest::read(&mut reader, header.request_api_version).is_ok_and(|request| request.acks == 0)
+}
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may fail by it")]
 
 mod logins;
+mod policy;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
