@@ -55,6 +55,11 @@ async fn find(file: &str, default: Option<&str>) -> Result<String> {
     Ok(if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host })
 }
 
+/// Returns whether the process runs in a Kubernetes pod.
+pub(crate) fn is_pod() -> bool {
+    std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -18,6 +18,7 @@ use tokio_rustls::{TlsAcceptor, TlsStream};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
+use crate::host;
 use crate::login::log_in;
 use crate::shell::Shell;
 use crate::socket::Socket;
@@ -61,6 +62,7 @@ impl Security {
         let tls = stores.of(name).with_context(|| format!("listener {name} has no certificates"))?;
         let in_force = tls.in_force();
         in_force.server.as_ref().with_context(|| format!("listener {name} has no certificate of its own"))?;
+        in_force.check_suites(host::is_pod()).with_context(|| format!("listener {name}"))?;
         Ok(Security { tls: Some(Arc::clone(tls)), has_logins })
     }
 

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use ottla_config::PrincipalRules;
 use ottla_config::broker::tls::{
     ClientAuth, KEYSTORE_FINGERPRINT, Store, TRUSTSTORE_FINGERPRINTS, TlsConfig, TlsVersion,
@@ -17,14 +17,15 @@ use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
 use rustls::{
-    ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme, SupportedProtocolVersion,
-    version,
+    ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureAlgorithm, SignatureScheme,
+    SupportedProtocolVersion, version,
 };
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
 use super::name::distinguished_name;
 use super::store::{self, Identity};
+use crate::host;
 
 /// The TLS of one listener.
 #[derive(Debug)]
@@ -44,6 +45,8 @@ pub(crate) struct InForce {
     pub(crate) client: Option<Arc<ClientConfig>>,
     /// Maps the name in a client's certificate to its principal.
     pub(crate) principals: PrincipalRules,
+    /// Why no client can complete a handshake, if the key fits none of the cipher suites.
+    suite_mismatch: Option<String>,
     /// The listener's own certificate.
     certificate: Option<CertificateDer<'static>>,
     /// The fingerprints of that certificate and of the trusted ones, by the keys under which they are reported.
@@ -110,6 +113,9 @@ impl Tls {
         if let (Some(old), Some(new)) = (&before.certificate, &after.certificate) {
             check_succession(old, new, tls)?;
         }
+        if before.suite_mismatch.is_none() {
+            after.check_suites(host::is_pod())?;
+        }
         Ok(Some(after))
     }
 
@@ -164,11 +170,31 @@ impl InForce {
             _ => None,
         };
         let certificate = identity.as_ref().and_then(|identity| identity.chain.first().cloned());
+        let suite_mismatch = identity.as_ref().and_then(|identity| suite_mismatch(tls, &provider, identity));
         let server = match identity {
             Some(identity) => Some(server(tls, &provider, identity, authorities)?),
             None => None,
         };
-        Ok(InForce { server, client, principals: tls.principal_rules.clone(), certificate, fingerprints, made_of })
+        Ok(InForce {
+            server,
+            client,
+            principals: tls.principal_rules.clone(),
+            suite_mismatch,
+            certificate,
+            fingerprints,
+            made_of,
+        })
+    }
+
+    /// Refuses a key that fits none of the cipher suites. In a pod this is only logged: Secrets change independently of the
+    /// configuration, and the Secret of one listener must not take the others down.
+    pub(crate) fn check_suites(&self, is_pod: bool) -> Result<()> {
+        match &self.suite_mismatch {
+            Some(why) if is_pod => tracing::error!("{why}"),
+            Some(why) => bail!("{why}"),
+            None => {}
+        }
+        Ok(())
     }
 
     /// Logs which certificate the listener uses.
@@ -211,6 +237,26 @@ fn versions(tls: &TlsConfig, newest: TlsVersion) -> Vec<&'static SupportedProtoc
             TlsVersion::V1_3 => &version::TLS13,
         })
         .collect()
+}
+
+/// Explains why a key fits no enabled cipher suite. Each suite of TLS 1.2 needs one type of key; those of TLS 1.3 take any.
+fn suite_mismatch(tls: &TlsConfig, provider: &CryptoProvider, identity: &Identity) -> Option<String> {
+    if tls.cipher_suites.is_empty() {
+        return None;
+    }
+    // `server` reports a key that cannot be loaded.
+    let algorithm = provider.key_provider.load_private_key(identity.key.clone_key()).ok()?.algorithm();
+    let versions = versions(tls, TlsVersion::V1_3);
+    let mut enabled = provider.cipher_suites.iter().filter(|suite| versions.contains(&suite.version()));
+    if enabled.any(|suite| suite.usable_for_signature_algorithm(algorithm)) {
+        return None;
+    }
+    let (found, needed) = if algorithm == SignatureAlgorithm::RSA { ("RSA", "ECDSA") } else { ("ECDSA", "RSA") };
+    Some(format!(
+        "ssl.cipher.suites: all suites of the enabled protocols need an {needed} key, but the key of {} is {algorithm:?}; add \
+         TLS_ECDHE_{found}_WITH_AES_256_GCM_SHA384, or replace the key",
+        keystore(tls)
+    ))
 }
 
 fn server(

@@ -343,6 +343,26 @@ fn stores_that_do_not_fit_together_are_refused_with_a_reason() {
 }
 
 #[test]
+fn a_key_that_fits_no_cipher_suite_refuses_the_start_outside_a_pod() {
+    let ours = Authority::new("ours");
+    for (more, fits) in [
+        ("", false),
+        (",TLS_AES_256_GCM_SHA384\nssl.enabled.protocols=TLSv1.2", false),
+        (",TLS_AES_256_GCM_SHA384", true),
+        (",TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", true),
+    ] {
+        let suites = format!("ssl.cipher.suites=TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384{more}");
+        let node = Node::new(&ours.keystore("node", "localhost"), &ours.truststore(), &suites);
+        let in_force = node.stores.of("CONTROLLER").unwrap().in_force();
+        let is_explained = |why: anyhow::Error| why.to_string().contains("is ECDSA; add TLS_ECDHE_ECDSA_");
+        assert_eq!(in_force.check_suites(false).is_err_and(is_explained), !fits, "{suites}");
+        in_force.check_suites(true).unwrap();
+        let security = Security::of(node.config.listeners.controller().next().unwrap(), &node.stores);
+        assert_eq!(security.is_ok(), fits || crate::host::is_pod(), "{suites}");
+    }
+}
+
+#[test]
 fn texts_in_the_configuration_do_as_well_as_files() {
     let ours = Authority::new("ours");
     let (good, trust) = (ours.keystore("node", "localhost"), ours.truststore());
