@@ -23,6 +23,7 @@ use crate::crowd::Crowd;
 use crate::host;
 use crate::http::Health;
 use crate::kerberos::Kerberos;
+use crate::key_files;
 use crate::listener::{Buffers, Served, accept, bind};
 use crate::logging::Levels;
 use crate::metrics::Exposition;
@@ -171,6 +172,12 @@ fn load_config(options: &Serve) -> Result<BrokerConfig> {
     }
     if config.authorization.as_ref().is_some_and(|authorization| authorization.allows_unmentioned) {
         tracing::warn!("allow.everyone.if.no.acl.found is true: resources without an ACL are open to every client");
+    }
+    // Kubernetes mounts Secrets world-readable by default, and a pod has no other users.
+    if !host::is_pod() {
+        for path in key_files::world_readable(&config) {
+            tracing::warn!("the key file {} is world-readable; restrict it with `chmod o-r`", path.display());
+        }
     }
     Ok(config)
 }

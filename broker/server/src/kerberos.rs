@@ -46,7 +46,7 @@ impl Kerberos {
 }
 
 /// Returns the settings of each listener with GSSAPI.
-fn listeners(config: &BrokerConfig) -> impl Iterator<Item = &KerberosConfig> {
+pub(crate) fn listeners(config: &BrokerConfig) -> impl Iterator<Item = &KerberosConfig> {
     config.sasl.values().flat_map(|sasl| sasl.mechanisms.values()).filter_map(|enabled| enabled.kerberos.as_ref())
 }
 

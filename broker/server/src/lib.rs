@@ -20,6 +20,7 @@ mod host;
 mod host_tally;
 mod http;
 mod kerberos;
+mod key_files;
 mod listener;
 pub mod logging;
 mod login;

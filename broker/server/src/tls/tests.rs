@@ -1,6 +1,7 @@
 //! Nodes with certificates of all kinds meet over real sockets: who is let in, who is refused and why, and what happens when
 //! certificates change. The certificates and nodes are also for the tests of other modules.
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -359,6 +360,18 @@ fn a_key_that_fits_no_cipher_suite_refuses_the_start_outside_a_pod() {
         in_force.check_suites(true).unwrap();
         let security = Security::of(node.config.listeners.controller().next().unwrap(), &node.stores);
         assert_eq!(security.is_ok(), fits || crate::host::is_pod(), "{suites}");
+    }
+}
+
+#[test]
+fn a_world_readable_key_store_is_reported() {
+    let ours = Authority::new("ours");
+    let node = Node::new(&ours.keystore("node", "localhost"), &ours.truststore(), "");
+    for (mode, reported) in [(0o644, 1), (0o640, 0)] {
+        for name in ["keystore.pem", "truststore.pem"] {
+            std::fs::set_permissions(node.file(name), PermissionsExt::from_mode(mode)).unwrap();
+        }
+        assert_eq!(crate::key_files::world_readable(&node.config).len(), reported);
     }
 }
 
