@@ -89,6 +89,7 @@ impl Frame<'_> {
 
     /// The next block's output; empty at the end.
     pub(super) fn next(&mut self, buffer: &mut Vec<u8>) -> Result<Range<usize>, DecompressError> {
+        let mut follows_empty_block = false;
         loop {
             match &mut self.state {
                 State::Header => {
@@ -98,7 +99,9 @@ impl Frame<'_> {
                 }
                 State::Ended => return Ok(0..0),
                 State::Blocks(blocks) => match blocks.next(&mut self.input, buffer)? {
-                    Some(output) if output.is_empty() => {}
+                    Some(output) if output.is_empty() => follows_empty_block = true,
+                    // Java's reader stops at an empty block, so its consumers could never get past such a batch.
+                    Some(_) if follows_empty_block => return Err(corrupt("data after an empty block")),
                     Some(output) => return Ok(output),
                     None if self.input.is_empty() => self.state = State::Ended,
                     None => return Err(corrupt("bytes after the frame")),

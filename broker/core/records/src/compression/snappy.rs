@@ -86,15 +86,20 @@ impl<'d> Blocks<'d> {
     fn framed_block(&mut self) -> Result<&'d [u8], DecompressError> {
         if self.input.starts_with(&MAGIC) {
             let (header, rest) = self.input.split_at_checked(HEADER_BYTES).ok_or(corrupt("the stream ends early"))?;
-            let [.., v0, v1, v2, v3] = *header else { return Err(corrupt("the stream ends early")) };
-            if i32::from_be_bytes([v0, v1, v2, v3]) > VERSION {
-                return Err(corrupt("a framing of a later version"));
+            let word = |at: usize| i32::from_be_bytes(*header[at..].first_chunk().expect("a header has two words"));
+            let (version, compatible_version) = (word(MAGIC.len()), word(MAGIC.len() + 4));
+            if version < VERSION || VERSION < compatible_version {
+                return Err(corrupt("a framing of an unknown version"));
             }
             self.input = rest;
             return Ok(&[]);
         }
         let (length, rest) = self.input.split_first_chunk::<4>().ok_or(corrupt("the stream ends early"))?;
         let length = usize::try_from(i32::from_be_bytes(*length)).map_err(|_| corrupt("negative block length"))?;
+        // Java's reader fails on it, so its consumers could never get past such a batch.
+        if length == 0 {
+            return Err(corrupt("a block without bytes"));
+        }
         let (block, rest) = rest.split_at_checked(length).ok_or(corrupt("the stream ends early"))?;
         self.input = rest;
         Ok(block)
