@@ -7,17 +7,20 @@ mod scripted;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::Duration;
 
-use ottla_client::{Consumer, GroupConsumer, GroupSettings, Start};
+use ottla_client::{ClientError, Consumer, GroupConsumer, GroupSettings, Start};
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_wire::fetch_response::{EpochEndOffset, FetchResponse, FetchableTopicResponse, PartitionData};
 use ottla_wire::metadata_response::{
     MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
-use ottla_wire::{ApiKey, FetchRequest, FindCoordinatorResponse, Records};
+use ottla_wire::{
+    ApiKey, ErrorCode, FetchRequest, FindCoordinatorResponse, HeartbeatResponse, JoinGroupResponse, Records,
+    SyncGroupResponse,
+};
 use scripted::Asked;
 use tokio::sync::Notify;
 
@@ -85,6 +88,28 @@ async fn a_member_finds_its_coordinator_although_the_first_bootstrap_broker_is_s
     let addresses = [bootstrap(silent), bootstrap(port.load(Ordering::Relaxed))].concat();
     let _member = GroupConsumer::join(&addresses, GroupSettings::default(), "readers", &["flights"]);
     tokio::time::timeout(DEADLINE, joined.notified()).await.expect("the member joins");
+}
+
+#[tokio::test]
+async fn a_member_that_loses_its_right_to_the_group_reports_it() {
+    const DENIED: ErrorCode = ErrorCode::GroupAuthorizationFailed;
+    let has_joined = Arc::new(AtomicBool::new(false));
+    let coordinator = scripted::broker(move |asked| match asked.api {
+        ApiKey::JoinGroup => {
+            let error_code = if has_joined.swap(true, Ordering::Relaxed) { DENIED.code() } else { 0 };
+            asked.answer(&JoinGroupResponse { error_code, member_id: "member".into(), ..Default::default() })
+        }
+        ApiKey::SyncGroup => asked.answer(&SyncGroupResponse::default()),
+        ApiKey::Heartbeat => asked.answer(&HeartbeatResponse { error_code: DENIED.code(), ..Default::default() }),
+        api => panic!("{api:?}"),
+    });
+    let port = coordinator.await.into();
+    let found =
+        move |asked: &Asked| asked.answer(&FindCoordinatorResponse { host: HOST.into(), port, ..Default::default() });
+    let bootstrap = bootstrap(scripted::broker(found).await);
+    let mut member = GroupConsumer::join(&bootstrap, GroupSettings::default(), "readers", &["flights"]);
+    let read = tokio::time::timeout(DEADLINE, member.next()).await.expect("an error in time");
+    assert!(matches!(read, Err(ClientError::Refused { code: DENIED, .. })), "{read:?}");
 }
 
 /// A batch of one record.

@@ -189,8 +189,9 @@ impl Member {
         let Err(error) = self.coordinator.beat().await else { return false };
         self.coordinator.learn(&error);
         tracing::debug!(%error, "heartbeat");
-        // After any other error, the next heartbeat shows whether this is still a member.
-        may_join_again(&error)
+        // After a transient error, the next heartbeat shows whether this is still a member. After a permanent one the group will
+        // reassign the partitions, so reading has to stop; the attempt to join then reports the error.
+        may_join_again(&error) || !error.is_retriable()
     }
 
     /// Whether this member leads the group, and the topics have other partitions than it assigned.
