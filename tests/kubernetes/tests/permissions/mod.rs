@@ -208,10 +208,13 @@ fn events_of_restarts_and_refused_writes_reveal_no_secret() {
     // The API server refuses the next write of a Secret with a key and the marked spec, and the event quotes its answer.
     patch(&["secret/c-cluster-operator-certs"], json!({"immutable": true}));
     patch(&["kafka/c"], json!({"spec": {"kafka": {"config": {"delegation.token.secret.key": "marked-other-key"}}}}));
-    eventually("the refusal is reported", || events().contains("Secret c-cluster-operator-certs: "));
+    let status = || server.get(&namespace, "kafka", "c")["status"].to_string();
+    eventually("the refusal is reported", || {
+        status().contains("Secret c-cluster-operator-certs: ") && events().contains("StepFailed")
+    });
 
     let secrets = [pieces_of_keys(server, &namespace), vec!["marked-".to_owned()]].concat();
-    for text in [events(), server.get(&namespace, "kafka", "c")["status"].to_string(), operator.log()] {
+    for text in [events(), status(), operator.log()] {
         assert_eq!(text.lines().find(|line| secrets.iter().any(|secret| line.contains(secret))), None);
     }
     // Other tests serve all namespaces, and would keep failing on this cluster.
