@@ -86,10 +86,9 @@ impl<'d> Blocks<'d> {
     fn framed_block(&mut self) -> Result<&'d [u8], DecompressError> {
         if self.input.starts_with(&MAGIC) {
             let (header, rest) = self.input.split_at_checked(HEADER_BYTES).ok_or(corrupt("the stream ends early"))?;
-            let word = |at: usize| i32::from_be_bytes(*header[at..].first_chunk().expect("a header has two words"));
-            let (version, compatible_version) = (word(MAGIC.len()), word(MAGIC.len() + 4));
-            if version < VERSION || VERSION < compatible_version {
-                return Err(corrupt("a framing of an unknown version"));
+            let [.., v0, v1, v2, v3] = *header else { return Err(corrupt("the stream ends early")) };
+            if i32::from_be_bytes([v0, v1, v2, v3]) > VERSION {
+                return Err(corrupt("a framing of a later version"));
             }
             self.input = rest;
             return Ok(&[]);

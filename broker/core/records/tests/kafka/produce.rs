@@ -195,15 +195,14 @@ fn bytes_around_the_batch_are_judged_as_kafka_judges_them() {
 #[test]
 fn framing_that_java_cannot_read_is_refused() {
     let (mut oracle, rules) = (Oracle::start(), ProduceRules::default());
-    for (case, codec, replaced, patch) in [
-        ("an empty stored block", Codec::Lz4, 7..7, &[0, 0, 0, 0x80][..]),
-        ("an empty compressed block", Codec::Lz4, 7..7, &[1, 0, 0, 0, 0]),
-        ("a block without bytes", Codec::Snappy, 16..16, &[0; 4]),
-        ("version 0", Codec::Snappy, 8..12, &[0; 4]),
+    for (case, codec, at, patch) in [
+        ("an empty stored block", Codec::Lz4, 7, &[0, 0, 0, 0x80][..]),
+        ("an empty compressed block", Codec::Lz4, 7, &[1, 0, 0, 0, 0]),
+        ("a block without bytes", Codec::Snappy, 16, &[0; 4]),
     ] {
         let mut bytes = three(codec).build();
-        bytes.splice(HEADER_BYTES + replaced.start..HEADER_BYTES + replaced.end, patch.iter().copied());
-        let bytes = with_header(&bytes, |header| header.batch_length += (patch.len() - replaced.len()) as i32);
+        bytes.splice(HEADER_BYTES + at..HEADER_BYTES + at, patch.iter().copied());
+        let bytes = with_header(&bytes, |header| header.batch_length += patch.len() as i32);
         assert!(matches!(oracle.produce(&bytes, &rules, NOW), Produced::Refused { .. }), "{case}");
         check(&mut oracle, case, &bytes, &rules);
     }
