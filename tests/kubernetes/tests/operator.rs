@@ -251,7 +251,7 @@ fn what_is_no_longer_wanted_is_taken_away_and_what_was_changed_by_hand_is_change
 fn mutate(server: &Kubectl, namespace: &str, (group, resource): (&str, &str), end: &str, patch: &str) {
     let kind = |kind: &str, spec: &Value| {
         json!({
-            "apiVersion": "admissionregistration.k8s.io/v1",
+            "apiVersion": "admissionregistration.k8s.io/v1beta1",
             "kind": kind,
             "metadata": {"name": namespace},
             "spec": spec,

@@ -84,6 +84,9 @@ fn api_server(layout: &Layout) -> Result<Process> {
             // A loopback address may not be the endpoint of a Service, and nobody is there to make default accounts.
             flag("endpoint-reconciler-type", "none"),
             flag("disable-admission-plugins", "ServiceAccount"),
+            // Tests use these policies in place of webhooks. They are off by default before Kubernetes 1.36.
+            flag("feature-gates", "MutatingAdmissionPolicy=true"),
+            flag("runtime-config", "admissionregistration.k8s.io/v1beta1=true"),
         ]),
     }
     Ok(Process::new("apiserver", KUBERNETES.program("kube-apiserver")?, arguments))
