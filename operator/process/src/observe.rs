@@ -73,17 +73,21 @@ pub(crate) async fn answer(
     Ok(())
 }
 
+/// Returns why an object cannot be read, if the plan should decide what goes on without it. Other errors, such as those of a busy
+/// API server, end the pass, which is then retried.
+fn why_unreadable(kind: ObjectKind, error: &Error) -> Option<String> {
+    if kind == ObjectKind::Secret {
+        return error.refusal().map(|_| error.to_string());
+    }
+    error.denial().filter(|_| kind.may_be_unavailable())
+}
+
 async fn answer_one(client: &Client, keys: &Keys, kafka: &Kafka, question: &Question) -> Result<Answer, Error> {
     let namespace = kafka.namespace();
     Ok(match question {
         Question::Object(key) => match get(client, namespace, key).await {
             Ok(found) => Answer::Object(found),
-            // The plan decides what can go on without this one. Without an answer nothing can.
-            Err(error) if key.kind == ObjectKind::Secret && error.is_answer() => Answer::Unreadable(error.to_string()),
-            Err(error) if key.kind.may_be_unavailable() && error.denial().is_some() => {
-                Answer::Unreadable(error.denial().unwrap_or_default())
-            }
-            Err(error) => return Err(error),
+            Err(error) => Answer::Unreadable(why_unreadable(key.kind, &error).ok_or(error)?),
         },
         Question::Partitions(_) | Question::Members(_) | Question::Directories(_) | Question::Settings { .. } => {
             ottla_administration::answer(question).await.expect("it is for brokers")
@@ -207,6 +211,15 @@ pub(crate) fn observed(kind: ObjectKind, mut body: Value) -> Option<Object> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn a_busy_api_server_does_not_make_a_secret_unreadable() {
+        for (code, is_unreadable) in [(403, true), (429, false), (503, false)] {
+            let status = serde_json::from_value(json!({"status": "Failure", "code": code, "message": "no"})).unwrap();
+            let error = Error::Kubernetes { attempt: "read".to_owned(), error: Box::new(kube::Error::Api(status)) };
+            assert_eq!(why_unreadable(ObjectKind::Secret, &error).is_some(), is_unreadable, "{code}");
+        }
+    }
 
     #[test]
     fn an_item_of_a_list_gets_the_kind_that_it_lacks_and_loses_what_nobody_needs() {
