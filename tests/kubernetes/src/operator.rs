@@ -16,8 +16,8 @@ use crate::{Kubectl, checkout, documents, with_hosts};
 
 /// Everything happens within a second or two on an idle machine; one that compiles meanwhile may need more.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Between two looks.
-const GLANCE: Duration = Duration::from_millis(100);
+/// The pause between two checks. Most start kubectl, which takes processor time from the operator that they wait for.
+const GLANCE: Duration = Duration::from_millis(300);
 /// The role of the chart that is granted in every namespace served.
 pub const SERVING_ROLE: &str = "ottla-cluster-operator";
 
