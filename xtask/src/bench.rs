@@ -2,11 +2,12 @@
 //! the operator beside an API server, by the program in `tests/performance`; writes docs/performance.md.
 //! `OTTLA_BROKER` names a binary to measure instead of building one.
 
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::{build, images, place};
+use crate::{build, images, kubernetes, place};
 
 /// What `cargo xtask bench` is told.
 #[derive(clap::Args)]
@@ -27,6 +28,10 @@ pub struct Arguments {
     /// Only this server: kafka or ottla.
     #[arg(long, requires = "scenarios")]
     only: Option<String>,
+    /// Instead, the operator with thousands of topics and users; only the measurements whose names contain WORD (topics_of_one,
+    /// users_of_one, hundred). Needs root.
+    #[arg(long, value_name = "WORD", num_args = 0..=1, default_missing_value = "", exclusive = true)]
+    operator_at_scale: Option<String>,
 }
 
 /// Measures.
@@ -35,6 +40,9 @@ pub struct Arguments {
 /// When something does not build, or a server fails under the load.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let broker = build::broker_to_measure()?;
+    if let Some(filter) = &arguments.operator_at_scale {
+        return operator_at_scale(&broker, filter);
+    }
     let mut bench = Command::new(build::release_binary("ottla-performance", "ottla-performance")?);
     bench.arg("--rounds").arg(arguments.rounds.to_string()).env("OTTLA_BROKER", broker).current_dir(place::checkout());
     bench.args(arguments.brief.then_some("--brief"));
@@ -51,5 +59,20 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
     let status = bench.status().context("start the bench")?;
     ensure!(status.success(), "the bench ended with {status}");
+    Ok(())
+}
+
+/// Runs the full sizes of `tests/kubernetes/tests/scale.rs` with release binaries.
+fn operator_at_scale(broker: &Path, filter: &str) -> Result<()> {
+    let mut tests = Command::new(env!("CARGO"));
+    tests
+        .args(["test", "--package", "ottla-test-kubernetes", "--test", "scale", "--", filter])
+        .args(["--ignored", "--nocapture", "--test-threads=1"])
+        .env("OTTLA_BROKER", broker)
+        .env("OTTLA_OPERATOR", build::release_binary("ottla-operator", "ottla-operator")?)
+        .current_dir(place::checkout());
+    let status = tests.status().context("start the measurements")?;
+    kubernetes::control_plane_down()?;
+    ensure!(status.success(), "a measurement failed or missed its goal");
     Ok(())
 }

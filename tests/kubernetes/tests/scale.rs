@@ -1,11 +1,5 @@
-//! Measurements: how long the operator takes for thousands of topics and users, and how much memory. The full sizes are for a machine that does nothing
-//! else, with release binaries, as root (the operator finds the broker by the name of a Service):
-//!
-//! ```sh
-//! cargo build --release --package ottla-operator --package ottla-server
-//! OTTLA_OPERATOR=$PWD/target/release/ottla-operator OTTLA_BROKER=$PWD/target/release/ottla-broker \
-//!   cargo test --package ottla-test-kubernetes --test scale -- --ignored --nocapture --test-threads=1
-//! ```
+//! Measurements: how long the operator takes for thousands of topics and users, and how much memory.
+//! `cargo xtask bench --operator-at-scale` runs the full sizes, as root: the operator finds the broker by the name of a Service.
 //!
 //! Each cluster has a real broker but no pod, so it never becomes ready and is planned every ten seconds.
 
