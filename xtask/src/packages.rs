@@ -54,6 +54,7 @@ pub const KERBEROS: &[Package] = &[
     package("krb5-kdc", "/usr/sbin/krb5kdc"),
     package("krb5-admin-server", "/usr/sbin/kadmin.local"),
     package("kcat", "kcat"),
+    package("python3-gssapi", "/usr/lib/python3/dist-packages/gssapi"),
     package("libsasl2-modules-gssapi-mit", "/usr/share/doc/libsasl2-modules-gssapi-mit"),
 ];
 

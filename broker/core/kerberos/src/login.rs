@@ -77,12 +77,10 @@ fn check_choice(Context { client, key, .. }: Context, message: &[u8]) -> Result<
     let Some(choice) = verify(&key, message) else {
         return Err(Refused(client, "the last message is not signed with the session key"));
     };
-    let [NO_SECURITY_LAYER, _, _, _, identity @ ..] = &*choice else {
+    // An authorization id may follow. Kafka ignores it, and kafka-python and aiokafka send the name of the service there.
+    let [NO_SECURITY_LAYER, _, _, _, ..] = &*choice else {
         return Err(Refused(client, "the client asks for a security layer; use SASL_SSL for encryption"));
     };
-    if !identity.is_empty() && identity != client.to_string().as_bytes() {
-        return Err(Refused(client, "the client asks to act as another user"));
-    }
     Ok(client)
 }
 

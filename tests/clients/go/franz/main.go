@@ -4,12 +4,17 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"time"
 
+	krb5 "github.com/jcmturner/gokrb5/v8/client"
+	"github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/kerberos"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -26,6 +31,7 @@ func connect(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
 	options = append(options, kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
 	mechanism, user, password := record.Login()
 	mechanisms := map[string]sasl.Mechanism{
+		"GSSAPI":        withKeytab(user, password),
 		"OAUTHBEARER":   oauth.Auth{Token: password}.AsMechanism(),
 		"PLAIN":         plain.Auth{User: user, Pass: password}.AsMechanism(),
 		"SCRAM-SHA-256": scram.Auth{User: user, Pass: password}.AsSha256Mechanism(),
@@ -38,6 +44,20 @@ func connect(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
 		options = append(options, kgo.DialTLSConfig(security))
 	}
 	return kgo.NewClient(options...)
+}
+
+// withKeytab logs in to Kerberos with the keys in a file.
+func withKeytab(principal, file string) sasl.Mechanism {
+	return kerberos.Kerberos(func(context.Context) (kerberos.Auth, error) {
+		keys, err := keytab.Load(file)
+		if err != nil {
+			return kerberos.Auth{}, err
+		}
+		settings, err := config.Load(os.Getenv("KRB5_CONFIG"))
+		name, realm, _ := strings.Cut(principal, "@")
+		client := krb5.NewWithKeytab(name, realm, keys, settings, krb5.DisablePAFXFAST(true))
+		return kerberos.Auth{Client: client, Service: "kafka"}, err
+	})
 }
 
 func produce(bootstrap, topic, codec string) (int, error) {

@@ -1,4 +1,5 @@
-//! Clients with three implementations of Kerberos log in with tickets of MIT's KDC: Java's, MIT's own (librdkafka) and gokrb5 (sarama).
+//! Clients with three implementations of Kerberos log in with tickets of MIT's KDC: Java's, MIT's own (librdkafka, kafka-python,
+//! aiokafka) and gokrb5 (sarama, franz-go).
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -28,6 +29,15 @@ fn jaas(keytab: &Path, principal: &str) -> String {
          keyTab=\"{}\" principal=\"{principal}@{REALM}\";",
         keytab.display()
     )
+}
+
+/// Runs a Python client with Debian's interpreter, which has the module `gssapi`. From PyPI it would have to be compiled.
+fn with_debian_python(client: &Command) -> Command {
+    let print_libraries = ["-c", "import sysconfig; print(sysconfig.get_path('purelib'))"];
+    let libraries = said(Command::new(client.get_program()).args(print_libraries)).unwrap();
+    let mut command = Command::new("/usr/bin/python3");
+    command.args(client.get_args()).env("PYTHONPATH", libraries.trim());
+    command
 }
 
 impl Stage {
@@ -67,6 +77,10 @@ impl Stage {
     fn produce(&self, who: Client) {
         let (settings, krb5) = (self.folder.path().join("client.properties"), self.kdc.configuration());
         let mut command = who.command().unwrap();
+        if matches!(who, Client::KafkaPython | Client::Aiokafka) {
+            command = with_debian_python(&command);
+            command.env("KRB5_CLIENT_KTNAME", &self.alice).env("KRB5CCNAME", "MEMORY:python");
+        }
         if matches!(who, Client::Java) {
             std::fs::write(
                 &settings,
@@ -106,9 +120,10 @@ impl Stage {
 #[test]
 fn clients_log_in_with_kerberos_while_the_service_key_changes() {
     let mut stage = Stage::start();
-    stage.produce(Client::Java);
-    stage.produce(Client::Sarama);
-    assert_eq!(stage.consume(), "Java\nSarama\n");
+    let clients = [Client::Java, Client::Sarama, Client::KafkaPython, Client::Aiokafka, Client::Franz];
+    clients.into_iter().for_each(|client| stage.produce(client));
+    let written = clients.map(|client| format!("{client:?}\n")).concat();
+    assert_eq!(stage.consume(), written);
     for (changes, encryption) in ["aes128-sha1", "aes128-sha2", "aes256-sha2"].into_iter().enumerate() {
         stage.kdc.change_key(SERVICE, "broker.keytab", encryption).unwrap();
         let deadline = Instant::now() + PATIENCE;
@@ -116,7 +131,7 @@ fn clients_log_in_with_kerberos_while_the_service_key_changes() {
             assert!(Instant::now() < deadline, "{}", stage.broker.output());
             std::thread::sleep(Duration::from_millis(50));
         }
-        assert_eq!(stage.consume(), "Java\nSarama\n", "{encryption}");
+        assert_eq!(stage.consume(), written, "{encryption}");
     }
     std::fs::write(stage.folder.path().join("broker.keytab"), "damaged").unwrap();
     stage.broker.wait_for_output("the previous keys stay in use", PATIENCE).unwrap();
