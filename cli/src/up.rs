@@ -56,7 +56,7 @@ fn node_and_rack(text: &str) -> Result<(String, String), String> {
 /// # Errors
 /// When the manifests or the folder cannot be used.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
-    if arguments.detach {
+    if arguments.detach && !arguments.behind {
         return detach(state);
     }
     if arguments.host.is_unspecified() {
@@ -136,7 +136,7 @@ fn log(folder: &Path, is_behind: bool) -> Result<()> {
 /// Has the same command run behind this one, and waits until everything is ready.
 fn detach(state: &Path) -> Result<()> {
     let began = Instant::now();
-    let arguments = std::env::args_os().skip(1).filter(|argument| argument != "--detach" && argument != "-d");
+    let arguments = std::env::args_os().skip(1);
     let mut command = Command::new(std::env::current_exe().context("find this program")?);
     command.args(arguments).arg("--behind").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.process_group(0).spawn().context("start the process behind this one")?;

@@ -76,7 +76,7 @@ fn nodes_end_with_a_killed_up_and_the_next_one_has_every_record() {
 fn a_detached_up_returns_when_all_is_ready_and_ends_by_down() {
     let local = cluster();
     let folder = local.manifests();
-    let arguments = ["up", "--detach", "--host", local.host(), "--filename", folder.to_str().unwrap()];
+    let arguments = ["up", "--host", local.host(), "-df", folder.to_str().unwrap()];
     let said = local.said(&arguments).unwrap();
     assert!(said.contains(&address(&local)), "{said}");
     produce(&local, &[], 0..10);
