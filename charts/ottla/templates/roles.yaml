@@ -51,7 +51,8 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [get, list, watch, create, patch, delete]
-  {{- with .Values.listenerRoutes }}
+  {{- /* After `helm upgrade --reuse-values` from a release without this value, its default is missing. */}}
+  {{- with hasKey .Values "listenerRoutes" | ternary .Values.listenerRoutes (list "ingress" "route" "tlsroute") }}
   # What leads clients from outside to brokers. It is read by name: none is listed or watched.
   {{- if has "ingress" . }}
   - apiGroups: [networking.k8s.io]
