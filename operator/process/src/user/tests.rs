@@ -208,6 +208,23 @@ async fn a_refused_rule_widens_no_rights_and_changes_no_password() {
 }
 
 #[tokio::test]
+async fn old_rules_stay_while_new_ones_fail_for_a_passing_reason() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    let old = BTreeSet::from([("User:alice".to_owned(), "*".to_owned())]);
+    broker.state().rules.clone_from(&old);
+    broker.state().refused = Some("my-topic");
+    broker.state().refusal = Some(ottla_wire::ErrorCode::NotController);
+    server.state().apply("alice", &spec("scram-sha-512"));
+    operate(&server, &broker, async {
+        while broker.state().requests.iter().filter(|api| **api == ApiKey::CreateAcls).count() < 2 {
+            tokio::task::yield_now().await;
+        }
+    })
+    .await;
+    assert_eq!(broker.state().rules, old);
+}
+
+#[tokio::test]
 async fn users_beyond_the_limit_of_one_pass_are_removed_without_waiting_for_the_interval() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     broker.state().passwords.extend((0..=FAREWELLS_MAX).map(|number| (format!("user-{number}"), Vec::new())));

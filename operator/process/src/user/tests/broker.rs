@@ -45,6 +45,8 @@ pub(super) struct State {
     pub(super) requests: Vec<ApiKey>,
     /// The principal or topic for which rules are refused.
     pub(super) refused: Option<&'static str>,
+    /// The error of those refusals, if not `InvalidRequest`.
+    pub(super) refusal: Option<ErrorCode>,
 }
 
 impl Broker {
@@ -94,7 +96,7 @@ impl State {
                 let results = request.creations.iter().map(|new| {
                     if self.refused.is_some_and(|name| name == new.principal || name == new.resource_name) {
                         return AclCreationResult {
-                            error_code: ErrorCode::InvalidRequest.into(),
+                            error_code: self.refusal.unwrap_or(ErrorCode::InvalidRequest).into(),
                             ..Default::default()
                         };
                     }
