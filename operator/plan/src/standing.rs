@@ -53,6 +53,9 @@ pub(crate) fn decide_renewal(
     for (authority, field) in [(&mut cluster.cluster_ca, "clusterCa"), (&mut cluster.clients_ca, "clientsCa")] {
         // The user may have stored a CA of their own already, which must not be overwritten.
         authority.is_kept &= kafka.spec[field]["generateCertificateAuthority"] != false;
+        if authority.cert_manager.is_some() && kafka.spec[field]["type"] != accepted.spec[field]["type"] {
+            return None;
+        }
     }
     // Certificates list the addresses of listeners.
     addresses::decide(&mut cluster, inquiry, now, &mut found);

@@ -181,3 +181,15 @@ fn incomplete_settings_are_refused_with_their_field() {
         check_said(&kafka, &format!("spec.clusterCa.{expected}"));
     }
 }
+
+#[test]
+fn a_refused_move_to_a_provided_ca_leaves_its_certificate_alone() {
+    let (mut namespace, kafka, mut pools) = several();
+    let (mut kafka, issuer) = (with(&kafka, "/clusterCa", settings()), Issuer::new());
+    publish(&mut namespace, &[&issuer]);
+    settle(&mut namespace, &mut kafka, &mut pools);
+    store(&mut namespace, CERTIFICATE, [("ca.crt".to_owned(), Issuer::new().0.truststore().into_bytes())].into());
+    kafka.spec["clusterCa"] = json!({"generateCertificateAuthority": false});
+    kafka.spec["kafka"]["listeners"] = json!("many");
+    assert_eq!(namespace.plan(&kafka, &pools).actions, []);
+}
