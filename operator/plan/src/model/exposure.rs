@@ -35,8 +35,10 @@ pub struct Exposure {
     pub class: Option<String>,
     /// Whether requests may go by other machines than the broker's own.
     pub traffic_policy: Option<String>,
-    /// The networks that a load balancer lets in.
-    pub source_ranges: Vec<String>,
+    /// The networks that the load balancer for bootstrapping admits.
+    pub bootstrap_ranges: Vec<String>,
+    /// The networks that the load balancers of brokers admit.
+    pub broker_ranges: Vec<String>,
     /// Finalizers of the services: Kubernetes deletes a service once all of them are removed.
     pub finalizers: Vec<String>,
     /// Whether clients begin at a load balancer of its own, and not at those of the brokers.

@@ -36,6 +36,7 @@ struct Way<'a> {
     selector: Keys,
     labels: Keys,
     entrance: Entrance,
+    source_ranges: &'a Vec<String>,
     /// The user's templates for the Service, the Ingress and any other kind of route.
     templates: [&'a Metadata; 3],
 }
@@ -64,6 +65,7 @@ fn to_any<'a>(cluster: &'a Cluster, listener: &'a Listener) -> Way<'a> {
     let templates = &cluster.templates;
     Way {
         listener,
+        source_ranges: &listener.exposure.bootstrap_ranges,
         service: names::listener_bootstrap(&cluster.name, &listener.name),
         route: names::bootstrap_route(&cluster.name, &listener.name, listener.port),
         selector,
@@ -80,6 +82,7 @@ fn to_broker<'a>(cluster: &'a Cluster, listener: &'a Listener, pool: &'a Pool, n
     let templates = &pool.templates;
     Way {
         listener,
+        source_ranges: &listener.exposure.broker_ranges,
         service: name.clone(),
         route: name,
         selector,
@@ -100,7 +103,7 @@ fn metadata_of(cluster: &Cluster, way: &Way<'_>, name: &str, template: &Metadata
 
 fn render_service(cluster: &Cluster, way: &Way<'_>) -> Object {
     let Way { listener, entrance, .. } = way;
-    let Exposure { class, source_ranges, finalizers, allocates_node_ports, .. } = &listener.exposure;
+    let Exposure { class, finalizers, allocates_node_ports, .. } = &listener.exposure;
     let filled = |list: &Vec<String>| Some(list.clone()).filter(|list| !list.is_empty());
     let kind = match listener.kind {
         ListenerType::NodePort => "NodePort",
@@ -123,7 +126,7 @@ fn render_service(cluster: &Cluster, way: &Way<'_>) -> Object {
         external_ips: filled(&entrance.external_ips),
         external_traffic_policy: is_outside.then_some(policy),
         load_balancer_ip: entrance.load_balancer_ip.clone(),
-        load_balancer_source_ranges: filled(source_ranges),
+        load_balancer_source_ranges: filled(way.source_ranges),
         load_balancer_class: class.clone().filter(|_| is_balanced),
         allocate_load_balancer_node_ports: *allocates_node_ports,
         publish_not_ready_addresses: listener.exposure.includes_unready,

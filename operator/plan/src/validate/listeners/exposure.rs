@@ -25,10 +25,17 @@ pub(super) fn read(asked: &Asked<'_>, template: &Place<'_>, brokers: &[&Node], f
         place.elements().iter().filter_map(|element| element.text().map(str::to_owned)).collect()
     };
     let list = |applies: bool, name: &str| if applies { texts(asked.setting(name)) } else { Vec::new() };
+    // In the older form each kind of Service has its own ranges. One without any takes the other's, rather than admitting everybody.
+    let ranges = |own: &Place<'_>, other: &Place<'_>| {
+        const FIELD: &str = "loadBalancerSourceRanges";
+        let places = [asked.setting(FIELD), own.field(FIELD), other.field(FIELD)];
+        places.into_iter().filter(|_| is_balanced).map(texts).find(|ranges| !ranges.is_empty()).unwrap_or_default()
+    };
     let mut exposure = Exposure {
         class: text(is_balanced || kind == ListenerType::Ingress, "class"),
         traffic_policy: text(has_policy, "externalTrafficPolicy"),
-        source_ranges: list(is_balanced, "loadBalancerSourceRanges"),
+        bootstrap_ranges: ranges(&older[0], &older[1]),
+        broker_ranges: ranges(&older[1], &older[0]),
         finalizers: list(is_balanced, "finalizers"),
         has_bootstrap: flag(is_balanced, "createBootstrapService").unwrap_or(true),
         allocates_node_ports: flag(is_balanced, "allocateLoadBalancerNodePorts"),
@@ -45,10 +52,6 @@ pub(super) fn read(asked: &Asked<'_>, template: &Place<'_>, brokers: &[&Node], f
     if has_policy && exposure.traffic_policy.is_none() {
         let mut policies = older.iter().filter_map(|place| place.field("externalTrafficPolicy").text());
         exposure.traffic_policy = policies.next_back().map(str::to_owned);
-    }
-    if is_balanced && exposure.source_ranges.is_empty() {
-        exposure.source_ranges =
-            older.iter().flat_map(|place| texts(place.field("loadBalancerSourceRanges"))).collect();
     }
     if is_balanced {
         shared_address::read(asked, &mut exposure, findings);
