@@ -7,6 +7,7 @@
 mod authority;
 mod authorization;
 mod config;
+mod configured;
 mod ids;
 mod listeners;
 mod machine;
@@ -151,8 +152,8 @@ fn read(
     let record = accepted::record(kafka, pools);
     let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
     let founding = founding::decide(kafka, &mut pools, world, findings);
-    let mut listeners = listeners::read(&part, &pools, &world.ground, findings);
-    let authorization = authorization::read(&name, &part.field("authorization"), &mut listeners, findings);
+    let mut listeners = listeners::read(&part, &pools, world, findings);
+    let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let mut config = config::read(&part.field("config"), broker_count, &listeners, findings);
     config::hand_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
     check_versions(&part, findings);

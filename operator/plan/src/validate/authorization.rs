@@ -1,14 +1,17 @@
-//! Who may do what: `spec.kafka.authorization`. Where brokers do not serve what it asks for, no listener is opened.
+//! Who may do what: `spec.kafka.authorization`. Where brokers do not serve what it asks for, a cluster keeps the authorizer that
+//! it has, and one without any opens no listener.
 
 use ottla_config::broker::authorization::{CLASS, STANDARD};
 use ottla_config::broker::policy::{KEYCLOAK, OPA};
 use serde_json::Value;
 
+use super::configured;
 use super::services::{Fields, HTTP, Service, try_out};
 use crate::document::Place;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authorization, Listener};
 use crate::names;
+use crate::world::World;
 
 const OPA_FIELDS: &Fields = &[
     ("url", "url"),
@@ -31,6 +34,7 @@ const KEYCLOAK_FIELDS: &Fields = &[
 pub(super) fn read(
     cluster: &str,
     place: &Place<'_>,
+    world: &World,
     listeners: &mut Vec<Listener>,
     findings: &mut Findings,
 ) -> Option<Authorization> {
@@ -38,7 +42,7 @@ pub(super) fn read(
         "simple" => Authorization::default(),
         "opa" => by_service(OPA, opa(place), findings),
         "keycloak" => by_service(KEYCLOAK, keycloak(cluster, place), findings),
-        _ => by_class(place, listeners, findings)?,
+        _ => by_class(place, world, listeners, findings)?,
     };
     let users = place.field("superUsers").elements();
     let super_users = users.iter().filter_map(|user| read_user(user, findings)).collect();
@@ -98,7 +102,12 @@ fn by_service(class: &str, mut service: Service<'_>, findings: &mut Findings) ->
 }
 
 /// Reads the type `custom`, whose further settings are in `spec.kafka.config`.
-fn by_class(place: &Place<'_>, listeners: &mut Vec<Listener>, findings: &mut Findings) -> Option<Authorization> {
+fn by_class(
+    place: &Place<'_>,
+    world: &World,
+    listeners: &mut Vec<Listener>,
+    findings: &mut Findings,
+) -> Option<Authorization> {
     let field = place.field("authorizerClass");
     let class = field.text().unwrap_or_default();
     if [STANDARD, OPA, KEYCLOAK].contains(&class) {
@@ -109,11 +118,13 @@ fn by_class(place: &Place<'_>, listeners: &mut Vec<Listener>, findings: &mut Fin
         });
     }
     place.take();
-    let message = format!(
-        "{} must be one of the built-in classes {STANDARD}, {OPA} and {KEYCLOAK} (got {class:?}): no listener is opened \
-         rather than one without authorization",
-        field.path()
-    );
+    let fault = format!("must be one of the built-in classes {STANDARD}, {OPA} and {KEYCLOAK} (got {class:?})");
+    if configured::has_authorizer(world) {
+        // Controllers restart first. Without an authorizer they would accept whatever the brokers still forward.
+        findings.refuse(&Subject::Kafka, field.path(), fault);
+        return None;
+    }
+    let message = format!("{} {fault}: no listener is opened rather than one without authorization", field.path());
     findings.warn(&Subject::Kafka, Reason::ListenerNotOpened, message);
     listeners.clear();
     None

@@ -20,9 +20,10 @@ use ottla_vocabulary::NodeId;
 use crate::document::Place;
 use crate::effect;
 use crate::finding::{Findings, Reason, Subject};
-use crate::ground::{Ground, Machine};
+use crate::ground::Machine;
 use crate::model::{Advertised, Listener, ListenerType, Node, OwnCertificate, Pool};
 use crate::names::RESERVED_PORTS;
+use crate::world::World;
 
 /// Fields of a listener that are configuration of the broker, and its keys.
 const LIMITS: [(&str, &str); 2] =
@@ -42,7 +43,7 @@ pub(crate) struct Asked<'a> {
 }
 
 /// The listeners that are opened.
-pub(super) fn read(part: &Place<'_>, pools: &[Pool], ground: &Ground, findings: &mut Findings) -> Vec<Listener> {
+pub(super) fn read(part: &Place<'_>, pools: &[Pool], world: &World, findings: &mut Findings) -> Vec<Listener> {
     let place = part.field("listeners");
     let asked = declared(&place, findings);
     if asked.is_empty() && place.elements().is_empty() {
@@ -51,7 +52,7 @@ pub(super) fn read(part: &Place<'_>, pools: &[Pool], ground: &Ground, findings: 
     check_unique(&asked, findings);
     let brokers: Vec<&Node> = pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes).collect();
     let template = part.field("template");
-    asked.iter().filter_map(|asked| read_one(asked, &template, &brokers, ground, findings)).collect()
+    asked.iter().filter_map(|asked| read_one(asked, &template, &brokers, world, findings)).collect()
 }
 
 /// Returns the listeners that `spec.kafka.listeners` declares in either form, whether or not they can be opened.
@@ -132,12 +133,13 @@ fn read_one(
     asked: &Asked<'_>,
     template: &Place<'_>,
     brokers: &[&Node],
-    ground: &Ground,
+    world: &World,
     findings: &mut Findings,
 ) -> Option<Listener> {
     let peers = asked.place.field("networkPolicyPeers");
     // A machine has no networks inside and outside of it, only an address that others reach or do not.
-    let (is_machine, is_exposed) = (ground.machine().is_some(), ground.machine().is_some_and(Machine::is_exposed));
+    let (is_machine, is_exposed) =
+        (world.ground.machine().is_some(), world.ground.machine().is_some_and(Machine::is_exposed));
     if is_exposed && peers.is_present() {
         let why = format!(
             "{} asks for a network that keeps others out, which one machine does not have; remove it, or give clients \
@@ -146,7 +148,7 @@ fn read_one(
         );
         return asked.close(&why, findings);
     }
-    let authentication = match authentication::read(asked, findings) {
+    let authentication = match authentication::read(asked, world, findings) {
         Ok(authentication) => authentication,
         Err(why) => return asked.close(&why, findings),
     };

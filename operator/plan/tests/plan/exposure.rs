@@ -278,3 +278,35 @@ fn a_listener_that_is_closed_by_a_mistake_keeps_its_load_balancers() {
     assert_eq!(told(&namespace, "my-cluster-a-0"), "");
     assert!(namespace.world.named(ObjectKind::Service, "my-cluster-kafka-out-bootstrap").is_some());
 }
+
+#[test]
+fn a_typo_takes_neither_the_authorizer_nor_a_listener_from_a_running_cluster() {
+    let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("internal", &json!({})));
+    let custom = |key: &str| json!({"type": "custom", "sasl": true, "listenerConfig": {key: "SCRAM-SHA-512"}});
+    kafka.spec["kafka"]["authorization"] = json!({"type": "simple"});
+    kafka.spec["kafka"]["listeners"][1]["authentication"] = json!({"type": "scram-sha-512"});
+    namespace.converge(&mut kafka, &mut pools);
+    for (pointer, value, field) in [
+        ("/kafka/authorization", json!({"type": "custom", "authorizerClass": "a.Typo"}), "authorizerClass"),
+        ("/kafka/listeners/1/authentication", custom("sasl.enabled.typo"), "sasl.enabled.typo"),
+    ] {
+        let plan = namespace.plan(&with(&kafka, pointer, value), &pools);
+        assert_eq!(plan.actions, [], "{field}");
+        assert_eq!(state(&plan.status), "NotReady InvalidResourceException");
+        assert!(messages(&plan.status).concat().contains(field), "{:#}", plan.status);
+    }
+}
+
+#[test]
+fn the_source_ranges_for_bootstrapping_do_not_widen_those_of_brokers() {
+    let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("loadbalancer", &json!({})));
+    kafka.spec["kafka"]["template"] = json!({
+        "externalBootstrapService": {"loadBalancerSourceRanges": ["0.0.0.0/0"]},
+        "perPodService": {"loadBalancerSourceRanges": ["10.0.0.0/8"]},
+    });
+    namespace.converge(&mut kafka, &mut pools);
+    for (name, range) in [("my-cluster-kafka-out-bootstrap", "0.0.0.0/0"), ("my-cluster-a-out-0", "10.0.0.0/8")] {
+        let service = namespace.world.named(ObjectKind::Service, name).unwrap();
+        assert_eq!(service["spec"]["loadBalancerSourceRanges"], json!([range]), "{name}");
+    }
+}

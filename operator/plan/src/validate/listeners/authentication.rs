@@ -1,4 +1,5 @@
-//! How clients prove who they are: `authentication` of a listener. What brokers do not serve leaves the listener closed.
+//! How clients prove who they are: `authentication` of a listener. What brokers do not serve leaves a new listener closed, and is
+//! refused for one that is open.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +10,15 @@ use super::{Asked, oauth};
 use crate::document::{Place, plain_text};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Listener};
-use crate::validate::services;
+use crate::names;
+use crate::validate::{configured, services};
+use crate::world::World;
 
 /// The keys of a listener's certificate, which the operator sets itself.
 const KEYSTORE: &str = "ssl.keystore.";
 
 /// Reads how clients prove who they are, or says why the listener cannot be opened.
-pub(super) fn read(asked: &Asked<'_>, findings: &mut Findings) -> Result<Authentication, String> {
+pub(super) fn read(asked: &Asked<'_>, world: &World, findings: &mut Findings) -> Result<Authentication, String> {
     let place = asked.place.field("authentication");
     let kind = place.field("type");
     match kind.text() {
@@ -35,7 +38,11 @@ pub(super) fn read(asked: &Asked<'_>, findings: &mut Findings) -> Result<Authent
             // The resource is refused, so that a mistake does not close a listener that runs.
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, why.clone());
         }),
-        Some(_) => read_custom(asked, &place, findings),
+        Some(_) => read_custom(asked, &place, findings).inspect_err(|why| {
+            if configured::has_listener(world, &names::listener(&asked.name, asked.port)) {
+                findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, why.clone());
+            }
+        }),
     }
 }
 

@@ -1,0 +1,23 @@
+//! What the nodes are configured with so far. A mistake in a spec must not take away an authorizer or a listener that they have.
+
+use ottla_config::Properties;
+use ottla_config::broker::authorization::CLASS;
+
+use crate::object::ObjectKind;
+use crate::world::World;
+
+/// Returns whether any node has an authorizer.
+pub(super) fn has_authorizer(world: &World) -> bool {
+    files(world).any(|file| file.get(CLASS).is_some())
+}
+
+/// Returns whether any node has the listener with this identifier.
+pub(super) fn has_listener(world: &World, identifier: &str) -> bool {
+    let prefix = format!("{identifier}://");
+    files(world).any(|file| file.get("listeners").is_some_and(|all| all.split(',').any(|one| one.starts_with(&prefix))))
+}
+
+fn files(world: &World) -> impl Iterator<Item = Properties> {
+    let entries = world.of_kind(ObjectKind::ConfigMap).filter_map(|(_, config)| config["data"].as_object()).flatten();
+    entries.filter_map(|(_, text)| Properties::parse(text.as_str()?).ok())
+}
