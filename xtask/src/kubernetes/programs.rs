@@ -91,10 +91,11 @@ pub const ALL: [&Family; 6] = [&KUBERNETES, &CONTAINERD, &RUNC, &COREDNS, &LOCAL
 const COMPILE: &str = "OTTLA_COMPILE_KUBERNETES";
 
 impl Family {
-    /// The packages that this machine installs; `None` if it compiles the family.
+    /// The packages that this machine installs; `None` if it compiles the family, or has compiled it before.
     fn prebuilt(&self) -> Option<Prebuilt> {
         let is_possible = cfg!(target_arch = "x86_64") && program::find("micromamba").is_some();
-        self.prebuilt.filter(|_| is_possible && std::env::var_os(COMPILE).is_none())
+        let is_compiled = self.directory_of(self.module_version).is_ok_and(|folder| folder.join("recipe").exists());
+        self.prebuilt.filter(|_| is_possible && !is_compiled && std::env::var_os(COMPILE).is_none())
     }
 
     /// The version that this machine uses.
@@ -104,7 +105,11 @@ impl Family {
 
     /// Where the programs are, or will be.
     pub fn directory(&self) -> Result<PathBuf> {
-        Ok(cache::folder("kubernetes/programs")?.join(format!("{}-{}", self.name, self.version())))
+        self.directory_of(self.version())
+    }
+
+    fn directory_of(&self, version: &str) -> Result<PathBuf> {
+        Ok(cache::folder("kubernetes/programs")?.join(format!("{}-{version}", self.name)))
     }
 
     /// One program of the family, which [`ensure`] has put there.
