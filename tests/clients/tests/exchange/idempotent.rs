@@ -1,6 +1,6 @@
 //! An idempotent producer without a library, which outlives the brokers that it writes to.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_test_clients::{Peer, Place};
@@ -32,6 +32,11 @@ impl Idempotent {
             }
             assert!(Instant::now() < deadline, "error {} instead of a producer id", answer.error_code);
         };
+        // Apache Kafka confirms a new topic before its broker leads the partition.
+        while !is_served(&mut peer) {
+            assert!(Instant::now() < deadline, "the new topic is not served");
+            std::thread::sleep(Duration::from_millis(20));
+        }
         Idempotent { id, sent: 0, offset: -1 }
     }
 
@@ -77,4 +82,14 @@ impl Idempotent {
             code => Err(code),
         }
     }
+}
+
+fn is_served(peer: &mut Peer) -> bool {
+    let latest = list_offsets_request::ListOffsetsPartition { timestamp: -1, ..Default::default() };
+    let topic =
+        list_offsets_request::ListOffsetsTopic { name: Idempotent::TOPIC.into(), partitions: vec![latest].into() };
+    let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic].into(), ..Default::default() };
+    let answer = peer.ask(&request, 6).unwrap();
+    let answer: ListOffsetsResponse<'_> = peer.read(&answer);
+    answer.topics.iter().next().unwrap().partitions.iter().next().unwrap().error_code == 0
 }
