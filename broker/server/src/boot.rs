@@ -201,7 +201,7 @@ fn bind_all(
         }
     }
     let http_socket = bind("metrics", metrics, settings::METRICS_SETTING, 128, Buffers::default());
-    // Whoever starts a second broker on a machine has to move all of its ports, and is told of all at once.
+    // Report all port conflicts together: a second broker on the same machine has to change every port.
     refusals.extend(http_socket.as_ref().err().map(ToString::to_string));
     ensure!(refusals.is_empty(), "{}", refusals.join("\n"));
     Ok((sockets, http_socket?))

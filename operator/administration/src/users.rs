@@ -124,7 +124,7 @@ impl KnownUsers {
             for ((name, rule), answer) in part.iter().zip(admin.create_acls(&new).await?) {
                 match answer {
                     Ok(()) => self.note(name, |rules| rules.insert((*rule).clone())),
-                    // Not a refusal: the old rules must stay until the next attempt has created the new ones.
+                    // Stop here, so that the old rules stay until a retry has created the new ones.
                     Err(error) if error.is_retriable() => return Err(error),
                     Err(error) => drop(refused.insert((*name).clone(), error)),
                 }

@@ -61,7 +61,7 @@ struct Users {
 struct Memory {
     connection: Connection,
     known: Option<(Instant, KnownUsers)>,
-    /// Whether the last pass removed as many users as it may, so that the next one should follow soon.
+    /// True if the last pass reached its limit on removed users. The next pass then starts early.
     has_more_farewells: bool,
 }
 

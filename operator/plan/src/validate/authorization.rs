@@ -1,5 +1,5 @@
-//! Who may do what: `spec.kafka.authorization`. Where brokers do not serve what it asks for, a cluster keeps the authorizer that
-//! it has, and one without any opens no listener.
+//! Validates `spec.kafka.authorization`. An unsupported authorizer is refused if the cluster already has one; otherwise all
+//! listeners are closed.
 
 use ottla_config::broker::authorization::{CLASS, STANDARD};
 use ottla_config::broker::policy::{KEYCLOAK, OPA};

@@ -1,4 +1,4 @@
-//! What the nodes are configured with so far. A mistake in a spec must not take away an authorizer or a listener that they have.
+//! Reads the nodes' current configuration, so that a mistake in a spec cannot remove an existing authorizer or listener.
 
 use ottla_config::Properties;
 use ottla_config::broker::authorization::CLASS;

@@ -1,5 +1,4 @@
-//! How clients prove who they are: `authentication` of a listener. What brokers do not serve leaves a new listener closed, and is
-//! refused for one that is open.
+//! Validates a listener's `authentication`. Unsupported custom settings keep a new listener closed, and are refused for an open one.
 
 use std::collections::BTreeMap;
 
