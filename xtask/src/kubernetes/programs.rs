@@ -94,7 +94,7 @@ impl Family {
     /// The packages that this machine installs; `None` if it compiles the family, or has compiled it before.
     fn prebuilt(&self) -> Option<Prebuilt> {
         let is_possible = cfg!(target_arch = "x86_64") && program::find("micromamba").is_some();
-        let is_compiled = self.directory_of(self.module_version).is_ok_and(|folder| folder.join("recipe").exists());
+        let is_compiled = self.directory_of(self.module_version).is_ok_and(|folder| folder.exists());
         self.prebuilt.filter(|_| is_possible && !is_compiled && std::env::var_os(COMPILE).is_none())
     }
 
@@ -176,11 +176,13 @@ fn provide(family: &Family) -> Result<()> {
     if family.is_built()? {
         return Ok(());
     }
+    // Choose the source first: clearing the folder would change the choice.
+    let prebuilt = family.prebuilt();
     // The recipe marks the programs as complete, so it is removed first and written last.
     if directory.exists() {
         fs::remove_dir_all(&directory).with_context(|| format!("clear {}", directory.display()))?;
     }
-    match family.prebuilt() {
+    match prebuilt {
         Some(prebuilt) => install(family, prebuilt, &directory)?,
         None => compile(family, &directory)?,
     }
