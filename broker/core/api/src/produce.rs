@@ -43,7 +43,10 @@ type Outcome = Result<Written, NotWritten>;
 pub fn expects_no_answer(frame: &[u8]) -> bool {
     let mut reader = Reader::new(frame);
     let Ok((ApiKey::Produce, header)) = RequestHeader::read_frame(&mut reader) else { return false };
-    ProduceRequest::read(&mut reader, header.request_api_version).is_ok_and(|request| request.acks == 0)
+    // Every waiting produce comes here, so only its first two fields are read: the transactional id and the acks.
+    let transactional_id =
+        ProduceRequest::form(header.request_api_version).and_then(|form| reader.nullable_string(form));
+    transactional_id.and_then(|_| reader.int16()).is_ok_and(|acks| acks == 0)
 }
 
 pub(crate) fn handle<'a, F: Files>(
@@ -68,6 +71,40 @@ pub(crate) fn handle<'a, F: Files>(
     } else {
         None
     };
+    let topics = batches(context, request, refusal, budget)?;
+    context.ensure_decided()?;
+    let timeout = millis(request.timeout_ms);
+    let options = ProduceOptions { version: context.version(), acks: acks.unwrap_or(Acks::All), timeout };
+    let written = topics.into_iter().map(|topic| {
+        topic.map(|id, index, batch| match batch {
+            Ok(batch) => apis.node.replicas.produce(id, index, batch, options, context.now),
+            Err(code) => Soon::Now(Err(code.into())),
+        })
+    });
+    let throttle_ms = context.head.throttle_ms;
+    match all_results(written.collect()) {
+        Ok(written) if options.acks == Acks::None => Ok(Soon::Now(unanswered(&written, throttle_ms))),
+        Ok(written) => answer(context, written).map(now::<F>),
+        Err(written) if options.acks == Acks::None => {
+            Ok(Soon::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) })))
+        }
+        Err(written) => {
+            let waiting = apis.node.replicas.begin_waiting();
+            Ok(apis.answer_later(context, written, move |context, written| {
+                drop(waiting);
+                answer(context, written)
+            }))
+        }
+    }
+}
+
+/// Returns the batch of each partition, or the reason why it may not be written. `refusal` applies to all of them.
+fn batches<'a>(
+    context: &Context<'a>,
+    request: &ProduceRequest<'a>,
+    refusal: Option<ErrorCode>,
+    budget: &mut Budget,
+) -> Result<Vec<TopicWork<'a, Job<&'a [u8]>>>, Failure> {
     let mut topics = Vec::with_capacity(request.topic_data.len().min(64));
     for topic in &request.topic_data {
         budget.charge::<TopicWork<'_, ()>>(1)?;
@@ -100,30 +137,7 @@ pub(crate) fn handle<'a, F: Files>(
         });
         topics.push(TopicWork { name: topic.name.clone(), id, partitions: partitions.collect() });
     }
-    context.ensure_decided()?;
-    let timeout = millis(request.timeout_ms);
-    let options = ProduceOptions { version: context.version(), acks: acks.unwrap_or(Acks::All), timeout };
-    let written = topics.into_iter().map(|topic| {
-        topic.map(|id, index, batch| match batch {
-            Ok(batch) => apis.node.replicas.produce(id, index, batch, options, context.now),
-            Err(code) => Soon::Now(Err(code.into())),
-        })
-    });
-    let throttle_ms = context.head.throttle_ms;
-    match all_results(written.collect()) {
-        Ok(written) if options.acks == Acks::None => Ok(Soon::Now(unanswered(&written, throttle_ms))),
-        Ok(written) => answer(context, written).map(now::<F>),
-        Err(written) if options.acks == Acks::None => {
-            Ok(Soon::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) })))
-        }
-        Err(written) => {
-            let waiting = apis.node.replicas.begin_waiting();
-            Ok(apis.answer_later(context, written, move |context, written| {
-                drop(waiting);
-                answer(context, written)
-            }))
-        }
-    }
+    Ok(topics)
 }
 
 /// Whether any batch is part of a transaction, which a transactional id must be allowed for.
