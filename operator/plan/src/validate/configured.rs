@@ -1,7 +1,7 @@
 //! Reads the nodes' current configuration, so that a mistake in a spec cannot remove an existing authorizer or listener.
 
-use ottla_config::Properties;
 use ottla_config::broker::authorization::CLASS;
+use ottla_config::{Endpoint, Properties};
 
 use crate::object::ObjectKind;
 use crate::world::World;
@@ -13,8 +13,8 @@ pub(super) fn has_authorizer(world: &World) -> bool {
 
 /// Returns whether any node has the listener with this identifier.
 pub(super) fn has_listener(world: &World, identifier: &str) -> bool {
-    let prefix = format!("{identifier}://");
-    files(world).any(|file| file.get("listeners").is_some_and(|all| all.split(',').any(|one| one.starts_with(&prefix))))
+    let is_it = |text: &str| Endpoint::parse(text).is_ok_and(|endpoint| endpoint.name == identifier);
+    files(world).any(|file| file.get("listeners").is_some_and(|all| all.split(',').any(is_it)))
 }
 
 fn files(world: &World) -> impl Iterator<Item = Properties> {
