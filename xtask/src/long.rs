@@ -85,6 +85,8 @@ enum Run {
     HalfOpen,
     /// testssl.sh and sslscan against a TLS listener.
     Scanners,
+    /// Logins and permissions against a real Keycloak, which is fetched from Maven.
+    Keycloak,
     /// All dependencies against deny.toml, by cargo-deny, which is installed where it is missing.
     Dependencies {
         /// Known weaknesses too, for which the advisory database is fetched.
@@ -125,6 +127,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             packages::ensure(&[packages::SSLSCAN, packages::TESTSSL])?;
             hostile::attack("scanners", "scanners")?
         }
+        Run::Keycloak => keycloak()?,
         Run::Dependencies { advisories } => dependencies(*advisories)?,
     };
     note(&finding, &commit)?;
@@ -194,6 +197,14 @@ fn odd_values() -> Result<Finding> {
     let (figures, failure) =
         listen(&mut command, "odd-values", "plans with odd values", |line| line.starts_with("test result"))?;
     Ok(Finding { name: "odd-values", seeds: "every value".to_owned(), figures: figures.join(", "), failure })
+}
+
+fn keycloak() -> Result<Finding> {
+    packages::ensure(packages::KEYCLOAK)?;
+    let mut command = cargo(&["test", "--package", "ottla-external", "--test", "services", "keycloak::"]);
+    command.args(["--", "--ignored", "--nocapture"]);
+    let (figures, failure) = listen(&mut command, "keycloak", "a real Keycloak", |line| line.starts_with("Keycloak "))?;
+    Ok(Finding { name: "keycloak", seeds: "one realm".to_owned(), figures: figures.join(", "), failure })
 }
 
 fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {

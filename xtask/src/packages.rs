@@ -58,6 +58,9 @@ pub const KERBEROS: &[Package] = &[
     package("libsasl2-modules-gssapi-mit", "/usr/share/doc/libsasl2-modules-gssapi-mit"),
 ];
 
+/// For `cargo xtask long keycloak`: Maven fetches the server, and curl asks it for tokens.
+pub const KEYCLOAK: &[Package] = &[package("maven", "mvn"), package("curl", "curl")];
+
 /// The quick TLS scanner, which the tests run.
 pub const SSLSCAN: Package = package("sslscan", "sslscan");
 

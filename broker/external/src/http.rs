@@ -76,12 +76,23 @@ pub(crate) struct Call {
 /// Why a call has no result.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum CallError {
-    /// The service answered with one of [`Call::refusals`].
+    /// The service rejected the credentials of a client.
     #[error("the identity provider rejects the credentials with HTTP status {0}")]
     Refused(u16),
     /// The service is down, or misconfigured.
     #[error("{0}")]
     Failed(String),
+}
+
+impl Call {
+    /// Keycloak answers a revoked token with status 400, as it does a wrong client id of ours. Only OAuth's error code
+    /// (RFC 6749, section 5.2) tells the two apart.
+    fn is_refused(&self, status: StatusCode, body: &[u8]) -> bool {
+        let is_invalid_grant =
+            || serde_json::from_slice::<Value>(body).is_ok_and(|body| body["error"] == "invalid_grant");
+        self.refusals.contains(&status.as_u16())
+            || (!self.refusals.is_empty() && status == StatusCode::BAD_REQUEST && is_invalid_grant())
+    }
 }
 
 impl Connector {
@@ -127,7 +138,7 @@ impl Http {
             let limit = self.config.read_timeout;
             let response = tokio::time::timeout(limit, self.send(url, call)).await;
             let result = match response.unwrap_or_else(|_| Err(anyhow!("no response within {} s", limit.as_secs()))) {
-                Ok((status, _)) if call.refusals.contains(&status.as_u16()) => Ok(Err(status.as_u16())),
+                Ok((status, body)) if call.is_refused(status, &body) => Ok(Err(status.as_u16())),
                 Ok((status, body)) if status.is_success() => {
                     serde_json::from_slice(&body).context("the response is not JSON").and_then(&read).map(Ok)
                 }

@@ -16,6 +16,8 @@ pub enum Jars {
     Tools,
     /// The token validators of Apache Kafka and of Strimzi.
     OAuth,
+    /// The archive of the Keycloak server.
+    Keycloak,
 }
 
 impl Jars {
@@ -24,6 +26,7 @@ impl Jars {
             Jars::Kafka => "kafka",
             Jars::Tools => "tools",
             Jars::OAuth => "oauth",
+            Jars::Keycloak => "keycloak",
         }
     }
 
@@ -32,6 +35,10 @@ impl Jars {
     /// # Errors
     /// When Maven is missing or cannot fetch a jar.
     pub fn class_path(self) -> Result<String> {
+        Ok(format!("{}/*", self.folder()?.display()))
+    }
+
+    pub(crate) fn folder(self) -> Result<PathBuf> {
         let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join("java").join(format!("{}.xml", self.name()));
         let folder = cache::folder("java")?.join(self.name());
         let _filling = cache::fill(&folder)?;
@@ -59,7 +66,7 @@ impl Jars {
             }
             std::fs::write(&made_from, wanted).with_context(|| format!("write {}", made_from.display()))?;
         }
-        Ok(format!("{}/*", folder.display()))
+        Ok(folder)
     }
 }
 

@@ -13,6 +13,7 @@ pub mod certificates;
 pub mod definitions;
 pub mod java;
 pub mod kdc;
+pub mod keycloak;
 pub mod ottla_broker;
 pub mod ports;
 pub mod process;

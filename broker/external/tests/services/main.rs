@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may fail by it")]
 
 mod java;
+mod keycloak;
 mod oauth;
 mod policies;
 

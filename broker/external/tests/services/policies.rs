@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::{eventually, start};
 
 /// Returns the ruling on a user, whose token is its name, reading a topic.
-async fn reads(services: &Services, user: &str, topic: &str) -> Ruling {
+pub(crate) async fn reads(services: &Services, user: &str, topic: &str) -> Ruling {
     let (policy, token) = (services.policy().unwrap(), Secret::new(user));
     let caller = Caller {
         principal: &Principal::new("User", user),
@@ -115,4 +115,9 @@ async fn keycloak_grants_follow_changes_and_outlast_an_outage() {
     eventually(async || reads(&alone, "alice", "orders").await == Ruling::Deny("NoKeycloakGrant")).await;
     alice_gets(401, json!({}));
     eventually(async || reads(&delegating, "alice", "orders").await == Ruling::Deny("KeycloakTokenRevoked")).await;
+    // Keycloak 26 has the same status for a wrong client id and for a revoked token.
+    for (error, reason) in [("invalid_request", "KeycloakUnavailable"), ("invalid_grant", "KeycloakTokenRevoked")] {
+        alice_gets(400, json!({"error": error}));
+        assert_eq!(reads(&cold, "alice", "orders").await, Ruling::Deny(reason));
+    }
 }

@@ -1,0 +1,16 @@
+<!-- The Keycloak server. Its archive contains all of its dependencies. The version is also in src/keycloak.rs. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>ottla.tests</groupId>
+  <artifactId>keycloak</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency>
+      <groupId>org.keycloak</groupId>
+      <artifactId>keycloak-quarkus-dist</artifactId>
+      <version>26.7.3</version>
+      <type>tar.gz</type>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
+  </dependencies>
+</project>
