@@ -18,7 +18,7 @@ use crate::name::Name;
 use crate::renewal::next;
 use crate::replacement::{Carried, Phase};
 use crate::secret::{KEY_GENERATION, Secret};
-use crate::term;
+use crate::term::{self, Term};
 
 /// Why a certificate of an external authority cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -110,6 +110,22 @@ impl Authority {
             other => Unfit::Refused(other.to_string()),
         })?;
         Ok(Identity { generation: self.certificate_generation.filter(|_| self.phase() != Phase::Trust), ..issued })
+    }
+
+    /// Describes a CA that is within the renewal days of `term`, and whose expiry will invalidate an accepted certificate.
+    /// cert-manager issues certificates that outlive their CA, and does not issue them again when it renews the CA.
+    pub fn expiring_signer(&self, issued: &Identity, term: Term, now: Timestamp) -> Option<String> {
+        let is_expiring = |one: &&Certificate| one.expires <= issued.chain[0].expires && term.is_due(one.expires, now);
+        let without = |all: &[Certificate], gone: &Certificate| -> Vec<Certificate> {
+            all.iter().filter(|one| !is_expiring(one) || gone.expires < one.expires).cloned().collect()
+        };
+        let is_needed = |one: &&Certificate| {
+            let chain = [&issued.chain[..1], &without(&issued.chain[1..], one)].concat();
+            verify(&chain, &without(&self.chain, one), now).is_err()
+        };
+        let signers = issued.chain[1..].iter().chain(&self.chain);
+        let first = signers.filter(is_expiring).filter(is_needed).min_by_key(|one| one.expires)?;
+        Some(format!("the CA \"{}\" expires at {}", first.subject, term::text(first.expires)))
     }
 }
 

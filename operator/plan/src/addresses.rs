@@ -4,6 +4,8 @@
 //! A listener that is open stays so, with the addresses that its brokers were told last: what gives them may be made anew. New brokers wait
 //! a moment for their addresses, because each later one costs a restart.
 
+mod admission;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::jiff;
@@ -11,6 +13,7 @@ use ottla_config::{Endpoint, Properties};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
+use self::admission::admitted_host;
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
 use crate::ground;
@@ -59,6 +62,7 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, now: Timestam
                 findings.warn(&Subject::Kafka, Reason::ListenerNotOpened, why);
                 continue;
             }
+            admission::check(cluster, &listener, inquiry.world, findings);
             let (is_open, lacking) = find_brokers(cluster, &mut listener, inquiry.world);
             let is_patient = |missing: &Missing| missing.since.is_none_or(|since| now.0 < since.0 + PATIENCE_MS);
             if let Some(first) = lacking.iter().find(|missing| !is_patient(missing)) {
@@ -96,7 +100,7 @@ fn complaint(listener: &Listener, missing: &Missing, is_open: bool) -> String {
     };
     let remedy = match listener.kind {
         ListenerType::LoadBalancer => "nothing in this Kubernetes has given it a load balancer: install one that does",
-        ListenerType::Route => "no router has taken it up: see its status",
+        ListenerType::Route => "no router has admitted it: see its status, set configuration.hostTemplate",
         _ => "see its events",
     };
     format!(
@@ -159,7 +163,8 @@ fn find_brokers(cluster: &Cluster, listener: &mut Listener, world: &World) -> (b
         if let Err(source) = &found
             && before.is_none()
         {
-            let since = world.get(source).map(created);
+            // A route that Kubernetes refuses never exists, so the wait for it counts from the creation of its Service.
+            let since = world.get(source).or(world.named(ObjectKind::Service, &source.name)).map(created);
             missing.push(Missing { pod: node.pod.clone(), source: source.clone(), since });
         }
         addresses.extend(found.ok().or(before).map(|address| (node.pod.clone(), address)));
@@ -286,11 +291,6 @@ fn balancer(service: &Value) -> Option<String> {
     let ingress = &service["status"]["loadBalancer"]["ingress"][0];
     let text = |name: &str| ingress[name].as_str().filter(|text| !text.is_empty()).map(str::to_owned);
     text("hostname").or_else(|| text("ip"))
-}
-
-/// The host that a router has given a route of OpenShift.
-fn admitted_host(route: &Value) -> Option<String> {
-    route["status"]["ingress"][0]["host"].as_str().filter(|host| !host.is_empty()).map(str::to_owned)
 }
 
 /// When an object was made; long ago if it does not say.

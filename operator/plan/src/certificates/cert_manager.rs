@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_pki::{Authority, Carried, Identity, Phase, Role, Secret, Wanted};
+use ottla_pki::{Authority, Carried, Identity, Phase, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -24,6 +24,7 @@ pub(super) struct Request<'a> {
     /// The name of the Certificate.
     pub(super) holder: &'a str,
     pub(super) wanted: &'a Wanted,
+    pub(super) term: Term,
     /// The certificate that the holder has now.
     pub(super) held: Option<Identity>,
 }
@@ -88,7 +89,7 @@ impl Request<'_> {
         findings: &mut Findings,
         certificates: &mut Certificates,
     ) -> Option<Identity> {
-        let Request { holder, wanted, held } = self;
+        let Request { holder, wanted, term, held } = self;
         let key = ObjectKind::Certificate.named(holder);
         let trouble = inquiry.object(&key).and_then(trouble);
         if let Some(why) = inquiry.world.why_unreadable(&key) {
@@ -108,16 +109,25 @@ impl Request<'_> {
         let issued = secret.and_then(|secret| read(&secret, authority, wanted, now));
         let reasons: Vec<&str> = issued.as_ref().err().into_iter().chain(&trouble).map(String::as_str).collect();
         let why = reasons.join("; ");
-        if held.is_some() && !why.is_empty() {
+        let is_issuing = inquiry.object(&key).is_some_and(|body| condition(body, "Issuing", "True").is_some());
+        let is_awaited = held.is_none() || (is_issuing && issued.is_err());
+        if !is_awaited && !why.is_empty() {
             let message = format!(
                 "spec.clusterCa.certManager: {key} is not up to date, so the previous certificate stays: {why}"
             );
             findings.warn(&Subject::Kafka, Reason::CertificateAuthority, message);
         }
         let Ok(issued) = issued else {
-            certificates.waits.extend(held.is_none().then(|| Wait::Issued(holder.to_owned(), why)));
+            certificates.waits.extend(is_awaited.then(|| Wait::Issued(holder.to_owned(), why)));
             return held;
         };
+        if let Some(expiry) = authority.expiring_signer(&issued, term, now) {
+            let message = format!(
+                "spec.clusterCa.certManager: {key} becomes unusable when {expiry}; renew the CA, keep caCert up to date, and run \
+                 cmctl renew {holder}"
+            );
+            findings.warn(&Subject::Kafka, Reason::CertificateAuthority, message);
+        }
         if authority.phase() == Phase::Trust && held.as_ref().is_some_and(|held| now < held.chain[0].expires) {
             return held;
         }
@@ -159,8 +169,12 @@ fn read(secret: &Secret, authority: &Authority, wanted: &Wanted, now: Timestamp)
 
 /// Returns why cert-manager does not issue a Certificate. After a failed renewal it is still `Ready`, and `Issuing` is false.
 fn trouble(certificate: &Value) -> Option<String> {
-    let conditions = certificate["status"]["conditions"].as_array()?;
-    let failed =
-        |kind: &str| conditions.iter().find(|condition| condition["type"] == kind && condition["status"] == "False");
+    // With cert-manager's feature gate ServerSideApply, `Issuing` is also false after a success.
+    let failed = |kind: &str| condition(certificate, kind, "False").filter(|condition| condition["reason"] != "Issued");
     Some(format!("cert-manager says: {}", failed("Issuing").or(failed("Ready"))?["message"].as_str()?))
+}
+
+fn condition<'a>(certificate: &'a Value, kind: &str, status: &str) -> Option<&'a Value> {
+    let conditions = certificate["status"]["conditions"].as_array()?;
+    conditions.iter().find(|condition| condition["type"] == kind && condition["status"] == status)
 }

@@ -211,7 +211,7 @@ impl Issuer<'_> {
             certificates.requests.push(render::certificate(self.cluster, manager, holder, wanted));
             let held = held.and_then(Result::ok);
             self.lacking.extend(held.is_none().then(|| holder.to_owned()));
-            let request = cert_manager::Request { holder, wanted, held };
+            let request = cert_manager::Request { holder, wanted, term: self.cluster.cluster_ca.term, held };
             return request.collect(self.authority, self.inquiry, self.now, self.findings, certificates);
         }
         let size = algorithm::size(self.cluster, KeySize::Node);

@@ -184,11 +184,41 @@ fn the_address_of_one_broker_is_no_matter_of_the_others() {
     namespace.has_balancers = false;
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0);
     assert_eq!((state(&kafka.status).as_str(), bootstrap(&kafka).len()), ("Ready", 2));
-    let mut service = namespace.world.get(&key).unwrap().clone();
-    service["status"] = json!({"loadBalancer": {"ingress": [{"ip": "203.0.113.5"}]}});
-    namespace.world.insert(Object { key, body: service });
+    namespace.set_status(key, json!({"loadBalancer": {"ingress": [{"ip": "203.0.113.5"}]}}));
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools), ["my-cluster-a-1".to_owned()].into());
     assert_eq!(told(&namespace, "my-cluster-a-1"), "203.0.113.5:9100");
+}
+
+#[test]
+fn a_rejected_route_gets_a_warning_and_its_host_is_not_advertised() {
+    let hosts = json!({"hostTemplate": "b{nodeId}", "bootstrap": {"host": "k"}, "parentRefs": [{"name": "g"}]});
+    for (name, kind, configuration, field, condition) in [
+        ("route", ObjectKind::Route, json!({}), "ingress", "Admitted"),
+        ("tlsroute", ObjectKind::TlsRoute, hosts, "parents", "Accepted"),
+    ] {
+        let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed(name, &configuration));
+        converge(&mut namespace, &mut kafka, &mut pools);
+        let verdict = |host: &str, status: &str| json!({"host": host, "conditions": [{"type": condition, "status": status, "reason": "Taken", "message": "by x"}]});
+        let (no, yes) = (verdict("foreign.example", "False"), verdict("my-cluster-a-out-1.apps.example", "True"));
+        for (verdicts, warns) in [(json!([no]), true), (json!([no, yes]), false)] {
+            namespace.set_status(kind.named("my-cluster-a-out-1"), json!({field: verdicts}));
+            assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0);
+            let said = messages(&kafka.status).join("\n");
+            assert_eq!(said.contains("my-cluster-a-out-1, which is rejected (Taken: by x)"), warns, "{said}");
+        }
+    }
+}
+
+#[test]
+fn brokers_start_although_their_routes_cannot_be_created() {
+    let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("route", &json!({})));
+    for _ in 0..5 {
+        namespace.reconcile(&mut kafka, &mut pools);
+        for id in ["0", "1"] {
+            namespace.world.remove(&ObjectKind::Route.named(format!("my-cluster-a-out-{id}")));
+        }
+    }
+    assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), 2, "{:#}", kafka.status);
 }
 
 #[test]
@@ -224,6 +254,8 @@ fn types_that_need_hosts_or_gateways_say_so() {
             json!({"sharedAddressPortTemplate": "1 + {nodeId}", "externalTrafficPolicy": "Local"}),
             "(got Local)",
         ),
+        ("route", json!({"hostTemplate": "B{nodeId}.example.com"}), "hostTemplate must be a DNS name in lower case"),
+        ("route", json!({"bootstrap": {"host": "10.0.0.1"}}), "bootstrap.host must be a DNS name"),
         ("ingress", json!({}), "configuration.bootstrap.host is missing: type ingress needs a host"),
         (
             "ingress",

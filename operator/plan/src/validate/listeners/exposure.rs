@@ -1,6 +1,7 @@
 //! What a listener says of the services and routes that lead to it. Only what its type makes use of is read, so that the rest is told.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use ottla_crds::Path;
 use ottla_vocabulary::NodeId;
@@ -10,7 +11,7 @@ use super::{Asked, check_host, filled, known_broker, shared_address};
 use crate::document::{Place, plain_text};
 use crate::finding::{Findings, Subject};
 use crate::model::{Entrance, Exposure, ListenerType, Metadata, Node};
-use crate::names::Keys;
+use crate::names::{self, Keys};
 use crate::validate::template;
 
 /// Reads what is said of services and routes. `template` is that of the whole cluster, which said some of it in older ages.
@@ -84,7 +85,8 @@ fn read_brokers(asked: &Asked<'_>, brokers: &[&Node], findings: &mut Findings) -
         let fill = |keys: &Keys| keys.iter().map(|(key, text)| (key.clone(), filled(text, node))).collect();
         let (labels, annotations) = (fill(&metadata.labels), fill(&metadata.annotations));
         let own = Entrance { metadata: Metadata { labels, annotations }, ..Entrance::default() };
-        let host = host.zip(hosts.as_ref()).and_then(|(text, place)| check_host(place, &filled(text, node), findings));
+        let host =
+            host.zip(hosts.as_ref()).and_then(|(text, place)| check_route_host(place, &filled(text, node), findings));
         entrances.insert(node.id, Entrance { host, ..own });
     }
     for place in asked.brokers() {
@@ -113,12 +115,23 @@ fn read_entrance(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) 
     let external_ips = find(has_ports, "externalIPs").and_then(|place| place.take()?.as_array());
     Entrance {
         shared_port: None,
-        host: find(asked.kind.route().is_some(), "host").and_then(|place| check_host(&place, place.text()?, findings)),
+        host: find(asked.kind.route().is_some(), "host")
+            .and_then(|place| check_route_host(&place, place.text()?, findings)),
         node_port: find(has_ports || is_balanced, "nodePort").and_then(|place| i32::try_from(place.whole()?).ok()),
         load_balancer_ip: find(is_balanced, "loadBalancerIP").and_then(|place| place.text().map(str::to_owned)),
         external_ips: external_ips.into_iter().flatten().filter_map(plain_text).collect(),
         metadata: Metadata { labels, annotations },
     }
+}
+
+/// Kubernetes takes only DNS names as the hosts of routes, and clients send no IP address as a server name.
+fn check_route_host(place: &Place<'_>, text: &str, findings: &mut Findings) -> Option<String> {
+    let host = check_host(place, text, findings)?;
+    if host.parse::<IpAddr>().is_ok() || !host.split('.').all(names::is_valid) {
+        let why = format!("must be a DNS name in lower case, such as kafka.example.com (got {host})");
+        findings.refuse(&Subject::Kafka, place.path(), why);
+    }
+    Some(host)
 }
 
 /// Routes tell brokers apart by the name that a client asks for when it begins to speak TLS.

@@ -21,8 +21,16 @@ struct Issuer(Authority);
 
 impl Issuer {
     fn new() -> Issuer {
+        Issuer::with_days_left(3000)
+    }
+
+    fn with_days_left(days: u32) -> Issuer {
         let nothing = Authority::read(Role::Cluster, &Secret::default(), &Secret::default(), Vec::new()).unwrap();
-        Issuer(nothing.carry_out(&Renewal::Create, Term::new(3650, 1).unwrap(), LONG_AGO, PrivateKey::sample).unwrap())
+        Issuer(
+            nothing
+                .carry_out(&Renewal::Create, Term::new(400 + days, 1).unwrap(), LONG_AGO, PrivateKey::sample)
+                .unwrap(),
+        )
     }
 
     fn issue(&self, namespace: &mut Namespace) {
@@ -87,9 +95,8 @@ fn a_new_cluster_waits_for_its_certificates_and_has_no_key_of_the_ca() {
     publish(&mut namespace, &[&issuer]);
     namespace.reconcile(&mut kafka, &mut []);
     let key = ObjectKind::Certificate.named("my-cluster-kafka-0");
-    let mut body = namespace.world.remove(&key).unwrap();
-    body["status"] = json!({"conditions": [{"type": "Ready", "status": "False", "message": "no such issuer"}]});
-    namespace.world.insert(Object { key, body });
+    namespace
+        .set_status(key, json!({"conditions": [{"type": "Ready", "status": "False", "message": "no such issuer"}]}));
     namespace.reconcile(&mut kafka, &mut []);
     check_said(
         &kafka,
@@ -122,6 +129,39 @@ fn a_new_cluster_waits_for_its_certificates_and_has_no_key_of_the_ca() {
         check_said(&kafka, &format!("Secret my-cluster-kafka-0-cm, entry tls.crt: {expected}"));
         assert_eq!((state(&kafka.status).as_str(), &namespace.data(NODES)), ("Ready", &held));
     }
+}
+
+/// Returns a cluster of one node whose certificates the first of the issuers has signed.
+fn running(issuers: &[&Issuer]) -> (Namespace, Kafka) {
+    let (mut namespace, mut kafka) = (Namespace::default(), with(&smallest(), "/clusterCa", settings()));
+    publish(&mut namespace, issuers);
+    namespace.reconcile(&mut kafka, &mut []);
+    issuers[0].issue(&mut namespace);
+    namespace.converge(&mut kafka, &mut []);
+    (namespace, kafka)
+}
+
+#[test]
+fn a_ca_that_expires_soon_gets_a_warning_if_it_has_signed() {
+    let (lasting, expiring) = (Issuer::with_days_left(31), Issuer::with_days_left(29));
+    check_said(&running(&[&expiring, &lasting]).1, "Certificate my-cluster-kafka-0 becomes unusable when the CA");
+    assert!(!running(&[&lasting, &expiring]).1.status.to_string().contains("becomes unusable"));
+}
+
+#[test]
+fn an_issuance_is_awaited_and_only_its_failure_gets_a_warning() {
+    let issuer = Issuer::new();
+    let (mut namespace, mut kafka) = running(&[&issuer]);
+    let mut said = |namespace: &mut Namespace, status: &str, reason: &str| {
+        let conditions = json!([{"type": "Issuing", "status": status, "reason": reason, "message": "details"}]);
+        namespace.set_status(ObjectKind::Certificate.named("my-cluster-kafka-0"), json!({"conditions": conditions}));
+        namespace.reconcile(&mut kafka, &mut []);
+        ["is not up to date", "waiting for cert-manager"].map(|text| kafka.status.to_string().contains(text))
+    };
+    assert_eq!(said(&mut namespace, "False", "Failed"), [true, false]);
+    assert_eq!(said(&mut namespace, "False", "Issued"), [false, false]);
+    issuer.issue_with(&mut namespace, NOW, |wanted| wanted.names.clear());
+    assert_eq!(said(&mut namespace, "True", "RequestChanged"), [false, true]);
 }
 
 #[test]

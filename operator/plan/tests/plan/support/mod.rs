@@ -536,6 +536,13 @@ impl Namespace {
         self.take_part();
     }
 
+    /// Writes the status of an object, as its controller would.
+    pub fn set_status(&mut self, key: ObjectKey, status: Value) {
+        let mut body = self.world.remove(&key).unwrap();
+        body["status"] = status;
+        self.world.insert(Object { key, body });
+    }
+
     /// Gives services and routes the addresses that they get outside of the cluster: a port of each machine, a load balancer, a host.
     fn give_addresses(&mut self) {
         let ways = [ObjectKind::Service, ObjectKind::Route]
