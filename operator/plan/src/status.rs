@@ -215,7 +215,7 @@ fn restarted_pod(condition: &Value) -> Option<&str> {
     condition["message"].as_str()?.split(':').next()
 }
 
-fn condition<'a>(status: &'a Value, kind: &str) -> Option<&'a Value> {
+pub(crate) fn condition<'a>(status: &'a Value, kind: &str) -> Option<&'a Value> {
     status["conditions"].as_array()?.iter().find(|condition| condition["type"] == kind)
 }
 

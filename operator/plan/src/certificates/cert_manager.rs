@@ -17,6 +17,7 @@ use crate::object::{Object, ObjectKind};
 use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
+use crate::status::condition;
 use crate::world::World;
 
 /// The certificate that a node, or the operator, needs from cert-manager.
@@ -91,7 +92,8 @@ impl Request<'_> {
     ) -> Option<Identity> {
         let Request { holder, wanted, term, held } = self;
         let key = ObjectKind::Certificate.named(holder);
-        let trouble = inquiry.object(&key).and_then(trouble);
+        let certificate = inquiry.object(&key);
+        let trouble = certificate.and_then(trouble);
         if let Some(why) = inquiry.world.why_unreadable(&key) {
             // Once is enough: the reason is the same for all holders.
             if certificates.requests.len() == 1 {
@@ -109,7 +111,8 @@ impl Request<'_> {
         let issued = secret.and_then(|secret| read(&secret, authority, wanted, now));
         let reasons: Vec<&str> = issued.as_ref().err().into_iter().chain(&trouble).map(String::as_str).collect();
         let why = reasons.join("; ");
-        let is_issuing = inquiry.object(&key).is_some_and(|body| condition(body, "Issuing", "True").is_some());
+        let issuing = certificate.and_then(|body| condition(&body["status"], "Issuing"));
+        let is_issuing = issuing.is_some_and(|issuing| issuing["status"] == "True");
         let is_awaited = held.is_none() || (is_issuing && issued.is_err());
         if !is_awaited && !why.is_empty() {
             let message = format!(
@@ -170,11 +173,9 @@ fn read(secret: &Secret, authority: &Authority, wanted: &Wanted, now: Timestamp)
 /// Returns why cert-manager does not issue a Certificate. After a failed renewal it is still `Ready`, and `Issuing` is false.
 fn trouble(certificate: &Value) -> Option<String> {
     // With cert-manager's feature gate ServerSideApply, `Issuing` is also false after a success.
-    let failed = |kind: &str| condition(certificate, kind, "False").filter(|condition| condition["reason"] != "Issued");
+    let failed = |kind: &str| {
+        condition(&certificate["status"], kind)
+            .filter(|found| found["status"] == "False" && found["reason"] != "Issued")
+    };
     Some(format!("cert-manager says: {}", failed("Issuing").or(failed("Ready"))?["message"].as_str()?))
-}
-
-fn condition<'a>(certificate: &'a Value, kind: &str, status: &str) -> Option<&'a Value> {
-    let conditions = certificate["status"]["conditions"].as_array()?;
-    conditions.iter().find(|condition| condition["type"] == kind && condition["status"] == status)
 }
