@@ -4,6 +4,7 @@
 #![allow(unreachable_pub, reason = "all of it is for the tests beside it")]
 
 mod certificates;
+mod resources;
 pub mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +23,8 @@ use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+pub use self::resources::{Resources, again, labelled, pool, pooled, set, smallest, with, write};
+
 /// A fixed time: 2026-01-01T00:00:00Z.
 pub const NOW: Timestamp = Timestamp(1_767_225_600_000);
 /// A controller without a vote asks for it again after a minute.
@@ -29,153 +32,11 @@ const REJOINS_AFTER: usize = 4;
 /// The uid of every Kafka resource here.
 pub const UID: &str = "6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11";
 
-/// The resources of a file or a folder of files.
-#[derive(Default)]
-pub struct Resources {
-    pub kafkas: Vec<Kafka>,
-    pub pools: Vec<KafkaNodePool>,
-    pub topics: Vec<KafkaTopic>,
-    pub users: Vec<KafkaUser>,
-    pub others: Vec<Value>,
-}
-
-impl Resources {
-    /// Reads documents of YAML as an API server would hand them out after they were applied.
-    pub fn read(text: &str) -> Resources {
-        let mut resources = Resources::default();
-        for document in serde_yaml::Deserializer::from_str(text) {
-            let mut value = Value::deserialize(document).expect("the manifest is YAML");
-            if value.is_null() {
-                continue;
-            }
-            if value["metadata"]["namespace"].is_null() {
-                value["metadata"]["namespace"] = json!("streams");
-            }
-            value["metadata"]["uid"] = json!(UID);
-            value["metadata"]["generation"] = json!(1);
-            let read = |value| serde_json::from_value(value).expect("any document can be read");
-            let kind = value["kind"].as_str().map(str::to_owned);
-            match kind.as_deref() {
-                Some("Kafka") => resources.kafkas.push(read(value)),
-                Some("KafkaNodePool") => resources.pools.push(serde_json::from_value(value).expect("likewise")),
-                Some("KafkaTopic") => resources.topics.push(serde_json::from_value(value).expect("likewise")),
-                Some("KafkaUser") => resources.users.push(serde_json::from_value(value).expect("likewise")),
-                _ => resources.others.push(value),
-            }
-        }
-        resources
-    }
-
-    /// Reads all YAML files of a folder but `world.yaml`.
-    pub fn of_folder(folder: &FilePath) -> Resources {
-        let mut files: Vec<_> = std::fs::read_dir(folder).expect("the folder is there").flatten().collect();
-        files.sort_by_key(|file| file.path());
-        let is_resource = |path: &FilePath| {
-            path.extension().is_some_and(|end| end == "yaml")
-                && path.file_name().is_none_or(|name| name != "world.yaml")
-        };
-        let texts = files.iter().filter(|file| is_resource(&file.path()));
-        let texts: Vec<String> =
-            texts.map(|file| std::fs::read_to_string(file.path()).expect("it can be read")).collect();
-        Resources::read(&texts.join("\n---\n"))
-    }
-}
-
-/// The smallest cluster that is right.
-pub fn smallest() -> Kafka {
-    let spec = json!({"kafka": {
-        "replicas": 1,
-        "listeners": [{"name": "plain", "port": 9092, "type": "internal", "tls": false}],
-        "storage": {"type": "persistent-claim", "size": "10Gi"},
-    }});
-    let mut kafka = Kafka::new("streams", "my-cluster", spec);
-    kafka.metadata.uid = Some(UID.to_owned());
-    kafka.metadata.generation = Some(1);
-    kafka
-}
-
-/// A resource with one value of its spec changed, and its generation with it.
-pub fn with(kafka: &Kafka, pointer: &str, value: Value) -> Kafka {
-    let mut kafka = kafka.clone();
-    let (parent, name) = pointer.rsplit_once('/').expect("a pointer into the spec");
-    let place = kafka.spec.pointer_mut(parent).expect("the parent is there");
-    place[name] = value;
-    kafka.metadata.generation = kafka.metadata.generation.map(|generation| generation + 1);
-    kafka
-}
-
-/// A pool of the smallest cluster.
-pub fn pool(name: &str, replicas: i64, roles: &Value) -> KafkaNodePool {
-    let spec = json!({"replicas": replicas, "roles": roles, "storage": {"type": "persistent-claim", "size": "1Gi"}});
-    let mut pool = KafkaNodePool::new("streams", name, spec);
-    pool.metadata.labels = Some([("strimzi.io/cluster".to_owned(), "my-cluster".to_owned())].into());
-    pool.metadata.generation = Some(1);
-    pool
-}
-
 /// A cluster of several pools that stands.
 pub fn built_of(pools: &mut [KafkaNodePool]) -> (Namespace, Kafka) {
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
     namespace.converge(&mut kafka, pools);
     (namespace, kafka)
-}
-
-/// The smallest cluster, whose nodes are left to pools.
-pub fn pooled() -> Kafka {
-    let mut kafka = smallest();
-    let part = kafka.spec["kafka"].as_object_mut().expect("it is an object");
-    part.remove("replicas");
-    part.remove("storage");
-    kafka
-}
-
-/// Sets a value at a path below the spec, making what is missing on the way.
-pub fn set(spec: &mut Value, path: &ottla_crds::Path, value: Value) {
-    let mut place = spec;
-    for step in &path.steps()[1..] {
-        place = match step {
-            Step::Field(name) => {
-                if !place.is_object() {
-                    *place = json!({});
-                }
-                &mut place[name.as_str()]
-            }
-            Step::Element(index) => {
-                if !place.is_array() {
-                    *place = json!([]);
-                }
-                let elements = place.as_array_mut().expect("it is a list by now");
-                while elements.len() <= *index {
-                    elements.push(Value::Null);
-                }
-                &mut elements[*index]
-            }
-        };
-    }
-    *place = value;
-}
-
-/// The resource after it was deleted and applied again.
-pub fn again(kafka: &Kafka) -> Kafka {
-    let mut again = kafka.clone();
-    again.metadata.uid = Some("11111111-2222-4333-8444-555555555555".to_owned());
-    again.status = Value::Null;
-    again
-}
-
-/// A resource with labels of the user's.
-pub fn labelled(kafka: &Kafka, labels: &[(&str, &str)]) -> Kafka {
-    let labels = labels.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-    let mut kafka = kafka.clone();
-    kafka.metadata.labels = Some(labels.collect());
-    kafka
-}
-
-/// A user writes the resource anew.
-pub fn write(kafka: &mut Kafka, wanted: &Kafka) {
-    kafka.spec = wanted.spec.clone();
-    kafka.metadata.generation = wanted.metadata.generation;
-    kafka.metadata.labels = wanted.metadata.labels.clone();
 }
 
 /// Fails where two worlds differ, and shows the objects that do.
