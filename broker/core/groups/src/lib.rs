@@ -13,7 +13,7 @@
 //! and cooperative rebalancing, which is the members' own affair (KIP-429).
 //!
 //! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), `offsets`
-//! (commit, fetch, delete, expire), [`describe`], [`record`], [`rewrite`], [`settings`].
+//! (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`].
 
 mod classic;
 pub mod describe;
@@ -22,7 +22,6 @@ mod member;
 mod offsets;
 pub mod record;
 pub mod request;
-pub mod rewrite;
 pub mod settings;
 pub mod shard;
 mod timers;

@@ -97,10 +97,6 @@ pub struct Shard<To> {
     pub(crate) offsets: BTreeMap<GroupId, Offsets>,
     /// Groups of newer kinds, whose names are taken.
     pub(crate) foreign: BTreeSet<GroupId>,
-    /// What the log says of them and of whatever else we do not serve, by key.
-    pub(crate) unserved: BTreeMap<Vec<u8>, Record>,
-    /// How long the log must be before [`Shard::begin_rewrite`] looks at it; beyond any length during a rewrite.
-    pub(crate) rewrite_at: u64,
     timers: Timers,
     pub(crate) actions: Vec<Action<To>>,
 }
@@ -113,8 +109,6 @@ impl<To> Shard<To> {
             groups: BTreeMap::new(),
             offsets: BTreeMap::new(),
             foreign: BTreeSet::new(),
-            unserved: BTreeMap::new(),
-            rewrite_at: 0,
             timers: Timers::default(),
             actions: Vec::new(),
         }
@@ -239,6 +233,24 @@ impl<To> Shard<To> {
         std::mem::take(&mut self.actions)
     }
 
+    /// Returns the offsets and generations of the log, as records. Tests compare them with those of a shard that replayed the
+    /// log. For a group that is rebalancing, this is its last generation.
+    pub fn live_records(&self) -> impl Iterator<Item = Record> {
+        let offsets = self.offsets.iter().flat_map(|(group, offsets)| {
+            offsets.iter().map(|((topic, partition), committed)| Record::Offset {
+                group: group.clone(),
+                topic: topic.clone(),
+                partition: *partition,
+                committed: Some(committed.clone()),
+            })
+        });
+        let groups = self.groups.values().filter_map(|group| {
+            let generation = group.kept.as_deref()?.clone();
+            Some(Record::Group { group: group.id.clone(), generation: Some(generation) })
+        });
+        offsets.chain(groups)
+    }
+
     /// A group that nobody ever joined was never there: strangers who ask for an id leave nothing behind.
     pub(crate) fn forget_if_never_joined(&mut self, id: &GroupId) {
         if self.groups.get(id).is_some_and(Group::was_never_joined) {
@@ -304,17 +316,11 @@ impl<To> Machine for Shard<To> {
                 let former = self.groups.remove(group);
                 self.end(former);
             }
-            Record::Unserved { group, key, value, .. } => {
-                match value {
-                    Some(_) => drop(self.unserved.insert(key.clone(), record.clone())),
-                    None => drop(self.unserved.remove(key)),
-                }
-                match (group, value) {
-                    (Some(group), Some(_)) => drop(self.foreign.insert(group.clone())),
-                    (Some(group), None) => drop(self.foreign.remove(group)),
-                    (None, _) => {}
-                }
-            }
+            Record::Unserved { group, value, .. } => match (group, value) {
+                (Some(group), Some(_)) => drop(self.foreign.insert(group.clone())),
+                (Some(group), None) => drop(self.foreign.remove(group)),
+                (None, _) => {}
+            },
         }
         Ok(())
     }

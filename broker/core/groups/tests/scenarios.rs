@@ -253,13 +253,11 @@ impl World {
         shard
     }
 
-    /// What the shard would write anew is what the log says, whatever is under way; and it says all that the log does.
+    /// The shard keeps what the log says, whatever is under way.
     fn check_law(&mut self) {
         let replayed = self.replayed();
         let live: Vec<Record> = self.shard.live_records().collect();
         assert_eq!(live, replayed.live_records().collect::<Vec<_>>(), "replaying the log gives what the shard keeps");
-        let rewritten = self.replay(&live);
-        assert_eq!(format!("{rewritten:?}"), format!("{replayed:?}"), "the live records alone give the same state");
     }
 }
 

@@ -157,7 +157,7 @@ impl<F: Files> Replicas<F> {
 }
 
 /// Removes the segments of a log that have had their time, or without `expires` only those that are too many.
-pub(crate) fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
+fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
     let Some((retained, work)) = partition.with_log(|log| {
         let retained = log.retain(expires, now);
         log.rest();

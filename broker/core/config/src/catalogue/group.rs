@@ -110,10 +110,11 @@ pub(super) const BROKER: &[Key] = &[
         .high()
         .by("offsets")
         .doc("How long the commit of an offset waits for the replicas of the offsets topic."),
-    int("offsets.load.buffer.size", "5242880").at_least(1).high().by("offsets").doc(
-        "How many bytes are read at a time when a coordinator loads its part of the offsets topic. Longer parts are \
-             rewritten when at least half of their bytes are outdated.",
-    ),
+    int("offsets.load.buffer.size", "5242880")
+        .at_least(1)
+        .high()
+        .by("offsets")
+        .doc("How many bytes are read at a time when a coordinator loads its part of the offsets topic."),
     long("offsets.retention.check.interval.ms", "600000")
         .at_least(1)
         .high()

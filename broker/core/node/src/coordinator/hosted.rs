@@ -1,9 +1,7 @@
 //! One coordinator: a shard with the partition that makes its state last.
 //!
 //! It carries out what the shard asks for. A reply says up to where the log must be committed before it is true, and the
-//! request that gets it waits for that. [`rewrite`] keeps the log short.
-
-mod rewrite;
+//! request that gets it waits for that.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -226,7 +224,6 @@ impl<F: Files> Coordinator<F> {
             let shard = groups.shard.as_mut()?;
             let actions = act(shard, now);
             self.carry_out(shard, now, actions);
-            self.rewrite_if_due(shard);
             shard.next_due()
         });
         drop(self.due.set(due));

@@ -18,11 +18,10 @@ use super::*;
 use crate::directories::FoundDirectory;
 use crate::directory::Directory;
 use crate::partition::{Followers, Phase};
-use crate::settings::TopicSettings;
 
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
 
-/// `offsets.load.buffer.size`. A log that is longer is rewritten when most of it is dead.
+/// `offsets.load.buffer.size`.
 const LOAD_BYTES: u32 = 1000;
 
 /// One partition of `__consumer_offsets`, and who coordinates its groups.
@@ -100,17 +99,6 @@ impl World {
             Reply::OffsetCommit(codes) => Err(codes[0].1),
             other => panic!("{other:?}"),
         }
-    }
-
-    fn commit_often(&self) {
-        for _ in 0..100 {
-            assert_eq!(self.commit(), Ok(()));
-        }
-    }
-
-    /// Where the log ends, its segments and their bytes.
-    fn log(&self) -> (Offset, usize, u64) {
-        self.partition.with_log(|log| (log.log_end(), log.segment_count(), log.bytes())).unwrap()
     }
 
     fn append(&self, records: &[(&[u8], Option<&[u8]>)]) {
@@ -260,50 +248,17 @@ fn whoever_asks_while_the_groups_are_read_waits_a_moment_and_then_comes_again() 
 }
 
 #[test]
-fn a_log_that_is_mostly_dead_is_rewritten_and_then_left_alone() {
+fn a_log_is_read_from_its_start_offset() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
-    world.lead();
-    world.commit_often();
-    let (end, segments, bytes) = world.log();
-    assert!(segments <= 3 && bytes < 2 * u64::from(LOAD_BYTES), "{segments} segments of {bytes} bytes are left");
-    for _ in 0..100 {
-        assert_eq!(world.names(), Ok(vec!["simple".to_owned()]));
+    for name in ["deleted", "kept"] {
+        let (key, value) = group(name);
+        world.append(&[(&key, value.as_deref())]);
     }
-    assert_eq!(world.log().0, end, "requests that change nothing write nothing");
-    world.coordinators.resign(PartitionIndex(0));
+    // Earlier releases moved the start of these logs.
+    world.partition.with_log(|log| log.advance_log_start(Offset(1))).unwrap().unwrap();
     world.lead();
-    assert_eq!(world.names(), Ok(vec!["simple".to_owned()]), "a successor reads the same");
-}
-
-#[test]
-fn a_record_that_its_topic_would_refuse_by_now_does_not_stop_a_rewrite() {
-    let folder = tempfile::tempdir().unwrap();
-    let world = World::new(folder.path());
-    let (key, value) = group(&"long".repeat(100));
-    world.append(&[(&key, value.as_deref())]);
-    world.lead();
-    let mut settings = TopicSettings::clone(&world.partition.settings.load());
-    settings.rules.max_message_bytes = 300;
-    world.partition.set_settings(&world.disks, settings);
-    world.commit_often();
-    let (_, _, bytes) = world.log();
-    assert!(bytes < 2 * u64::from(LOAD_BYTES), "{bytes} bytes are left");
-    assert_eq!(world.names().unwrap().len(), 2);
-}
-
-#[test]
-fn a_disk_that_hangs_gathers_no_rewrites() {
-    let folder = tempfile::tempdir().unwrap();
-    let world = World::new(folder.path());
-    world.lead();
-    world.runtime.hang(DiskId(1), Work::Upkeep, true);
-    world.commit_often();
-    assert_eq!(world.runtime.queued(DiskId(1), Work::Upkeep), 1);
-    world.runtime.hang(DiskId(1), Work::Upkeep, false);
-    world.runtime.run();
-    let (_, segments, bytes) = world.log();
-    assert!(segments <= 3 && bytes < 2 * u64::from(LOAD_BYTES), "{segments} segments of {bytes} bytes are left");
+    assert_eq!(world.names(), Ok(vec!["kept".to_owned()]));
 }
 
 #[test]
