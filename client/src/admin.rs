@@ -1,15 +1,23 @@
 //! What an administrator asks of a cluster: its topics and their configurations, and changes to both; in modules of their own the nodes,
-//! and the users with their rights. Any broker answers; one that is asked for a change passes it on to the controller.
+//! users, groups, transactions, quotas and features. Any broker answers; one that is asked for a change passes it on to the controller.
 //!
 //! One [`Admin`] holds one connection and uses it for one operation at a time. When the connection breaks, the next
 //! operation opens another: an operation that failed is never repeated behind the caller's back, since it may have been
-//! carried out.
+//! carried out. Operations on groups, transactions and logs open further connections to coordinators and leaders, and are repeated
+//! while a coordinator moves.
 
 pub mod acls;
 pub mod brokers;
+pub mod configs;
 pub mod credentials;
 pub mod directories;
+pub mod features;
+pub mod groups;
 pub mod members;
+mod partitions;
+pub mod quotas;
+mod routing;
+pub mod transactions;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,7 +27,9 @@ use ottla_wire::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
 use ottla_wire::{DeleteTopicsResponse, DescribeClusterRequest, DescribeClusterResponse, ErrorCode};
 
 use crate::connection::Connection;
+use crate::coordinators::Coordinators;
 use crate::error::ClientError;
+use crate::leaders::Leaders;
 use crate::tls::Tls;
 
 /// How a client speaks to brokers.
@@ -125,10 +135,21 @@ pub enum ConfigChange {
     Delete,
 }
 
+/// Whether a change is made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// The change is made.
+    Apply,
+    /// The brokers only check whether they would accept the change.
+    ValidateOnly,
+}
+
 /// An administrator's connection to a cluster.
 #[derive(Debug)]
 pub struct Admin {
     pub(crate) connection: Connection,
+    leaders: Box<Leaders>,
+    coordinators: Coordinators,
 }
 
 impl Admin {
@@ -137,9 +158,11 @@ impl Admin {
     /// # Errors
     /// When none does.
     pub async fn connect(bootstrap: &[String], settings: Settings) -> Result<Admin, ClientError> {
+        let leaders = Box::new(Leaders::new(bootstrap, settings.clone()));
+        let coordinators = Coordinators::new(settings.patience);
         let mut connection = Connection::new(bootstrap.to_vec(), settings);
         connection.socket().await?;
-        Ok(Admin { connection })
+        Ok(Admin { connection, leaders, coordinators })
     }
 
     /// Who is in the cluster.
@@ -160,9 +183,10 @@ impl Admin {
     /// Every topic that there is.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// Also when one topic cannot be described: a list without it would be taken for complete.
     pub async fn topics(&mut self) -> Result<Vec<Topic>, ClientError> {
-        Ok(self.metadata(None).await?.into_values().filter_map(Result::ok).collect())
+        let topics = self.metadata(None).await?.into_values();
+        topics.filter(|topic| !topic.as_ref().is_err_and(ClientError::is_unknown_topic)).collect()
     }
 
     /// One topic; none when there is no such topic.
@@ -245,8 +269,13 @@ pub(crate) fn check(request: &'static str, code: i16, message: Option<&str>) -> 
     Err(ClientError::Refused { request, code, message })
 }
 
-/// The error for a partition that a request named and the answer does not.
+/// Returns a duration as requests have it.
+pub(crate) fn millis(duration: Duration) -> i32 {
+    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
+}
+
+/// The error for something that a request named and the answer does not.
 pub(crate) fn unanswered(request: &'static str) -> ClientError {
-    let message = "the answer leaves this partition out".to_owned();
+    let message = "the answer leaves out what was asked for".to_owned();
     ClientError::Refused { request, code: ErrorCode::UnknownServerError, message }
 }

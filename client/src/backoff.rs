@@ -16,21 +16,27 @@ const MEMORY: Duration = Duration::from_secs(5);
 /// The pauses between the attempts at one thing.
 #[derive(Debug)]
 pub(crate) struct Backoff {
+    first: Duration,
     pause: Duration,
     last: Option<Instant>,
 }
 
 impl Backoff {
-    /// Begins with the shortest pause.
+    /// Begins with the usual pause.
     pub(crate) fn new() -> Backoff {
-        Backoff { pause: PAUSE_MIN, last: None }
+        Backoff::starting_at(PAUSE_MIN)
+    }
+
+    /// Begins with this pause.
+    pub(crate) fn starting_at(first: Duration) -> Backoff {
+        Backoff { first, pause: first, last: None }
     }
 
     /// The length of the next pause.
     pub(crate) fn next(&mut self) -> Duration {
         let now = Instant::now();
         if self.last.is_none_or(|last| last + MEMORY < now) {
-            self.pause = PAUSE_MIN;
+            self.pause = self.first;
         }
         self.last = Some(now);
         let pause = self.pause;

@@ -9,23 +9,19 @@ use ottla_wire::create_partitions_request::{CreatePartitionsRequest, CreateParti
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use ottla_wire::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
 use ottla_wire::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
-use ottla_wire::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
+use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, IncrementalAlterConfigsRequest};
 use ottla_wire::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use ottla_wire::{
     CreatePartitionsResponse, CreateTopicsResponse, DeleteTopicsResponse, DescribeConfigsResponse,
     IncrementalAlterConfigsResponse, MetadataResponse,
 };
 
+use crate::admin::configs::{ResourceType, alterable};
 use crate::admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, NewTopic, Partition, Topic, check};
 use crate::error::ClientError;
 
 /// The resource type of a topic in config requests.
-const TOPIC: i8 = 2;
-/// Config operations of KIP-339.
-const SET: i8 = 0;
-const DELETE: i8 = 1;
+const TOPIC: i8 = ResourceType::Topic as i8;
 
 /// The answer for each topic that a request named, by the topic's name.
 pub type Answers<T> = BTreeMap<String, Result<T, ClientError>>;
@@ -194,14 +190,10 @@ impl Admin {
         &mut self,
         changes: &[(&str, &BTreeMap<String, ConfigChange>)],
     ) -> Result<Answers<()>, ClientError> {
-        let resources = changes.iter().map(|(name, changes)| {
-            let configs = changes.iter().map(|(key, change)| match change {
-                ConfigChange::Set(value) => {
-                    AlterableConfig { name: key.into(), config_operation: SET, value: Some(value.into()) }
-                }
-                ConfigChange::Delete => AlterableConfig { name: key.into(), config_operation: DELETE, value: None },
-            });
-            AlterConfigsResource { resource_type: TOPIC, resource_name: (*name).into(), configs: configs.collect() }
+        let resources = changes.iter().map(|(name, changes)| AlterConfigsResource {
+            resource_type: TOPIC,
+            resource_name: (*name).into(),
+            configs: alterable(changes),
         });
         let request = IncrementalAlterConfigsRequest { resources: resources.collect(), validate_only: false };
         let answer = self.connection.ask(&request).await?;

@@ -7,13 +7,13 @@
 
 mod batches;
 mod fetch;
-mod offsets;
+pub(crate) mod offsets;
 mod reader;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, Timestamp};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -86,6 +86,15 @@ pub enum Start {
     At(Offset),
 }
 
+/// An offset that the leader of a partition is asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OffsetQuery {
+    /// One of the ends.
+    Edge(Edge),
+    /// The first record whose timestamp is this or later.
+    Time(Timestamp),
+}
+
 /// Offsets of partitions.
 pub type Offsets = BTreeMap<PartitionName, Offset>;
 
@@ -132,7 +141,7 @@ impl Consumer {
         for (name, start) in starts {
             match start {
                 Start::Edge(edge) => {
-                    edges.insert(name, edge);
+                    edges.insert(name, OffsetQuery::Edge(edge));
                 }
                 Start::At(offset) => {
                     leaders.partitions(&name.0, name.1, Missing::StaysMissing).await?;
@@ -188,7 +197,7 @@ impl Consumer {
     /// # Errors
     /// [`ClientError::Partition`] with a partition whose leader does not answer.
     pub async fn end_offsets(&mut self) -> Result<Offsets, ClientError> {
-        let edges = self.positions.keys().map(|name| (name.clone(), Edge::End)).collect();
+        let edges = self.positions.keys().map(|name| (name.clone(), OffsetQuery::Edge(Edge::End))).collect();
         offsets::find(&mut self.leaders, edges, &self.settings).await
     }
 
@@ -198,7 +207,16 @@ impl Consumer {
     }
 }
 
-/// The partitions of each topic, as requests list them.
+/// The partition numbers of each topic, as requests list them.
+pub(crate) fn numbers_by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap<&str, Vec<i32>> {
+    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    for (topic, partition) in partitions {
+        topics.entry(topic).or_default().push(*partition);
+    }
+    topics
+}
+
+/// The partitions of each topic with their values, as requests list them.
 pub(crate) fn by_topic<T: Clone>(partitions: &BTreeMap<PartitionName, T>) -> BTreeMap<&str, Vec<(i32, T)>> {
     let mut topics: BTreeMap<&str, Vec<(i32, T)>> = BTreeMap::new();
     for ((topic, partition), value) in partitions {

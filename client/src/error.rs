@@ -111,6 +111,26 @@ pub enum ClientError {
         /// The last error.
         reason: Box<ClientError>,
     },
+    /// The open transaction cannot be committed. The producer can be used again once it has aborted.
+    #[error("the transaction must be aborted: {0}")]
+    MustAbort(Box<ClientError>),
+    /// The producer has lost its transactional id and cannot be used any more.
+    #[error("fenced: another producer uses the transactional id {transactional_id}, or the transaction has timed out")]
+    Fenced {
+        /// The transactional id.
+        transactional_id: String,
+    },
+    /// The call is not allowed in the state of the transaction.
+    #[error("cannot {attempt}: {state}")]
+    OutOfOrder {
+        /// What was attempted.
+        attempt: &'static str,
+        /// Why it is not allowed now.
+        state: &'static str,
+    },
+    /// A member that commits its own offsets is about to lose its partitions. It commits or aborts before it reads on.
+    #[error("the group is rebalancing: commit or abort, then read on")]
+    Rebalancing,
     /// Records do not make a batch.
     #[error("cannot make a batch: {0}")]
     Build(#[from] BuildError),
@@ -144,6 +164,10 @@ impl ClientError {
             ClientError::Garbled { .. }
             | ClientError::TooOld { .. }
             | ClientError::NoCommonVersion { .. }
+            | ClientError::MustAbort(_)
+            | ClientError::Fenced { .. }
+            | ClientError::OutOfOrder { .. }
+            | ClientError::Rebalancing
             | ClientError::Build(_)
             | ClientError::Batch(_)
             | ClientError::Login { .. }
@@ -153,13 +177,17 @@ impl ClientError {
         }
     }
 
+    /// Returns Kafka's error code, if the cause is a broker's refusal.
+    pub fn code(&self) -> Option<ErrorCode> {
+        match self {
+            ClientError::Refused { code, .. } => Some(*code),
+            ClientError::Partition { reason, .. } | ClientError::MustAbort(reason) => reason.code(),
+            _ => None,
+        }
+    }
+
     /// Whether the broker says that there is no such topic.
     pub fn is_unknown_topic(&self) -> bool {
-        let unknown = [ErrorCode::UnknownTopicOrPartition, ErrorCode::UnknownTopicId];
-        match self {
-            ClientError::Refused { code, .. } => unknown.contains(code),
-            ClientError::Partition { reason, .. } => reason.is_unknown_topic(),
-            _ => false,
-        }
+        matches!(self.code(), Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId))
     }
 }

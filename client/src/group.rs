@@ -1,19 +1,23 @@
 //! Receives records as a member of a consumer group. The members share the partitions of their topics, and the group remembers
 //! how far it has read.
 //!
-//! These are Kafka's classic groups with the assignor `range`. All client libraries know it, so members of different libraries can
-//! share a group. Each member has a task that sends heartbeats, so the caller may handle records slowly.
+//! A member speaks one of [two protocols](GroupProtocol), and can share its group with members of other client libraries. Each member
+//! has a task that sends heartbeats, so the caller may handle records slowly.
 //!
 //! Records that [`GroupConsumer::next`] returned count as handled at the next call of any method. Their offsets are committed every
 //! few seconds, before partitions go to another member, when the caller leaves, and whenever it calls [`GroupConsumer::commit`].
 //! So each record is handled at least once, and after a crash perhaps twice. A caller that stops calling keeps its partitions until
 //! the next rebalance.
 //!
-//! Deliberately not here: static members, and groups of the newer protocol (KIP-848), whose assignments the broker makes.
+//! To handle each record exactly once, turn [`GroupSettings::auto_commit`] off and give [`GroupConsumer::membership`] and
+//! [`GroupConsumer::positions`] to [`crate::TransactionalProducer::send_offsets`]. After an abort, call [`GroupConsumer::rewind`].
+//!
+//! Deliberately not here: static members, and subscriptions by regular expression.
 
 mod coordinator;
 mod member;
-mod range;
+pub(crate) mod offsets;
+pub(crate) mod range;
 
 use std::time::Duration;
 
@@ -34,15 +38,47 @@ use member::{Command, Member, Role};
 pub struct GroupSettings {
     /// How records are read.
     pub consumer: ConsumerSettings,
-    /// How long a member may be silent before the others get its partitions.
+    /// The group protocol.
+    pub protocol: GroupProtocol,
+    /// How long a member of a classic group may be silent before the others get its partitions.
     pub session: Duration,
-    /// The time between heartbeats. A member learns of a rebalance by the next one.
+    /// The time between heartbeats in a classic group. A member learns of a rebalance by the next one.
     pub heartbeat: Duration,
     /// How long a rebalance waits for a member that still handles records. A member that takes longer loses its partitions, and
     /// others read its uncommitted records again.
     pub rebalance_max: Duration,
     /// The time after which [`GroupConsumer::next`] commits handled records. A crash repeats what was handled since.
     pub commit_interval: Duration,
+    /// Whether handled records are committed without being asked for. If not, [`GroupConsumer::next`] announces each rebalance with
+    /// [`ClientError::Rebalancing`], and afterwards reads from the committed offsets.
+    pub auto_commit: bool,
+}
+
+/// How the members of a group get their partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupProtocol {
+    /// All members join again for each rebalance, and one of them assigns the partitions with the assignor `range`.
+    Classic,
+    /// The coordinator assigns the partitions and sets the timeouts (KIP-848).
+    Consumer,
+}
+
+/// The identity with which offsets are committed. The coordinator refuses it once the member has lost its partitions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Membership {
+    /// The group's id.
+    pub group: String,
+    /// The member's id.
+    pub member_id: String,
+    /// The generation of a classic group, or the member epoch.
+    pub generation: i32,
+}
+
+impl Membership {
+    /// Returns the identity of a client that keeps offsets in a group without being a member.
+    pub fn outside(group: &str) -> Membership {
+        Membership { group: group.to_owned(), member_id: String::new(), generation: -1 }
+    }
 }
 
 impl Default for GroupSettings {
@@ -50,6 +86,8 @@ impl Default for GroupSettings {
     fn default() -> GroupSettings {
         GroupSettings {
             consumer: ConsumerSettings::default(),
+            protocol: GroupProtocol::Classic,
+            auto_commit: true,
             session: Duration::from_secs(45),
             heartbeat: Duration::from_secs(3),
             rebalance_max: Duration::from_secs(300),
@@ -69,6 +107,8 @@ pub struct GroupConsumer {
     /// The first record of the last batch that was not handled, if the caller has told.
     unhandled: Option<(PartitionName, Offset)>,
     commit_interval: Duration,
+    auto_commit: bool,
+    membership: watch::Receiver<Membership>,
     /// When handled records are to be committed, if there are any.
     commit_due: Option<Instant>,
     must_release: bool,
@@ -90,6 +130,7 @@ impl GroupConsumer {
         let coordinator = Coordinator::new(bootstrap, settings.clone(), group);
         let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
         let (consuming, commit_interval) = (settings.consumer.clone(), settings.commit_interval);
+        let (auto_commit, membership) = (settings.auto_commit, coordinator.membership.subscribe());
         let mut member = JoinSet::new();
         member.spawn(Member::new(coordinator, settings, topics, role, failures).run(commands_seen));
         GroupConsumer {
@@ -98,6 +139,8 @@ impl GroupConsumer {
             consumer: None,
             unhandled: None,
             commit_interval,
+            auto_commit,
+            membership,
             commit_due: None,
             must_release: false,
             role: role_seen,
@@ -119,7 +162,7 @@ impl GroupConsumer {
         loop {
             if self.must_release {
                 let permit = self.commands.reserve().await.expect(MEMBER_LIVES);
-                permit.send(Command::Release(self.positions()));
+                permit.send(Command::Release(if self.auto_commit { self.positions() } else { Offsets::new() }));
                 self.commit_due = None;
                 self.consumer = None;
                 self.must_release = false;
@@ -130,6 +173,9 @@ impl GroupConsumer {
                 changed = self.role.changed() => {
                     changed.expect(MEMBER_LIVES);
                     self.take_role();
+                    if self.must_release && !self.auto_commit && self.consumer.is_some() {
+                        return Err(ClientError::Rebalancing);
+                    }
                 }
                 Some(error) = self.failures.recv() => return Err(error),
                 () = sleep_until(self.commit_due) => {
@@ -138,7 +184,9 @@ impl GroupConsumer {
                     self.commit_due = if is_noted { None } else { Some(Instant::now() + self.commit_interval) };
                 }
                 records = read(&mut self.consumer) => {
-                    self.commit_due.get_or_insert_with(|| Instant::now() + self.commit_interval);
+                    if self.auto_commit {
+                        self.commit_due.get_or_insert_with(|| Instant::now() + self.commit_interval);
+                    }
                     return records;
                 }
             }
@@ -174,6 +222,20 @@ impl GroupConsumer {
         positions
     }
 
+    /// Returns the identity with which this member commits now.
+    pub fn membership(&self) -> Membership {
+        self.membership.borrow().clone()
+    }
+
+    /// Reads the partitions again from their committed offsets, as after an aborted transaction. In a classic group this may
+    /// cause a rebalance.
+    pub async fn rewind(&mut self) {
+        let permit = self.commands.reserve().await.expect(MEMBER_LIVES);
+        if self.consumer.take().is_some() {
+            permit.send(Command::Rewind);
+        }
+    }
+
     /// Commits the offsets of all records that were returned so far, up to [`GroupConsumer::stop_before`].
     ///
     /// # Errors
@@ -187,12 +249,12 @@ impl GroupConsumer {
         self.tell(Command::Commit(positions, answer), answered).await
     }
 
-    /// Commits as [`GroupConsumer::commit`] does, and leaves the group: the others get the partitions at once.
+    /// Commits if [`GroupSettings::auto_commit`] is on, and leaves the group: the others get the partitions at once.
     ///
     /// # Errors
     /// When either fails. If the member could not leave, the group removes it when its session is over.
     pub async fn leave(mut self) -> Result<(), ClientError> {
-        let committed = self.commit().await;
+        let committed = if self.auto_commit { self.commit().await } else { Ok(()) };
         let (answer, answered) = oneshot::channel();
         let left = self.tell(Command::Leave(answer), answered).await;
         committed.and(left)

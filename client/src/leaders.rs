@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_vocabulary::NodeId;
+use ottla_vocabulary::{NodeId, TopicId};
 use ottla_wire::{ErrorCode, Message};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
@@ -81,6 +81,11 @@ impl Leaders {
     /// How connections to brokers speak.
     pub(crate) fn settings(&self) -> &Settings {
         &self.settings
+    }
+
+    /// The address of each broker, as of the last lookup.
+    pub(crate) fn brokers(&self) -> &BTreeMap<NodeId, String> {
+        &self.brokers
     }
 
     /// Asks some broker a question that any of them can answer.
@@ -174,6 +179,12 @@ impl Leaders {
             Some(partitions) => Ok(partitions.len()),
             None => Some(self.absence(topic, 0)).filter(|error| !error.is_unknown_topic()).map_or(Ok(0), Err),
         }
+    }
+
+    /// The name of a topic that was looked up.
+    pub(crate) fn topic_name(&self, id: TopicId) -> Option<&str> {
+        let found = self.topics.iter().find(|(_, (_, topic))| topic.as_ref().is_ok_and(|topic| topic.id == id));
+        found.map(|(name, _)| name.as_str())
     }
 
     fn known(&self, topic: &str) -> Option<&Partitions> {

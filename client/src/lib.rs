@@ -1,14 +1,12 @@
 //! A Kafka client for the programs of this project: administration, sending records and receiving them.
 //!
 //! [`admin`] has the operations that people ask for, [`producer`] sends records, [`consumer`] receives those of partitions that the
-//! caller names, and [`group`] shares partitions with other readers.
-//!
-//! Deliberately not here: writing transactions, until something of ours needs it.
+//! caller names, [`group`] shares partitions with other readers, and [`transaction`] writes records and offsets atomically.
 //!
 //! A broker is not trusted more than any stranger: its frames are bounded and its arrays read lazily.
 //!
-//! Reading order: [`admin`], [`batch`]; [`record`], [`producer`], [`consumer`], [`group`]; below them `leaders`, `metadata`,
-//! `any_broker`, `connection`, [`socket`], [`tls`] and [`error`].
+//! Reading order: [`admin`], [`batch`]; [`record`], [`producer`], [`consumer`], [`group`], [`transaction`]; below them
+//! `coordinators`, `leaders`, `metadata`, `any_broker`, `connection`, [`socket`], [`tls`] and [`error`].
 //!
 //! ```no_run
 //! use ottla_client::{Consumer, Edge, GroupConsumer, NewRecord, Producer};
@@ -41,6 +39,7 @@ mod backoff;
 pub mod batch;
 mod connection;
 pub mod consumer;
+mod coordinators;
 pub mod error;
 pub mod group;
 mod leaders;
@@ -49,15 +48,18 @@ pub mod producer;
 pub mod record;
 pub mod socket;
 pub mod tls;
+pub mod transaction;
 
-pub use admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, NewTopic, Partition, Settings, Topic};
+pub use admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, Effect, NewTopic, Partition, Settings, Topic};
 pub use batch::Answers;
-pub use consumer::{Consumer, ConsumerSettings, Edge, Isolation, Offsets, Start};
+pub use consumer::{Consumer, ConsumerSettings, Edge, Isolation, OffsetQuery, Offsets, Start};
 pub use error::ClientError;
-pub use group::{GroupConsumer, GroupSettings};
+pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership};
 pub use ottla_records::{Codec, Compression};
 pub use ottla_sasl::LoginError;
 pub use ottla_vocabulary::{Login, SaslMechanism, ScramMechanism, Secret};
+pub use ottla_wire::ErrorCode;
 pub use producer::{Producer, ProducerSettings, Written};
 pub use record::{Header, NewRecord, Record};
 pub use tls::{Tls, TlsError};
+pub use transaction::{TransactionProtocol, TransactionSettings, TransactionalProducer};

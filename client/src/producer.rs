@@ -3,11 +3,11 @@
 //! A batch is acknowledged when all in-sync replicas have it (acks=all). It carries a producer id and a sequence number. If the
 //! answer is lost and the batch is sent again, the broker recognises it, so each record is in the log once.
 //!
-//! Deliberately not here: transactions, and collecting records over time. Each send makes batches of what it is given,
+//! Deliberately not here: [transactions](crate::transaction), and collecting records over time. Each send makes batches of what it is given,
 //! so give it many records at once.
 
-mod delivery;
-mod partitioner;
+pub(crate) mod delivery;
+pub(crate) mod partitioner;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,6 +25,7 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
 use crate::record::NewRecord;
+use crate::transaction::TransactionProtocol;
 use delivery::Delivery;
 use partitioner::Partitioner;
 
@@ -75,11 +76,13 @@ pub struct Producer {
 
 /// The producer id and the sequence numbers, by which brokers recognise a batch that is sent again.
 #[derive(Debug)]
-struct Identity {
-    id: ProducerId,
-    epoch: ProducerEpoch,
+pub(crate) struct Identity {
+    pub(crate) id: ProducerId,
+    pub(crate) epoch: ProducerEpoch,
     /// The next sequence number of each partition; 0 for one that is not here.
-    next: BTreeMap<PartitionName, Sequence>,
+    pub(crate) next: BTreeMap<PartitionName, Sequence>,
+    /// The transactional id and the protocol of a producer that writes transactions.
+    pub(crate) transaction: Option<(String, TransactionProtocol)>,
 }
 
 impl Producer {
@@ -106,16 +109,8 @@ impl Producer {
     /// [`ClientError::Partition`] with the partition that failed first; [`ClientError::Refused`] with
     /// `UnknownTopicOrPartition` when there is no such topic or partition.
     pub async fn send(&mut self, topic: &str, records: &[NewRecord]) -> Result<Vec<Written>, ClientError> {
-        // Partitions are numbered from 0 without gaps, so if the last one exists, all do. No negative one does.
-        let named = records.iter().filter_map(|record| record.partition);
-        let last = named.clone().find(|partition| *partition < 0).or(named.max()).unwrap_or(0);
-        let partitions = self.leaders.partitions(topic, last, Missing::MayBeCreated).await?;
-        let mut chosen: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
-        for (index, record) in records.iter().enumerate() {
-            let partition = self.partitioner.choose(record, partitions, self.settings.batch_bytes_max);
-            chosen.entry(partition).or_default().push(index);
-        }
-        self.partitioner.end_batch();
+        let chosen =
+            choose_partitions(&mut self.leaders, &mut self.partitioner, &self.settings, topic, records).await?;
         // Put back only after success. After a failure it is unknown which sequence number a broker expects, so the next send begins
         // with another producer id.
         let mut identity = match self.identity.take() {
@@ -129,13 +124,33 @@ impl Producer {
     }
 }
 
+/// Returns the records of each partition, as indexes into `records`.
+pub(crate) async fn choose_partitions(
+    leaders: &mut Leaders,
+    partitioner: &mut Partitioner,
+    settings: &ProducerSettings,
+    topic: &str,
+    records: &[NewRecord],
+) -> Result<BTreeMap<i32, Vec<usize>>, ClientError> {
+    // Partitions are numbered from 0 without gaps, so if the last one exists, all do. No negative one does.
+    let named = records.iter().filter_map(|record| record.partition);
+    let last = named.clone().find(|partition| *partition < 0).or(named.max()).unwrap_or(0);
+    let partitions = leaders.partitions(topic, last, Missing::MayBeCreated).await?;
+    let mut chosen: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
+    for (index, record) in records.iter().enumerate() {
+        chosen.entry(partitioner.choose(record, partitions, settings.batch_bytes_max)).or_default().push(index);
+    }
+    partitioner.end_batch();
+    Ok(chosen)
+}
+
 /// Asks some broker for a producer id. One that has just started may have none to give yet.
 async fn new_identity(leaders: &mut Leaders, patience: Duration) -> Result<Identity, ClientError> {
     let deadline = Instant::now() + patience;
     let mut backoff = Backoff::new();
     let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };
     loop {
-        let refused = match leaders.ask_any(i16::MAX, &request, identity).await {
+        let refused = match leaders.ask_any(i16::MAX, &request, read_identity).await {
             Err(error) if error.is_retriable() && Instant::now() < deadline => error,
             settled => return settled,
         };
@@ -144,9 +159,10 @@ async fn new_identity(leaders: &mut Leaders, patience: Duration) -> Result<Ident
     }
 }
 
-fn identity(answer: &Answer<'_>) -> Result<Identity, ClientError> {
+/// Reads the answer to InitProducerId.
+pub(crate) fn read_identity(answer: &Answer<'_>) -> Result<Identity, ClientError> {
     let response: InitProducerIdResponse = answer.read()?;
     check("InitProducerId", response.error_code, None)?;
     let (id, epoch) = (ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch));
-    Ok(Identity { id, epoch, next: BTreeMap::new() })
+    Ok(Identity { id, epoch, next: BTreeMap::new(), transaction: None })
 }

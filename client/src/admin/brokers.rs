@@ -5,17 +5,11 @@ use std::collections::BTreeMap;
 
 use ottla_vocabulary::NodeId;
 use ottla_wire::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
-use ottla_wire::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
-use ottla_wire::{DescribeConfigsResponse, ErrorCode, IncrementalAlterConfigsResponse};
+use ottla_wire::{DescribeConfigsResponse, ErrorCode};
 
-use super::{Admin, ConfigChange, check};
+use super::configs::ResourceType;
+use super::{Admin, ConfigChange, Effect, check};
 use crate::error::ClientError;
-
-/// The resource types of a topic and a broker in config requests.
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
 
 /// A setting that a broker runs with.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +33,7 @@ impl Admin {
         /// Kafka's sources of a value that was set for one broker or for all while they ran.
         const DYNAMIC_BROKER_CONFIGS: [i8; 2] = [2, 3];
         let resource = DescribeConfigsResource {
-            resource_type: BROKER,
+            resource_type: ResourceType::Broker as i8,
             resource_name: broker.to_string().into(),
             configuration_keys: Some(keys.into_iter().map(Cow::from).collect()),
         };
@@ -68,25 +62,8 @@ impl Admin {
         broker: Option<NodeId>,
         changes: &BTreeMap<String, ConfigChange>,
     ) -> Result<(), ClientError> {
-        /// Config operations of KIP-339.
-        const SET: i8 = 0;
-        const DELETE: i8 = 1;
-        let configs = changes.iter().map(|(key, change)| match change {
-            ConfigChange::Set(value) => {
-                AlterableConfig { name: key.into(), config_operation: SET, value: Some(value.into()) }
-            }
-            ConfigChange::Delete => AlterableConfig { name: key.into(), config_operation: DELETE, value: None },
-        });
         let name = broker.map(|broker| broker.to_string()).unwrap_or_default();
-        let resource =
-            AlterConfigsResource { resource_type: BROKER, resource_name: name.into(), configs: configs.collect() };
-        let request = IncrementalAlterConfigsRequest { resources: vec![resource].into(), validate_only: false };
-        let answer = self.connection.ask(&request).await?;
-        let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
-        for result in &response.responses {
-            check("IncrementalAlterConfigs", result.error_code, result.error_message.as_deref())?;
-        }
-        Ok(())
+        self.alter_config_here((ResourceType::Broker, &name), changes, Effect::Apply).await
     }
 
     /// One configuration of many topics, by their names. A topic that was deleted meanwhile is left out.
@@ -95,7 +72,7 @@ impl Admin {
     /// As for every operation: see [`ClientError`].
     pub async fn topic_values(&mut self, topics: &[&str], key: &str) -> Result<BTreeMap<String, String>, ClientError> {
         let resources = topics.iter().map(|name| DescribeConfigsResource {
-            resource_type: TOPIC,
+            resource_type: ResourceType::Topic as i8,
             resource_name: (*name).into(),
             configuration_keys: Some(vec![key.into()].into()),
         });

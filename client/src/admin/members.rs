@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::{Duration, NodeId, Uuid};
+use ottla_vocabulary::{Duration, NodeId, Offset, Timestamp, Uuid};
 use ottla_wire::alter_partition_reassignments_request::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
 use ottla_wire::describe_quorum_request::{DescribeQuorumRequest, PartitionData, TopicData};
+use ottla_wire::describe_quorum_response::ReplicaState;
 use ottla_wire::{
-    AlterPartitionReassignmentsResponse, DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumResponse,
-    ErrorCode, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, RemoveRaftVoterRequest,
-    RemoveRaftVoterResponse, UnregisterBrokerRequest, UnregisterBrokerResponse, UnregisterControllerRequest,
-    UnregisterControllerResponse,
+    AlterPartitionReassignmentsResponse, Array, DescribeClusterRequest, DescribeClusterResponse,
+    DescribeQuorumResponse, ErrorCode, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+    RemoveRaftVoterRequest, RemoveRaftVoterResponse, UnregisterBrokerRequest, UnregisterBrokerResponse,
+    UnregisterControllerRequest, UnregisterControllerResponse,
 };
 
-use super::{Admin, check};
+use super::{Admin, check, unanswered};
 use crate::error::ClientError;
 
 /// The log that the controllers vote on.
@@ -52,6 +53,47 @@ pub struct Voter {
     pub behind: Duration,
 }
 
+/// The metadata log as the active controller sees it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MetadataLog {
+    /// The active controller.
+    pub leader: Option<NodeId>,
+    /// Its epoch.
+    pub epoch: i32,
+    /// The offset up to which the log is committed.
+    pub high_watermark: Offset,
+    /// The voters, then the observers.
+    pub replicas: Vec<MetadataReplica>,
+}
+
+/// A node that copies the metadata log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MetadataReplica {
+    /// Its id.
+    pub id: NodeId,
+    /// The id of its metadata directory.
+    pub directory: Uuid,
+    /// Whether it votes. Other nodes only observe.
+    pub is_voter: bool,
+    /// Where its copy ends; negative if the leader does not know.
+    pub end: Offset,
+    /// When it last fetched; negative if the leader does not know.
+    pub fetched: Timestamp,
+    /// When it last had everything that the leader had; negative if the leader does not know.
+    pub caught_up: Timestamp,
+}
+
+/// A partition whose replicas are being replaced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reassignment {
+    /// All current replicas, the old and the new ones.
+    pub replicas: Vec<NodeId>,
+    /// The replicas that are being added.
+    pub adding: Vec<NodeId>,
+    /// The replicas that are removed at the end.
+    pub removing: Vec<NodeId>,
+}
+
 impl Admin {
     /// All registered brokers. Those before 4.0 leave out the fenced ones.
     ///
@@ -76,25 +118,45 @@ impl Admin {
     /// # Errors
     /// As for every operation: see [`ClientError`].
     pub async fn quorum(&mut self) -> Result<Quorum, ClientError> {
+        let log = self.metadata_log().await?;
+        let voters = log.replicas.iter().filter(|replica| replica.is_voter);
+        // The leader takes itself for caught up at the time of its answer.
+        let now = voters.clone().map(|voter| voter.caught_up.0).max().unwrap_or(0);
+        let voters = voters.map(|voter| {
+            let behind = Duration::from_millis(u64::try_from(now.saturating_sub(voter.caught_up.0)).unwrap_or(0));
+            (voter.id, Voter { directory: voter.directory, behind })
+        });
+        Ok(Quorum { leader: log.leader, voters: voters.collect() })
+    }
+
+    /// Returns how far each node has copied the metadata log.
+    ///
+    /// # Errors
+    /// As for every operation: see [`ClientError`].
+    pub async fn metadata_log(&mut self) -> Result<MetadataLog, ClientError> {
         let partitions = vec![PartitionData { partition_index: 0 }].into();
         let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions };
         let answer = self.connection.ask(&DescribeQuorumRequest { topics: vec![topic].into() }).await?;
         let response: DescribeQuorumResponse<'_> = answer.read()?;
         check("DescribeQuorum", response.error_code, response.error_message.as_deref())?;
-        let mut quorum = Quorum::default();
-        for partition in response.topics.iter().flat_map(|topic| topic.partitions.into_iter().collect::<Vec<_>>()) {
-            check("DescribeQuorum", partition.error_code, partition.error_message.as_deref())?;
-            quorum.leader = Some(NodeId(partition.leader_id)).filter(|leader| 0 <= leader.0);
-            // The leader takes itself for caught up at the time of its answer.
-            let now = partition.current_voters.iter().map(|state| state.last_caught_up_timestamp).max().unwrap_or(0);
-            let voter = |state: ottla_wire::describe_quorum_response::ReplicaState| {
-                let behind = u64::try_from(now - state.last_caught_up_timestamp).unwrap_or(0);
-                let behind = Duration::from_millis(behind);
-                (NodeId(state.replica_id), Voter { directory: state.replica_directory_id, behind })
-            };
-            quorum.voters.extend(partition.current_voters.iter().map(voter));
-        }
-        Ok(quorum)
+        let partition = response.topics.iter().find_map(|topic| topic.partitions.iter().next());
+        let partition = partition.ok_or_else(|| unanswered("DescribeQuorum"))?;
+        check("DescribeQuorum", partition.error_code, partition.error_message.as_deref())?;
+        let replica = |state: ReplicaState, is_voter| MetadataReplica {
+            id: NodeId(state.replica_id),
+            directory: state.replica_directory_id,
+            is_voter,
+            end: Offset(state.log_end_offset),
+            fetched: Timestamp(state.last_fetch_timestamp),
+            caught_up: Timestamp(state.last_caught_up_timestamp),
+        };
+        let voters = partition.current_voters.iter().map(|state| replica(state, true));
+        Ok(MetadataLog {
+            leader: Some(NodeId(partition.leader_id)).filter(|leader| 0 <= leader.0),
+            epoch: partition.leader_epoch,
+            high_watermark: Offset(partition.high_watermark),
+            replicas: voters.chain(partition.observers.iter().map(|state| replica(state, false))).collect(),
+        })
     }
 
     /// The partitions whose replicas are being replaced.
@@ -102,15 +164,28 @@ impl Admin {
     /// # Errors
     /// As for every operation: see [`ClientError`].
     pub async fn reassignments(&mut self) -> Result<BTreeSet<PartitionName>, ClientError> {
+        Ok(self.describe_reassignments().await?.into_keys().collect())
+    }
+
+    /// Returns the partitions whose replicas are being replaced, with the replicas.
+    ///
+    /// # Errors
+    /// As for every operation: see [`ClientError`].
+    pub async fn describe_reassignments(&mut self) -> Result<BTreeMap<PartitionName, Reassignment>, ClientError> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: self.connection.server_patience(), topics: None };
         let answer = self.connection.ask(&request).await?;
         let response: ListPartitionReassignmentsResponse<'_> = answer.read()?;
         check("ListPartitionReassignments", response.error_code, response.error_message.as_deref())?;
-        let named = response.topics.iter().flat_map(|topic| {
-            let numbers: Vec<i32> = topic.partitions.iter().map(|partition| partition.partition_index).collect();
-            numbers.into_iter().map(move |number| (topic.name.to_string(), number))
-        });
-        Ok(named.collect())
+        let nodes = |ids: &Array<'_, i32>| ids.iter().map(NodeId).collect();
+        let mut moving = BTreeMap::new();
+        for topic in &response.topics {
+            for one in &topic.partitions {
+                let (adding, removing) = (nodes(&one.adding_replicas), nodes(&one.removing_replicas));
+                let reassignment = Reassignment { replicas: nodes(&one.replicas), adding, removing };
+                moving.insert((topic.name.to_string(), one.partition_index), reassignment);
+            }
+        }
+        Ok(moving)
     }
 
     /// Has partitions move to these replicas, the preferred leader first. The answers have what was refused.
@@ -121,9 +196,27 @@ impl Admin {
         &mut self,
         replicas: &BTreeMap<PartitionName, Vec<NodeId>>,
     ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
+        self.alter_reassignments(replicas.iter().map(|(name, replicas)| (name, Some(replicas))).collect()).await
+    }
+
+    /// Stops moving these partitions, which keep their old replicas. Returns those that were refused.
+    ///
+    /// # Errors
+    /// As for every operation: see [`ClientError`].
+    pub async fn cancel_reassignments(
+        &mut self,
+        partitions: &BTreeSet<PartitionName>,
+    ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
+        self.alter_reassignments(partitions.iter().map(|name| (name, None)).collect()).await
+    }
+
+    async fn alter_reassignments(
+        &mut self,
+        targets: Vec<(&PartitionName, Option<&Vec<NodeId>>)>,
+    ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
         let mut topics: BTreeMap<&str, Vec<ReassignablePartition<'_>>> = BTreeMap::new();
-        for ((topic, number), replicas) in replicas {
-            let replicas = Some(replicas.iter().map(|id| id.0).collect());
+        for ((topic, number), replicas) in targets {
+            let replicas = replicas.map(|replicas| replicas.iter().map(|id| id.0).collect());
             topics.entry(topic).or_default().push(ReassignablePartition { partition_index: *number, replicas });
         }
         let topics = topics.into_iter();

@@ -1,4 +1,4 @@
-//! Where partitions begin and end: asked of their leaders.
+//! Where partitions begin and end, and which offset has a time: asked of their leaders.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use ottla_wire::ListOffsetsResponse;
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use tokio::time::Instant;
 
-use super::{ConsumerSettings, Edge, Isolation, by_topic};
+use super::{ConsumerSettings, Edge, Isolation, OffsetQuery, by_topic};
 use crate::admin::members::PartitionName;
 use crate::admin::{check, unanswered};
 use crate::backoff::Backoff;
@@ -22,15 +22,16 @@ pub(super) type Answers = BTreeMap<PartitionName, Result<Offset, ClientError>>;
 /// Asks one broker about partitions that it leads.
 pub(super) async fn ask(
     connection: &mut Connection,
-    partitions: &BTreeMap<PartitionName, Edge>,
+    partitions: &BTreeMap<PartitionName, OffsetQuery>,
     isolation: Isolation,
 ) -> Result<Answers, ClientError> {
     let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| {
-        let partitions = partitions.into_iter().map(|(partition_index, edge)| {
-            // Kafka's numbers for the two, in the place of a time.
-            let timestamp = match edge {
-                Edge::Beginning => -2,
-                Edge::End => -1,
+        let partitions = partitions.into_iter().map(|(partition_index, query)| {
+            let timestamp = match query {
+                // Kafka's numbers for the two ends, in the place of a time.
+                OffsetQuery::Edge(Edge::Beginning) => -2,
+                OffsetQuery::Edge(Edge::End) => -1,
+                OffsetQuery::Time(time) => time.0.max(0),
             };
             ListOffsetsPartition { partition_index, timestamp, ..ListOffsetsPartition::default() }
         });
@@ -54,10 +55,10 @@ pub(super) async fn ask(
     Ok(offsets)
 }
 
-/// Finds these edges, whoever leads the partitions. What fails is tried again for `trouble_max`.
-pub(super) async fn find(
+/// Finds these offsets, whoever leads the partitions. What fails is tried again for `trouble_max`.
+pub(crate) async fn find(
     leaders: &mut Leaders,
-    mut wanted: BTreeMap<PartitionName, Edge>,
+    mut wanted: BTreeMap<PartitionName, OffsetQuery>,
     settings: &ConsumerSettings,
 ) -> Result<BTreeMap<PartitionName, Offset>, ClientError> {
     for (topic, partition) in wanted.keys() {
@@ -90,13 +91,17 @@ pub(super) async fn find(
 }
 
 /// An answer for each of these partitions.
-async fn find_once(leaders: &mut Leaders, wanted: &BTreeMap<PartitionName, Edge>, isolation: Isolation) -> Answers {
+async fn find_once(
+    leaders: &mut Leaders,
+    wanted: &BTreeMap<PartitionName, OffsetQuery>,
+    isolation: Isolation,
+) -> Answers {
     let mut offsets = Answers::new();
-    let mut requests: BTreeMap<NodeId, BTreeMap<PartitionName, Edge>> = BTreeMap::new();
-    for (name, edge) in wanted {
+    let mut requests: BTreeMap<NodeId, BTreeMap<PartitionName, OffsetQuery>> = BTreeMap::new();
+    for (name, query) in wanted {
         match leaders.leader(name) {
             Ok(leader) => {
-                requests.entry(leader.node).or_default().insert(name.clone(), *edge);
+                requests.entry(leader.node).or_default().insert(name.clone(), *query);
             }
             Err(error) => {
                 offsets.insert(name.clone(), Err(error));

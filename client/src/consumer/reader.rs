@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::batches::{BatchReader, Fetched};
 use super::fetch::{Found, Position};
-use super::{ConsumerSettings, Edge, Start, fetch, offsets};
+use super::{ConsumerSettings, OffsetQuery, Start, fetch, offsets};
 use crate::admin::members::PartitionName;
 use crate::admin::unanswered;
 use crate::connection::Connection;
@@ -117,7 +117,7 @@ impl Reader {
 
     /// Sends a request to each leader that has none under way.
     async fn ask_leaders(&mut self) {
-        let mut requests: BTreeMap<NodeId, (BTreeMap<PartitionName, Edge>, Positions)> = BTreeMap::new();
+        let mut requests: BTreeMap<NodeId, (BTreeMap<PartitionName, OffsetQuery>, Positions)> = BTreeMap::new();
         let mut leaderless = Vec::new();
         for (name, partition) in self.partitions.iter().filter(|(_, partition)| partition.state == State::Ready) {
             match self.leaders.leader(name) {
@@ -125,7 +125,7 @@ impl Reader {
                 Ok(leader) => {
                     let (edges, positions) = requests.entry(leader.node).or_default();
                     match partition.position {
-                        Start::Edge(edge) => drop(edges.insert(name.clone(), edge)),
+                        Start::Edge(edge) => drop(edges.insert(name.clone(), OffsetQuery::Edge(edge))),
                         Start::At(offset) => {
                             let position = Position { offset, last_epoch: partition.last_epoch };
                             positions.insert(name.clone(), (position, leader.epoch));
@@ -272,7 +272,7 @@ impl Reader {
 async fn round(
     leader: NodeId,
     mut connection: Connection,
-    edges: BTreeMap<PartitionName, Edge>,
+    edges: BTreeMap<PartitionName, OffsetQuery>,
     positions: Positions,
     settings: ConsumerSettings,
     turn: usize,

@@ -4,39 +4,40 @@
 //! moved. Other brokers are asked too while an answer may take minutes, because a coordinator that has vanished says nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{TopicId, Uuid};
+use ottla_wire::consumer_group_heartbeat_request::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 use ottla_wire::exchange::ReadError;
 use ottla_wire::join_group_request::{JoinGroupRequest, JoinGroupRequestProtocol};
-use ottla_wire::offset_commit_request::{OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-use ottla_wire::offset_fetch_request::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use ottla_wire::sync_group_request::{SyncGroupRequest, SyncGroupRequestAssignment};
 use ottla_wire::{
-    ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse, HeartbeatRequest, HeartbeatResponse, JoinGroupResponse,
-    LeaveGroupRequest, LeaveGroupResponse, Message, OffsetCommitResponse, OffsetFetchResponse, SyncGroupResponse,
-    WireError,
+    ConsumerGroupHeartbeatResponse, ErrorCode, HeartbeatRequest, HeartbeatResponse, JoinGroupResponse,
+    LeaveGroupRequest, LeaveGroupResponse, Message, SyncGroupResponse, WireError,
 };
+use tokio::sync::watch;
 
-use super::{GroupSettings, range};
-use crate::admin::check;
+use super::range::PROTOCOL_TYPE;
+use super::{GroupProtocol, GroupSettings, Membership, offsets, range};
 use crate::admin::members::PartitionName;
+use crate::admin::{check, millis};
 use crate::connection::{Answer, Connection};
-use crate::consumer::{Offsets, by_topic};
+use crate::consumer::Offsets;
+use crate::coordinators::{self, Key};
 use crate::error::ClientError;
 use crate::leaders::Leaders;
-use crate::metadata::address;
 use crate::socket::Bounds;
 
-/// Kafka's name for groups whose members read topics.
-const PROTOCOL_TYPE: &str = "consumer";
 /// The assignor's name in every client library.
 const PROTOCOL: &str = "range";
-/// The last versions that say one group, member or topic by its name. Every broker serves them.
-const FIND_COORDINATOR_VERSION: i16 = 3;
+/// The last version that names a single member. Every broker serves it.
 const LEAVE_GROUP_VERSION: i16 = 2;
-const OFFSET_COMMIT_VERSION: i16 = 9;
-const OFFSET_FETCH_VERSION: i16 = 7;
+/// The member epochs with which a member of the consumer protocol joins and leaves.
+const JOIN_EPOCH: i32 = 0;
+const LEAVE_EPOCH: i32 = -1;
+/// The shortest time between heartbeats, whatever a broker asks for.
+const HEARTBEAT_MIN: Duration = Duration::from_millis(10);
 
 /// The connection to the coordinator, and who this member is.
 #[derive(Debug)]
@@ -47,8 +48,14 @@ pub(super) struct Coordinator {
     group: String,
     /// Empty until the coordinator has given one.
     member_id: String,
+    /// The generation of a classic group, or the member epoch.
     generation: i32,
+    /// Shows the three fields above to the caller's side.
+    pub(super) membership: watch::Sender<Membership>,
 }
+
+/// Partitions as the consumer protocol names them.
+pub(super) type Assignment = BTreeSet<(TopicId, i32)>;
 
 /// The topics of each member, by the member's id.
 pub(super) type Subscriptions = BTreeMap<String, BTreeSet<String>>;
@@ -62,6 +69,7 @@ impl Coordinator {
             group: group.to_owned(),
             member_id: String::new(),
             generation: -1,
+            membership: watch::Sender::new(Membership::outside(group)),
         }
     }
 
@@ -92,7 +100,7 @@ impl Coordinator {
         drop(answer);
         // A new member is first given an id, and must join again with it.
         if joined.is_ok() || is_refused(&joined, ErrorCode::MemberIdRequired) {
-            (self.member_id, self.generation) = (member_id, generation);
+            self.set_identity(member_id, generation);
         }
         joined.map(|()| is_leader.then_some(members))
     }
@@ -135,19 +143,79 @@ impl Coordinator {
         check("Heartbeat", response.error_code, None)
     }
 
+    /// Sends a heartbeat of the consumer protocol, which joins the group if necessary. Returns the member's assignment, if the
+    /// coordinator has sent it, and the time until the next heartbeat.
+    ///
+    /// Every heartbeat has all fields, so a lost answer needs no special care.
+    pub(super) async fn consumer_beat(
+        &mut self,
+        topics: &BTreeSet<String>,
+        owned: &Assignment,
+    ) -> Result<(Option<Assignment>, Duration), ClientError> {
+        if self.member_id.is_empty() {
+            self.set_identity(new_member_id(), JOIN_EPOCH);
+        }
+        let mut numbers: BTreeMap<TopicId, Vec<i32>> = BTreeMap::new();
+        owned.iter().for_each(|(topic, number)| numbers.entry(*topic).or_default().push(*number));
+        let owned =
+            numbers.into_iter().map(|(id, numbers)| TopicPartitions { topic_id: id.0, partitions: numbers.into() });
+        let request = ConsumerGroupHeartbeatRequest {
+            rebalance_timeout_ms: millis(self.settings.rebalance_max),
+            subscribed_topic_names: Some(topics.iter().map(Into::into).collect()),
+            topic_partitions: Some(owned.collect()),
+            ..self.consumer_heartbeat(self.generation)
+        };
+        let answer = self.connection().await?.ask(&request).await?;
+        let response: ConsumerGroupHeartbeatResponse<'_> = answer.read()?;
+        check("ConsumerGroupHeartbeat", response.error_code, response.error_message.as_deref())?;
+        let assignment = response.assignment.map(|assignment| {
+            let mut partitions = Assignment::new();
+            for topic in &assignment.topic_partitions {
+                partitions.extend(topic.partitions.iter().map(|number| (TopicId(topic.topic_id), number)));
+            }
+            partitions
+        });
+        let interval = Duration::from_millis(response.heartbeat_interval_ms.try_into().unwrap_or(0));
+        let epoch = response.member_epoch;
+        drop(answer);
+        self.set_identity(self.member_id.clone(), epoch);
+        Ok((assignment, interval.max(HEARTBEAT_MIN)))
+    }
+
+    /// Makes the next heartbeat of the consumer protocol join the group again.
+    pub(super) fn reset_epoch(&mut self) {
+        self.generation = JOIN_EPOCH;
+    }
+
+    fn consumer_heartbeat<'a>(&self, member_epoch: i32) -> ConsumerGroupHeartbeatRequest<'a> {
+        let (group_id, member_id) = (self.group.clone().into(), self.member_id.clone().into());
+        ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }
+    }
+
+    fn set_identity(&mut self, member_id: String, generation: i32) {
+        (self.member_id, self.generation) = (member_id.clone(), generation);
+        self.membership.send_replace(Membership { group: self.group.clone(), member_id, generation });
+    }
+
     /// Gives up membership, and with it the partitions. The group may have removed the member already.
     pub(super) async fn leave(&mut self) -> Result<(), ClientError> {
         if self.member_id.is_empty() {
             return Ok(());
         }
-        let request = LeaveGroupRequest {
-            group_id: self.group.clone().into(),
-            member_id: self.member_id.clone().into(),
-            ..LeaveGroupRequest::default()
+        let left = match self.settings.protocol {
+            GroupProtocol::Classic => {
+                let (group_id, member_id) = (self.group.clone().into(), self.member_id.clone().into());
+                let request = LeaveGroupRequest { group_id, member_id, ..LeaveGroupRequest::default() };
+                let answer = self.connection().await?.ask_at_most(LEAVE_GROUP_VERSION, &request).await?;
+                check("LeaveGroup", answer.read::<LeaveGroupResponse<'_>>()?.error_code, None)
+            }
+            GroupProtocol::Consumer => {
+                let request = self.consumer_heartbeat(LEAVE_EPOCH);
+                let answer = self.connection().await?.ask(&request).await?;
+                let response: ConsumerGroupHeartbeatResponse<'_> = answer.read()?;
+                check("ConsumerGroupHeartbeat", response.error_code, response.error_message.as_deref())
+            }
         };
-        let answer = self.connection().await?.ask_at_most(LEAVE_GROUP_VERSION, &request).await?;
-        let response: LeaveGroupResponse<'_> = answer.read()?;
-        let left = check("LeaveGroup", response.error_code, None);
         if is_refused(&left, ErrorCode::UnknownMemberId) { Ok(()) } else { left }
     }
 
@@ -156,71 +224,28 @@ impl Coordinator {
         if offsets.is_empty() {
             return Ok(());
         }
-        let topics = by_topic(offsets).into_iter().map(|(topic, partitions)| {
-            let partitions = partitions.into_iter().map(|(partition_index, offset)| OffsetCommitRequestPartition {
-                partition_index,
-                committed_offset: offset.0,
-                ..OffsetCommitRequestPartition::default()
-            });
-            OffsetCommitRequestTopic { name: topic.into(), partitions: partitions.collect(), ..Default::default() }
-        });
-        let request = OffsetCommitRequest {
-            group_id: self.group.clone().into(),
-            generation_id_or_member_epoch: self.generation,
-            member_id: self.member_id.clone().into(),
-            topics: topics.collect(),
-            ..OffsetCommitRequest::default()
-        };
-        let answer = self.connection().await?.ask_at_most(OFFSET_COMMIT_VERSION, &request).await?;
-        let response: OffsetCommitResponse<'_> = answer.read()?;
-        for topic in &response.topics {
-            for partition in &topic.partitions {
-                let committed = check("OffsetCommit", partition.error_code, None);
-                if !is_refused(&committed, ErrorCode::UnknownTopicOrPartition) {
-                    committed?;
-                }
-            }
-        }
-        Ok(())
+        // The last identity that the coordinator gave: without one, the commit would pass for an administrator's.
+        let request = offsets::commit(&self.membership.borrow(), offsets);
+        offsets::read_committed(&self.connection().await?.ask_at_most(offsets::COMMIT_VERSION, &request).await?)
     }
 
     /// Returns the committed offsets of these partitions. A partition without one is left out.
     pub(super) async fn committed(&mut self, partitions: &BTreeSet<PartitionName>) -> Result<Offsets, ClientError> {
-        let partitions = partitions.iter().map(|name| (name.clone(), ())).collect();
-        let topics = by_topic(&partitions).into_iter().map(|(topic, partitions)| OffsetFetchRequestTopic {
-            name: topic.into(),
-            partition_indexes: partitions.into_iter().map(|(partition, ())| partition).collect(),
-        });
-        let request = OffsetFetchRequest {
-            group_id: self.group.clone().into(),
-            topics: Some(topics.collect()),
-            ..OffsetFetchRequest::default()
-        };
-        let answer = self.connection().await?.ask_at_most(OFFSET_FETCH_VERSION, &request).await?;
-        let response: OffsetFetchResponse<'_> = answer.read()?;
-        check("OffsetFetch", response.error_code, None)?;
-        let mut offsets = Offsets::new();
-        for topic in &response.topics {
-            for partition in &topic.partitions {
-                check("OffsetFetch", partition.error_code, None)?;
-                if 0 <= partition.committed_offset {
-                    let name = (topic.name.to_string(), partition.partition_index);
-                    offsets.insert(name, Offset(partition.committed_offset));
-                }
-            }
+        if partitions.is_empty() {
+            return Ok(Offsets::new());
         }
-        Ok(offsets)
+        let request = offsets::fetch_stable(&self.group, partitions);
+        offsets::read_fetched(&self.connection().await?.ask_at_most(offsets::FETCH_VERSION, &request).await?)
     }
 
     /// Forgets the coordinator or the member id if this error says that they are out of date.
     pub(super) fn learn(&mut self, error: &ClientError) {
-        match error {
-            ClientError::Refused { code: ErrorCode::UnknownMemberId, .. } => self.member_id.clear(),
-            ClientError::Refused { code: ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable, .. }
-            | ClientError::Unreachable { .. }
-            | ClientError::Broken { .. }
-            | ClientError::Timeout { .. } => self.connection = None,
-            _ => {}
+        if coordinators::has_moved(error) {
+            self.connection = None;
+        }
+        // A member of the consumer protocol keeps its id for life (KIP-1082).
+        if error.code() == Some(ErrorCode::UnknownMemberId) && self.settings.protocol == GroupProtocol::Classic {
+            self.member_id.clear();
         }
     }
 
@@ -253,13 +278,14 @@ impl Coordinator {
 
 /// Asks some broker for the address of a group's coordinator.
 async fn find(leaders: &Leaders, group: &str) -> Result<String, ClientError> {
-    let request = FindCoordinatorRequest { key: group.into(), ..Default::default() };
-    let found = leaders.ask_any(FIND_COORDINATOR_VERSION, &request, |answer| {
-        let response: FindCoordinatorResponse<'_> = answer.read()?;
-        check("FindCoordinator", response.error_code, response.error_message.as_deref())?;
-        Ok(address(&response.host, response.port))
-    });
-    found.await
+    coordinators::find(leaders, &Key::Group(group.to_owned())).await
+}
+
+/// Returns a random member id.
+fn new_member_id() -> String {
+    // Each hasher of the standard library has other keys, which come from the system's randomness.
+    let half = || u128::from(RandomState::new().hash_one(()));
+    Uuid((half() << 64 | half()).to_be_bytes()).to_string()
 }
 
 /// Returns when the coordinator has another address than this one.
@@ -282,8 +308,4 @@ pub(super) fn is_refused<T>(result: &Result<T, ClientError>, expected: ErrorCode
 /// The error for bytes of another member that cannot be read, or ours that cannot be written.
 fn garbled(request: &'static str, error: WireError) -> ClientError {
     ClientError::Garbled { address: "a member of the group".to_owned(), request, error: ReadError::Wire(error) }
-}
-
-fn millis(duration: Duration) -> i32 {
-    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }

@@ -1,8 +1,10 @@
-//! The task of a member. It joins the group, sends heartbeats while the caller handles records, and joins again for each
-//! rebalance.
+//! The task of a member. It joins the group, sends heartbeats while the caller handles records, and in a classic group joins again
+//! for each rebalance. The consumer protocol is in `reconcile`.
 //!
 //! Before a rebalance the caller's side stops reading and reports its positions, which are committed. The task speaks to it by
 //! [`Role`], and it answers by [`Command`].
+
+mod reconcile;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +14,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::coordinator::{Coordinator, is_refused};
-use super::{GroupSettings, range};
+use super::{GroupProtocol, GroupSettings, range};
 use crate::admin::members::PartitionName;
 use crate::backoff::Backoff;
 use crate::consumer::{Offsets, Start};
@@ -43,6 +45,8 @@ pub(super) enum Command {
     Note(Offsets),
     /// The partitions are not read any more; these are their last offsets.
     Release(Offsets),
+    /// Read the partitions again from their committed offsets.
+    Rewind,
     /// Leave the group, say how it went, and end.
     Leave(oneshot::Sender<Result<(), ClientError>>),
 }
@@ -80,6 +84,9 @@ impl Member {
 
     /// Runs until the member leaves or the task is aborted.
     pub(super) async fn run(mut self, mut commands: mpsc::Receiver<Command>) {
+        if self.settings.protocol == GroupProtocol::Consumer {
+            return self.reconcile(commands).await;
+        }
         let mut next = Next::Join;
         while next != Next::End {
             // Joining may take as long as the slowest member; a command interrupts it, and it begins anew.
@@ -130,6 +137,12 @@ impl Member {
         }
         let partitions = self.coordinator.sync(assignments).await?;
         let committed = self.committed(&partitions).await?;
+        self.begin_reading(partitions, &committed);
+        Ok(())
+    }
+
+    /// Has the caller's side read these partitions.
+    fn begin_reading(&mut self, partitions: BTreeSet<PartitionName>, committed: &Offsets) {
         let starts = partitions.into_iter().map(|name| {
             let start = match (committed.get(&name), self.settings.consumer.reset) {
                 (Some(offset), _) => Start::At(*offset),
@@ -140,14 +153,21 @@ impl Member {
             (name, start)
         });
         self.role.send_replace(Role::Reading(starts.collect()));
-        Ok(())
+    }
+
+    /// Has the caller's side release its partitions, if it reads any.
+    fn ask_for_release(&mut self) {
+        self.role.send_if_modified(|role| {
+            let is_reading = matches!(role, Role::Reading(_));
+            if is_reading {
+                *role = Role::Releasing;
+            }
+            is_reading
+        });
     }
 
     /// Returns the committed offsets. Tries again for a while: to join again instead would interrupt all other members.
     async fn committed(&mut self, partitions: &BTreeSet<PartitionName>) -> Result<Offsets, ClientError> {
-        if partitions.is_empty() {
-            return Ok(Offsets::new());
-        }
         let deadline = Instant::now() + self.settings.consumer.connection.patience;
         let mut backoff = Backoff::new();
         loop {
@@ -178,7 +198,7 @@ impl Member {
                         beats_since_look = 0;
                     }
                     if must_join {
-                        self.role.send_if_modified(|role| std::mem::replace(role, Role::Releasing) != Role::Releasing);
+                        self.ask_for_release();
                     }
                 }
             }
@@ -228,6 +248,10 @@ impl Member {
                     tracing::warn!(%error, "records will be read again: their offsets were not committed");
                 }
                 Next::Join
+            }
+            Command::Rewind => {
+                self.ask_for_release();
+                Next::GoOn
             }
             Command::Leave(answer) => {
                 let _ = answer.send(self.coordinator.leave().await);

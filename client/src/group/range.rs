@@ -10,8 +10,10 @@ use ottla_wire::consumer_protocol_assignment::{ConsumerProtocolAssignment, Topic
 use ottla_wire::{ConsumerProtocolSubscription, Message, Reader, WireError, Writer};
 
 use crate::admin::members::PartitionName;
-use crate::consumer::by_topic;
+use crate::consumer::numbers_by_topic;
 
+/// Kafka's name for groups whose members read topics.
+pub(crate) const PROTOCOL_TYPE: &str = "consumer";
 /// The version that is written.
 const VERSION: i16 = 0;
 
@@ -52,16 +54,13 @@ pub(super) fn read_subscription(bytes: &[u8]) -> Result<BTreeSet<String>, WireEr
 
 /// Writes the partitions of a member.
 pub(super) fn write_assignment(partitions: &BTreeSet<PartitionName>) -> Result<Vec<u8>, WireError> {
-    let partitions = partitions.iter().map(|name| (name.clone(), ())).collect();
-    let topics = by_topic(&partitions).into_iter().map(|(topic, partitions)| TopicPartition {
-        topic: topic.into(),
-        partitions: partitions.into_iter().map(|(partition, ())| partition).collect(),
-    });
+    let topics = numbers_by_topic(partitions).into_iter();
+    let topics = topics.map(|(topic, numbers)| TopicPartition { topic: topic.into(), partitions: numbers.into() });
     write(&ConsumerProtocolAssignment { assigned_partitions: topics.collect(), user_data: None })
 }
 
 /// Reads the partitions of a member. No bytes at all are no partitions.
-pub(super) fn read_assignment(bytes: &[u8]) -> Result<BTreeSet<PartitionName>, WireError> {
+pub(crate) fn read_assignment(bytes: &[u8]) -> Result<BTreeSet<PartitionName>, WireError> {
     if bytes.is_empty() {
         return Ok(BTreeSet::new());
     }

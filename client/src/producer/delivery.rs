@@ -23,15 +23,18 @@ use crate::connection::Connection;
 use crate::error::ClientError;
 use crate::leaders::{Leaders, State};
 use crate::record::NewRecord;
+use crate::transaction::TransactionProtocol;
 
 /// The size at which a request takes no further partition. It bounds the memory for each leader, and is far below the
 /// 100 MiB that brokers take by default.
 const REQUEST_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The last version that names topics; later ones have ids. Every broker serves it.
 const VERSION_WITH_NAMES: i16 = 12;
+/// The last version with which a broker does not add the partition to the transaction itself (KIP-890).
+const VERSION_OF_TRANSACTIONS_V1: i16 = 11;
 
 /// The state of one send.
-pub(super) struct Delivery<'a> {
+pub(crate) struct Delivery<'a> {
     leaders: &'a mut Leaders,
     settings: &'a ProducerSettings,
     identity: &'a mut Identity,
@@ -80,7 +83,7 @@ type Answers = BTreeMap<i32, Result<Option<Offset>, ClientError>>;
 
 impl<'a> Delivery<'a> {
     /// `chosen` has the records of each partition.
-    pub(super) fn new(
+    pub(crate) fn new(
         leaders: &'a mut Leaders,
         settings: &'a ProducerSettings,
         identity: &'a mut Identity,
@@ -97,7 +100,7 @@ impl<'a> Delivery<'a> {
         Delivery { leaders, settings, identity, topic, records, waiting, written, requests: JoinSet::new() }
     }
 
-    pub(super) async fn run(mut self) -> Result<Vec<Written>, ClientError> {
+    pub(crate) async fn run(mut self) -> Result<Vec<Written>, ClientError> {
         let topics = [self.topic];
         while !self.waiting.is_empty() {
             self.send()?;
@@ -137,7 +140,8 @@ impl<'a> Delivery<'a> {
         }
         for (leader, batches) in requests {
             let connection = self.leaders.lend(leader);
-            self.requests.spawn(produce(leader, connection, self.topic.to_owned(), batches));
+            let transaction = self.identity.transaction.clone();
+            self.requests.spawn(produce(leader, connection, self.topic.to_owned(), batches, transaction));
         }
         Ok(())
     }
@@ -155,6 +159,7 @@ impl<'a> Delivery<'a> {
             producer_id: self.identity.id,
             producer_epoch: self.identity.epoch,
             base_sequence: sequence.copied().unwrap_or(Sequence(0)),
+            is_transactional: self.identity.transaction.is_some(),
             ..BatchOptions::default()
         });
         for index in &queue.records[queue.done..] {
@@ -247,12 +252,23 @@ impl<'a> Delivery<'a> {
     }
 }
 
-async fn produce(leader: NodeId, mut connection: Connection, topic: String, batches: Batches) -> Sent {
-    let answer = ask(&mut connection, &topic, &batches).await;
+async fn produce(
+    leader: NodeId,
+    mut connection: Connection,
+    topic: String,
+    batches: Batches,
+    transaction: Option<(String, TransactionProtocol)>,
+) -> Sent {
+    let answer = ask(&mut connection, &topic, &batches, transaction).await;
     Sent { leader, connection, batches, answer }
 }
 
-async fn ask(connection: &mut Connection, topic: &str, batches: &Batches) -> Result<Answers, ClientError> {
+async fn ask(
+    connection: &mut Connection,
+    topic: &str,
+    batches: &Batches,
+    transaction: Option<(String, TransactionProtocol)>,
+) -> Result<Answers, ClientError> {
     /// Every in-sync replica has a batch before it is acknowledged.
     const ALL: i16 = -1;
     let partitions = batches.iter().map(|(partition, batch)| PartitionProduceData {
@@ -261,13 +277,17 @@ async fn ask(connection: &mut Connection, topic: &str, batches: &Batches) -> Res
     });
     let topic =
         TopicProduceData { name: topic.into(), partition_data: partitions.collect(), ..TopicProduceData::default() };
+    let version_max = match transaction {
+        Some((_, TransactionProtocol::V1)) => VERSION_OF_TRANSACTIONS_V1,
+        Some((_, TransactionProtocol::V2)) | None => VERSION_WITH_NAMES,
+    };
     let request = ProduceRequest {
+        transactional_id: transaction.map(|(id, _)| id.into()),
         acks: ALL,
         timeout_ms: connection.server_patience(),
         topic_data: vec![topic].into(),
-        ..ProduceRequest::default()
     };
-    let answer = connection.ask_at_most(VERSION_WITH_NAMES, &request).await?;
+    let answer = connection.ask_at_most(version_max, &request).await?;
     let response: ProduceResponse<'_> = answer.read()?;
     let mut answers = BTreeMap::new();
     for partition in

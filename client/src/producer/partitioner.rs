@@ -11,7 +11,7 @@ use crate::record::NewRecord;
 
 /// Chooses partitions and remembers whose turn it is.
 #[derive(Debug)]
-pub(super) struct Partitioner {
+pub(crate) struct Partitioner {
     turn: usize,
     /// The partition that records without a key go to now, and their bytes so far.
     batch: Option<(i32, usize)>,
@@ -19,12 +19,12 @@ pub(super) struct Partitioner {
 
 impl Partitioner {
     /// Producers that begin at different turns do not all fill the same partition first.
-    pub(super) fn new(turn: usize) -> Partitioner {
+    pub(crate) fn new(turn: usize) -> Partitioner {
         Partitioner { turn, batch: None }
     }
 
     /// The partition of a record. `partitions` are those of the topic, of which there is at least one.
-    pub(super) fn choose(&mut self, record: &NewRecord, partitions: &Partitions, batch_bytes_max: usize) -> i32 {
+    pub(crate) fn choose(&mut self, record: &NewRecord, partitions: &Partitions, batch_bytes_max: usize) -> i32 {
         if let Some(partition) = record.partition {
             return partition;
         }
@@ -52,13 +52,13 @@ impl Partitioner {
     }
 
     /// Lets the next record without a key begin in another partition.
-    pub(super) fn end_batch(&mut self) {
+    pub(crate) fn end_batch(&mut self) {
         self.batch = None;
     }
 }
 
 /// About what a record takes in a batch: its fields, and a few bytes for their lengths.
-pub(super) fn record_bytes(record: &NewRecord) -> usize {
+pub(crate) fn record_bytes(record: &NewRecord) -> usize {
     /// More than the lengths and deltas of a usual record take, and less than the largest ones would.
     const FRAME_BYTES: usize = 24;
     let length = |field: &Option<Vec<u8>>| field.as_ref().map_or(0, Vec::len);

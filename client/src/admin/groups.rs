@@ -1,0 +1,204 @@
+//! Groups of both protocols as an administrator sees them: their members and their committed offsets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_wire::offset_delete_request::{OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
+use ottla_wire::{
+    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, DeleteGroupsRequest, DeleteGroupsResponse,
+    DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode, ListGroupsRequest, ListGroupsResponse, Message,
+    OffsetDeleteResponse,
+};
+
+use super::members::PartitionName;
+use super::{Admin, check, unanswered};
+use crate::connection::Answer;
+use crate::consumer::{Offsets, numbers_by_topic};
+use crate::coordinators::Key;
+use crate::error::ClientError;
+use crate::group::{Membership, offsets, range};
+
+/// A group in the list of all groups.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListedGroup {
+    /// Its type: `classic`, `consumer`, `share` or `streams`. Empty for brokers before 3.8.
+    pub kind: String,
+    /// Its state, such as `Stable` or `Empty`.
+    pub state: String,
+}
+
+/// A group with its members.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Group {
+    /// Its type: `classic` or `consumer`.
+    pub kind: &'static str,
+    /// Its state, such as `Stable` or `Empty`.
+    pub state: String,
+    /// The assignor that distributes its partitions.
+    pub assignor: String,
+    /// Its members.
+    pub members: Vec<GroupMember>,
+}
+
+/// A member of a group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupMember {
+    /// Its member id.
+    pub id: String,
+    /// Its instance id, if it is a static member.
+    pub instance_id: Option<String>,
+    /// Its client id.
+    pub client_id: String,
+    /// The address that it connects from.
+    pub host: String,
+    /// The partitions that it reads.
+    pub partitions: BTreeSet<PartitionName>,
+}
+
+impl Admin {
+    /// Returns the groups of all brokers by id.
+    ///
+    /// # Errors
+    /// When a broker does not answer: a list without its groups would be misleading.
+    pub async fn groups(&mut self) -> Result<BTreeMap<String, ListedGroup>, ClientError> {
+        let request = ListGroupsRequest::default();
+        let listed = self.ask_all_brokers(&request, |answer| {
+            let response: ListGroupsResponse<'_> = answer.read()?;
+            check("ListGroups", response.error_code, None)?;
+            let groups = response.groups.iter().map(|group| {
+                let listed = ListedGroup { kind: group.group_type.to_lowercase(), state: group.group_state.into() };
+                (group.group_id.into_owned(), listed)
+            });
+            Ok(groups.collect::<Vec<_>>())
+        });
+        Ok(listed.await?.into_values().flatten().collect())
+    }
+
+    /// Returns a group of either protocol; none if there is no such group.
+    ///
+    /// # Errors
+    /// As for every operation: see [`ClientError`].
+    pub async fn group(&mut self, id: &str) -> Result<Option<Group>, ClientError> {
+        let request = ConsumerGroupDescribeRequest { group_ids: vec![id.into()].into(), ..Default::default() };
+        match self.ask_group(id, i16::MAX, &request, read_consumer_group).await {
+            Err(ClientError::NoCommonVersion { .. }) => {}
+            Err(error) if matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion)) => {}
+            described => return described.map(Some),
+        }
+        let request = DescribeGroupsRequest { groups: vec![id.into()].into(), ..Default::default() };
+        match self.ask_group(id, i16::MAX, &request, read_classic_group).await {
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
+            // Brokers before 4.0 describe a missing group as dead.
+            described => described.map(|group| Some(group).filter(|group| group.state != "Dead")),
+        }
+    }
+
+    /// Returns all committed offsets of a group.
+    ///
+    /// # Errors
+    /// As for every operation: see [`ClientError`].
+    pub async fn group_offsets(&mut self, id: &str) -> Result<Offsets, ClientError> {
+        self.ask_group(id, offsets::FETCH_VERSION, &offsets::fetch_all(id), offsets::read_fetched).await
+    }
+
+    /// Sets committed offsets of a group that has no members. Creates the group if necessary.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with `UnknownMemberId` when the group has members.
+    pub async fn set_group_offsets(&mut self, id: &str, new: &Offsets) -> Result<(), ClientError> {
+        let outsider = Membership::outside(id);
+        self.ask_group(id, offsets::COMMIT_VERSION, &offsets::commit(&outsider, new), offsets::read_committed).await
+    }
+
+    /// Deletes a group's offsets for these partitions.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with `GroupSubscribedToTopic` while a member reads one of the topics.
+    pub async fn delete_group_offsets(
+        &mut self,
+        id: &str,
+        partitions: &BTreeSet<PartitionName>,
+    ) -> Result<(), ClientError> {
+        let topics = numbers_by_topic(partitions).into_iter().map(|(topic, numbers)| {
+            let partitions =
+                numbers.into_iter().map(|partition_index| OffsetDeleteRequestPartition { partition_index });
+            OffsetDeleteRequestTopic { name: topic.into(), partitions: partitions.collect() }
+        });
+        let request = OffsetDeleteRequest { group_id: id.into(), topics: topics.collect() };
+        let deleted = self.ask_group(id, i16::MAX, &request, |answer| {
+            let response: OffsetDeleteResponse<'_> = answer.read()?;
+            check("OffsetDelete", response.error_code, None)?;
+            for topic in &response.topics {
+                topic.partitions.iter().try_for_each(|partition| check("OffsetDelete", partition.error_code, None))?;
+            }
+            Ok(())
+        });
+        deleted.await
+    }
+
+    /// Deletes a group with its offsets.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with Kafka's code, `NonEmptyGroup` and `GroupIdNotFound` among them.
+    pub async fn delete_group(&mut self, id: &str) -> Result<(), ClientError> {
+        let request = DeleteGroupsRequest { groups_names: vec![id.into()].into() };
+        let deleted = self.ask_group(id, i16::MAX, &request, |answer| {
+            let response: DeleteGroupsResponse<'_> = answer.read()?;
+            response
+                .results
+                .iter()
+                .try_for_each(|one| check("DeleteGroups", one.error_code, one.error_message.as_deref()))
+        });
+        deleted.await
+    }
+
+    async fn ask_group<'a, Request: Message<'a>, T>(
+        &mut self,
+        id: &str,
+        version_max: i16,
+        request: &Request,
+        read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        self.coordinators.ask(&self.leaders, (&Key::Group(id.to_owned()), version_max), request, read).await
+    }
+}
+
+fn read_consumer_group(answer: &Answer<'_>) -> Result<Group, ClientError> {
+    let response: ConsumerGroupDescribeResponse<'_> = answer.read()?;
+    let group = response.groups.iter().next().ok_or_else(|| unanswered("ConsumerGroupDescribe"))?;
+    check("ConsumerGroupDescribe", group.error_code, group.error_message.as_deref())?;
+    let members = group.members.iter().map(|member| {
+        let mut partitions = BTreeSet::new();
+        for topic in &member.assignment.topic_partitions {
+            partitions.extend(topic.partitions.iter().map(|number| (topic.topic_name.to_string(), number)));
+        }
+        GroupMember {
+            id: member.member_id.into(),
+            instance_id: member.instance_id.map(Into::into),
+            client_id: member.client_id.into(),
+            host: member.client_host.into(),
+            partitions,
+        }
+    });
+    let members = members.collect();
+    Ok(Group { kind: "consumer", state: group.group_state.into(), assignor: group.assignor_name.into(), members })
+}
+
+fn read_classic_group(answer: &Answer<'_>) -> Result<Group, ClientError> {
+    let response: DescribeGroupsResponse<'_> = answer.read()?;
+    let group = response.groups.iter().next().ok_or_else(|| unanswered("DescribeGroups"))?;
+    check("DescribeGroups", group.error_code, group.error_message.as_deref())?;
+    // The assignments of other protocol types, such as that of Kafka Connect, are not partitions.
+    let has_partitions = group.protocol_type == range::PROTOCOL_TYPE;
+    let members = group.members.iter().map(|member| {
+        let assigned = has_partitions.then(|| range::read_assignment(&member.member_assignment).ok());
+        GroupMember {
+            partitions: assigned.flatten().unwrap_or_default(),
+            id: member.member_id.into(),
+            instance_id: member.group_instance_id.map(Into::into),
+            client_id: member.client_id.into(),
+            host: member.client_host.into(),
+        }
+    });
+    let members = members.collect();
+    Ok(Group { kind: "classic", state: group.group_state.into(), assignor: group.protocol_data.into(), members })
+}

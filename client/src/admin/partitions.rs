@@ -1,0 +1,67 @@
+//! The logs of partitions: where they begin and end, and the deletion of their oldest records.
+
+use std::collections::BTreeMap;
+
+use ottla_vocabulary::Offset;
+use ottla_wire::DeleteRecordsResponse;
+use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
+
+use super::members::PartitionName;
+use super::{Admin, check};
+use crate::connection::Answer;
+use crate::consumer::{ConsumerSettings, OffsetQuery, Offsets, by_topic, offsets};
+use crate::error::ClientError;
+use crate::metadata::Missing;
+
+impl Admin {
+    /// Returns an offset for each of these partitions. A partition without a record at or after a time is left out.
+    ///
+    /// # Errors
+    /// When a partition does not exist, or has no leader that answers.
+    pub async fn offsets(
+        &mut self,
+        partitions: impl IntoIterator<Item = &PartitionName>,
+        query: OffsetQuery,
+    ) -> Result<Offsets, ClientError> {
+        let wanted: BTreeMap<_, _> = partitions.into_iter().map(|name| (name.clone(), query)).collect();
+        let topics: Vec<&str> = by_topic(&wanted).into_keys().collect();
+        self.leaders.refresh(&topics, Missing::StaysMissing).await?;
+        let settings = ConsumerSettings { trouble_max: self.leaders.settings().patience, ..Default::default() };
+        let mut found = offsets::find(&mut self.leaders, wanted, &settings).await?;
+        found.retain(|_, offset| 0 <= offset.0);
+        Ok(found)
+    }
+
+    /// Deletes the records before these offsets. Returns where each partition begins now.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with Kafka's code, `OffsetOutOfRange` among them. Other partitions may have been changed.
+    pub async fn delete_records(&mut self, before: &Offsets) -> Result<Offsets, ClientError> {
+        let mut starts = Offsets::new();
+        for (leader, partitions) in self.by_leader(&before.keys().cloned().collect()).await? {
+            let before: Offsets = partitions.into_iter().map(|name| (name.clone(), before[&name])).collect();
+            let topics = by_topic(&before).into_iter().map(|(name, partitions)| {
+                let partitions = partitions.into_iter();
+                let partitions = partitions
+                    .map(|(partition_index, offset)| DeleteRecordsPartition { partition_index, offset: offset.0 });
+                DeleteRecordsTopic { name: name.into(), partitions: partitions.collect() }
+            });
+            let request =
+                DeleteRecordsRequest { topics: topics.collect(), timeout_ms: self.connection.server_patience() };
+            starts.extend(self.ask_broker(leader, &request, read_starts).await?);
+        }
+        Ok(starts)
+    }
+}
+
+fn read_starts(answer: &Answer<'_>) -> Result<Offsets, ClientError> {
+    let response: DeleteRecordsResponse<'_> = answer.read()?;
+    let mut starts = Offsets::new();
+    for topic in &response.topics {
+        for partition in &topic.partitions {
+            check("DeleteRecords", partition.error_code, None)?;
+            starts.insert((topic.name.to_string(), partition.partition_index), Offset(partition.low_watermark));
+        }
+    }
+    Ok(starts)
+}

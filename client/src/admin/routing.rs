@@ -1,0 +1,81 @@
+//! Requests that only a particular broker can answer: the leader of a partition, a broker by its id, or each broker in turn.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_vocabulary::NodeId;
+use ottla_wire::{ErrorCode, Message};
+use tokio::time::Instant;
+
+use super::Admin;
+use super::members::PartitionName;
+use crate::backoff::Backoff;
+use crate::connection::Answer;
+use crate::consumer::numbers_by_topic;
+use crate::error::ClientError;
+use crate::metadata::Missing;
+
+impl Admin {
+    /// Connects to one broker, for the operations that speak about "the broker that this connection leads to".
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with `BrokerNotAvailable` when no such broker is running.
+    pub async fn at_broker(&mut self, id: NodeId) -> Result<Admin, ClientError> {
+        self.leaders.refresh(&[], Missing::StaysMissing).await?;
+        let brokers = self.leaders.brokers();
+        let Some(address) = brokers.get(&id) else {
+            let running: Vec<String> = brokers.keys().map(NodeId::to_string).collect();
+            let message = format!("broker {id} is not running; the running brokers are {}", running.join(", "));
+            return Err(ClientError::Refused { request: "Metadata", code: ErrorCode::BrokerNotAvailable, message });
+        };
+        Admin::connect(std::slice::from_ref(address), self.leaders.settings().clone()).await
+    }
+
+    /// Asks every running broker. Waits for one that is still loading its coordinators.
+    pub(super) async fn ask_all_brokers<'a, Request: Message<'a>, T>(
+        &mut self,
+        request: &Request,
+        read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
+    ) -> Result<BTreeMap<NodeId, T>, ClientError> {
+        self.leaders.refresh(&[], Missing::StaysMissing).await?;
+        let deadline = Instant::now() + self.leaders.settings().patience;
+        let mut backoff = Backoff::new();
+        let mut answers = BTreeMap::new();
+        for broker in self.leaders.brokers().clone().into_keys() {
+            let answer = loop {
+                match self.ask_broker(broker, request, &read).await {
+                    Err(error) if error.is_retriable() && Instant::now() < deadline => backoff.wait().await,
+                    settled => break settled?,
+                }
+            };
+            answers.insert(broker, answer);
+        }
+        Ok(answers)
+    }
+
+    /// Asks a broker that the last lookup named, once.
+    pub(super) async fn ask_broker<'a, Request: Message<'a>, T>(
+        &mut self,
+        broker: NodeId,
+        request: &Request,
+        read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let mut connection = self.leaders.lend(broker);
+        let answer = connection.ask(request).await.and_then(|answer| read(&answer));
+        self.leaders.take_back(broker, connection);
+        answer
+    }
+
+    /// Looks up the leaders of partitions, and returns the partitions of each leader.
+    pub(super) async fn by_leader(
+        &mut self,
+        partitions: &BTreeSet<PartitionName>,
+    ) -> Result<BTreeMap<NodeId, BTreeSet<PartitionName>>, ClientError> {
+        let topics: Vec<&str> = numbers_by_topic(partitions).into_keys().collect();
+        self.leaders.refresh(&topics, Missing::StaysMissing).await?;
+        let mut led: BTreeMap<NodeId, BTreeSet<PartitionName>> = BTreeMap::new();
+        for partition in partitions {
+            led.entry(self.leaders.leader(partition)?.node).or_default().insert(partition.clone());
+        }
+        Ok(led)
+    }
+}

@@ -1,0 +1,238 @@
+//! Transactions as their coordinators see them, producers as partitions see them, and the abort of a transaction that only a
+//! partition still knows (KIP-664).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ottla_vocabulary::{NodeId, Offset, ProducerEpoch, ProducerId, Timestamp};
+use ottla_wire::describe_producers_request::{DescribeProducersRequest, TopicRequest};
+use ottla_wire::describe_producers_response::ProducerState;
+use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest};
+use ottla_wire::{
+    DescribeProducersResponse, DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode,
+    InitProducerIdRequest, ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersResponse,
+};
+
+use super::members::PartitionName;
+use super::{Admin, check, millis, unanswered};
+use crate::connection::Answer;
+use crate::consumer::numbers_by_topic;
+use crate::coordinators::Key;
+use crate::error::ClientError;
+use crate::producer::read_identity;
+use crate::transaction::INIT_PRODUCER_ID_VERSION;
+
+/// Which transactions are listed. An empty filter lists all.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TransactionFilter {
+    /// Only those in one of these states, such as `Ongoing`.
+    pub states: Vec<String>,
+    /// Only those of these producers.
+    pub producers: Vec<ProducerId>,
+    /// Only those that began longer ago than this.
+    pub older_than: Option<Duration>,
+}
+
+/// A transactional id in the list of all.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListedTransaction {
+    /// The broker that coordinates it.
+    pub coordinator: NodeId,
+    /// Its producer id.
+    pub producer_id: ProducerId,
+    /// The state of its current or last transaction.
+    pub state: String,
+}
+
+/// The current or last transaction of a transactional id.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Transaction {
+    /// Its state, such as `Ongoing` or `CompleteCommit`.
+    pub state: String,
+    /// The producer id.
+    pub producer_id: ProducerId,
+    /// The producer's epoch.
+    pub producer_epoch: ProducerEpoch,
+    /// How long it may be open.
+    pub timeout: Duration,
+    /// When it began.
+    pub started: Option<Timestamp>,
+    /// The partitions in which it has not ended yet.
+    pub partitions: BTreeSet<PartitionName>,
+}
+
+/// A producer that a partition remembers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ActiveProducer {
+    /// Its id.
+    pub id: ProducerId,
+    /// Its epoch.
+    pub epoch: ProducerEpoch,
+    /// The sequence number of its last record; -1 if there is none.
+    pub last_sequence: i32,
+    /// The time of its last record or marker.
+    pub last_timestamp: Timestamp,
+    /// The epoch of the coordinator that wrote its last marker; -1 if there is none.
+    pub coordinator_epoch: i32,
+    /// The first offset of its open transaction.
+    pub transaction_start: Option<Offset>,
+}
+
+impl Admin {
+    /// Returns the transactional ids of all brokers.
+    ///
+    /// # Errors
+    /// When a broker does not answer, or does not know a state of the filter.
+    pub async fn transactions(
+        &mut self,
+        filter: &TransactionFilter,
+    ) -> Result<BTreeMap<String, ListedTransaction>, ClientError> {
+        let request = ListTransactionsRequest {
+            state_filters: filter.states.iter().map(Into::into).collect(),
+            producer_id_filters: filter.producers.iter().map(|id| id.0).collect(),
+            duration_filter: filter.older_than.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX)),
+            transactional_id_pattern: None,
+        };
+        let listed = self.ask_all_brokers(&request, |answer| {
+            let response: ListTransactionsResponse<'_> = answer.read()?;
+            check("ListTransactions", response.error_code, None)?;
+            if let Some(state) = response.unknown_state_filters.iter().next() {
+                let message = format!("{state} is not a state of transactions");
+                return Err(ClientError::Refused {
+                    request: "ListTransactions",
+                    code: ErrorCode::InvalidRequest,
+                    message,
+                });
+            }
+            let states = response.transaction_states.iter();
+            let states = states.map(|one| (one.transactional_id.into(), one.producer_id, one.transaction_state.into()));
+            Ok(states.collect::<Vec<(String, i64, String)>>())
+        });
+        let listed = listed.await?.into_iter().flat_map(|(coordinator, states)| {
+            states.into_iter().map(move |(id, producer_id, state)| {
+                (id, ListedTransaction { coordinator, producer_id: ProducerId(producer_id), state })
+            })
+        });
+        Ok(listed.collect())
+    }
+
+    /// Returns the transaction of a transactional id; none if its coordinator does not know the id.
+    ///
+    /// # Errors
+    /// As for every operation: see [`ClientError`].
+    pub async fn transaction(&mut self, transactional_id: &str) -> Result<Option<Transaction>, ClientError> {
+        let request = DescribeTransactionsRequest { transactional_ids: vec![transactional_id.into()].into() };
+        let key = Key::Transaction(transactional_id.to_owned());
+        match self.coordinators.ask(&self.leaders, (&key, i16::MAX), &request, read_transaction).await {
+            Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => Ok(None),
+            described => described.map(Some),
+        }
+    }
+
+    /// Fences the producer of a transactional id, which aborts its open transaction.
+    ///
+    /// # Errors
+    /// As for every operation: see [`ClientError`].
+    pub async fn fence_producer(&mut self, transactional_id: &str) -> Result<(), ClientError> {
+        let request = InitProducerIdRequest {
+            transactional_id: Some(transactional_id.into()),
+            transaction_timeout_ms: millis(self.leaders.settings().patience),
+            ..InitProducerIdRequest::default()
+        };
+        let key = Key::Transaction(transactional_id.to_owned());
+        self.coordinators.ask(&self.leaders, (&key, INIT_PRODUCER_ID_VERSION), &request, read_identity).await.map(drop)
+    }
+
+    /// Returns the producers that the leaders of these partitions remember.
+    ///
+    /// # Errors
+    /// When a partition does not exist, or its leader does not answer.
+    pub async fn producers(
+        &mut self,
+        partitions: &BTreeSet<PartitionName>,
+    ) -> Result<BTreeMap<PartitionName, Vec<ActiveProducer>>, ClientError> {
+        let mut producers = BTreeMap::new();
+        for (leader, partitions) in self.by_leader(partitions).await? {
+            let topics = numbers_by_topic(&partitions).into_iter();
+            let topics =
+                topics.map(|(name, numbers)| TopicRequest { name: name.into(), partition_indexes: numbers.into() });
+            let request = DescribeProducersRequest { topics: topics.collect() };
+            producers.extend(self.ask_broker(leader, &request, read_producers).await?);
+        }
+        Ok(producers)
+    }
+
+    /// Aborts a producer's open transaction in one partition, without its coordinator. Only for a transaction that the coordinator
+    /// will never end: any other could be committed in its other partitions.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with Kafka's code, `InvalidProducerEpoch` and `TransactionCoordinatorFenced` among them.
+    pub async fn abort_transaction(
+        &mut self,
+        partition: &PartitionName,
+        producer: &ActiveProducer,
+    ) -> Result<(), ClientError> {
+        let topic = WritableTxnMarkerTopic { name: (&partition.0).into(), partition_indexes: vec![partition.1].into() };
+        let marker = WritableTxnMarker {
+            producer_id: producer.id.0,
+            producer_epoch: producer.epoch.0,
+            transaction_result: false,
+            topics: vec![topic].into(),
+            coordinator_epoch: producer.coordinator_epoch.max(0),
+            ..WritableTxnMarker::default()
+        };
+        let request = WriteTxnMarkersRequest { markers: vec![marker].into() };
+        let read = |answer: &Answer<'_>| {
+            let response: WriteTxnMarkersResponse<'_> = answer.read()?;
+            let marker = response.markers.iter().next().ok_or_else(|| unanswered("WriteTxnMarkers"))?;
+            for topic in &marker.topics {
+                topic.partitions.iter().try_for_each(|one| check("WriteTxnMarkers", one.error_code, None))?;
+            }
+            Ok(())
+        };
+        for leader in self.by_leader(&BTreeSet::from([partition.clone()])).await?.into_keys() {
+            self.ask_broker(leader, &request, read).await?;
+        }
+        Ok(())
+    }
+}
+
+fn read_transaction(answer: &Answer<'_>) -> Result<Transaction, ClientError> {
+    let response: DescribeTransactionsResponse<'_> = answer.read()?;
+    let found = response.transaction_states.iter().next().ok_or_else(|| unanswered("DescribeTransactions"))?;
+    check("DescribeTransactions", found.error_code, None)?;
+    let mut partitions = BTreeSet::new();
+    for topic in &found.topics {
+        partitions.extend(topic.partitions.iter().map(|number| (topic.topic.to_string(), number)));
+    }
+    Ok(Transaction {
+        state: found.transaction_state.into(),
+        producer_id: ProducerId(found.producer_id),
+        producer_epoch: ProducerEpoch(found.producer_epoch),
+        timeout: Duration::from_millis(found.transaction_timeout_ms.try_into().unwrap_or(0)),
+        started: (0 <= found.transaction_start_time_ms).then_some(Timestamp(found.transaction_start_time_ms)),
+        partitions,
+    })
+}
+
+fn read_producers(answer: &Answer<'_>) -> Result<Vec<(PartitionName, Vec<ActiveProducer>)>, ClientError> {
+    let response: DescribeProducersResponse<'_> = answer.read()?;
+    let producer = |state: ProducerState| ActiveProducer {
+        id: ProducerId(state.producer_id),
+        epoch: ProducerEpoch(state.producer_epoch.try_into().unwrap_or(-1)),
+        last_sequence: state.last_sequence,
+        last_timestamp: Timestamp(state.last_timestamp),
+        coordinator_epoch: state.coordinator_epoch,
+        transaction_start: (0 <= state.current_txn_start_offset).then_some(Offset(state.current_txn_start_offset)),
+    };
+    let mut found = Vec::new();
+    for topic in &response.topics {
+        for partition in &topic.partitions {
+            check("DescribeProducers", partition.error_code, partition.error_message.as_deref())?;
+            let mut producers: Vec<_> = partition.active_producers.iter().map(producer).collect();
+            producers.sort_by_key(|producer| producer.id);
+            found.push(((topic.name.to_string(), partition.partition_index), producers));
+        }
+    }
+    Ok(found)
+}

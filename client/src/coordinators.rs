@@ -1,0 +1,112 @@
+//! Requests to the coordinators of groups and transactions: finds the broker, and repeats a request while the coordinator moves or
+//! is busy.
+//!
+//! Only requests that may be repeated are sent this way. The member of a group keeps a connection of its own, because its requests
+//! may wait for minutes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ottla_wire::{ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse, Message};
+use tokio::time::Instant;
+
+use crate::admin::check;
+use crate::backoff::Backoff;
+use crate::connection::{Answer, Connection};
+use crate::error::ClientError;
+use crate::leaders::Leaders;
+use crate::metadata::address;
+
+/// The last version that asks for a single coordinator. Every broker serves it.
+const FIND_COORDINATOR_VERSION: i16 = 3;
+/// The first pause before a request is repeated. The usual cause is a previous transaction whose markers are still being written,
+/// which takes a few milliseconds.
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+
+/// What a coordinator is responsible for.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Key {
+    /// The group with this id.
+    Group(String),
+    /// The transactions with this transactional id.
+    Transaction(String),
+}
+
+/// The coordinators that were found so far, with one connection to each broker.
+#[derive(Debug)]
+pub(crate) struct Coordinators {
+    /// How long a request is repeated.
+    patience: Duration,
+    addresses: BTreeMap<Key, String>,
+    connections: BTreeMap<String, Connection>,
+}
+
+impl Coordinators {
+    /// Knows no coordinator yet. Requests are repeated for `patience`.
+    pub(crate) fn new(patience: Duration) -> Coordinators {
+        Coordinators { patience, addresses: BTreeMap::new(), connections: BTreeMap::new() }
+    }
+
+    /// Sends a request to the coordinator of `key`, and repeats it while it or `read` fails with a retriable error.
+    pub(crate) async fn ask<'a, Request: Message<'a>, T>(
+        &mut self,
+        leaders: &Leaders,
+        (key, version_max): (&Key, i16),
+        request: &Request,
+        read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let deadline = Instant::now() + self.patience;
+        let mut backoff = Backoff::starting_at(PAUSE_MIN);
+        loop {
+            let answered = match self.connection(leaders, key).await {
+                Ok(connection) => connection.ask_at_most(version_max, request).await.and_then(|answer| read(&answer)),
+                Err(error) => Err(error),
+            };
+            match answered {
+                Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                    tracing::debug!(?key, %error, "asking the coordinator again");
+                    if has_moved(&error) {
+                        self.addresses.remove(key);
+                    }
+                }
+                settled => return settled,
+            }
+            backoff.wait().await;
+        }
+    }
+
+    async fn connection(&mut self, leaders: &Leaders, key: &Key) -> Result<&mut Connection, ClientError> {
+        if !self.addresses.contains_key(key) {
+            self.addresses.insert(key.clone(), find(leaders, key).await?);
+        }
+        let address = &self.addresses[key];
+        let connect = || Connection::new(vec![address.clone()], leaders.settings().clone());
+        Ok(self.connections.entry(address.clone()).or_insert_with(connect))
+    }
+}
+
+/// Asks some broker for the address of a coordinator.
+pub(crate) async fn find(leaders: &Leaders, key: &Key) -> Result<String, ClientError> {
+    let (key_type, key) = match key {
+        Key::Group(group) => (0, group),
+        Key::Transaction(transactional_id) => (1, transactional_id),
+    };
+    let request = FindCoordinatorRequest { key: key.into(), key_type, ..Default::default() };
+    let found = leaders.ask_any(FIND_COORDINATOR_VERSION, &request, |answer| {
+        let response: FindCoordinatorResponse<'_> = answer.read()?;
+        check("FindCoordinator", response.error_code, response.error_message.as_deref())?;
+        Ok(address(&response.host, response.port))
+    });
+    found.await
+}
+
+/// Returns whether the coordinator must be looked up again after this error.
+pub(crate) fn has_moved(error: &ClientError) -> bool {
+    matches!(
+        error,
+        ClientError::Refused { code: ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable, .. }
+            | ClientError::Unreachable { .. }
+            | ClientError::Broken { .. }
+            | ClientError::Timeout { .. }
+    )
+}

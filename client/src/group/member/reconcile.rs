@@ -1,0 +1,123 @@
+//! The task of a member in the consumer protocol (KIP-848): heartbeats bring the partitions that the coordinator has assigned, and
+//! report those that the member owns.
+//!
+//! When the assignment changes, the caller's side releases its partitions, their offsets are committed, and reading starts again
+//! with the new set. No other member waits for that, except for a partition that it takes over.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use ottla_wire::ErrorCode;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+
+use super::{Command, Member, Next};
+use crate::backoff::Backoff;
+use crate::error::ClientError;
+use crate::group::coordinator::Assignment;
+use crate::metadata::Missing;
+
+/// What a member has, and what it should have.
+#[derive(Debug, Default)]
+struct Reconciliation {
+    /// The partitions that the coordinator has assigned; none before the member has joined.
+    target: Option<Assignment>,
+    /// The partitions that no other member may be given.
+    owned: Assignment,
+    /// Whether the caller's side was given `owned` and has not released it.
+    is_reading: bool,
+}
+
+impl Member {
+    /// Runs until the member leaves or the task is aborted.
+    pub(super) async fn reconcile(mut self, mut commands: mpsc::Receiver<Command>) {
+        let mut state = Reconciliation::default();
+        let mut backoff = Backoff::new();
+        let mut due = Instant::now();
+        let mut failing_since = None;
+        loop {
+            // A member that has lost its partitions joins again only after they are released.
+            let may_beat = state.target.is_some() || !state.is_reading;
+            tokio::select! {
+                Some(command) = commands.recv() => match self.carry_out(command).await {
+                    Next::GoOn => {}
+                    Next::Join => {
+                        state.is_reading = false;
+                        state.owned.retain(|one| state.target.as_ref().is_some_and(|target| target.contains(one)));
+                        due = Instant::now();
+                    }
+                    Next::End => return,
+                },
+                () = tokio::time::sleep_until(due), if may_beat => {
+                    let pause = match self.step(&mut state).await {
+                        Ok(pause) => {
+                            failing_since = None;
+                            pause
+                        }
+                        Err(error) => {
+                            self.on_failure(&mut state, error, &mut failing_since);
+                            backoff.next()
+                        }
+                    };
+                    due = Instant::now() + pause;
+                }
+            }
+        }
+    }
+
+    /// Sends a heartbeat and moves towards the assignment. Returns the time until the next heartbeat.
+    async fn step(&mut self, state: &mut Reconciliation) -> Result<Duration, ClientError> {
+        let (assigned, interval) = self.coordinator.consumer_beat(&self.topics, &state.owned).await?;
+        state.target = assigned.or(state.target.take());
+        let Some(target) = &state.target else { return Ok(interval) };
+        if state.is_reading {
+            if state.owned != *target {
+                self.ask_for_release();
+            }
+            return Ok(interval);
+        }
+        let partitions = self.names(target).await?;
+        let committed = self.coordinator.committed(&partitions).await?;
+        self.begin_reading(partitions, &committed);
+        let has_changed = state.owned != *target;
+        (state.owned, state.is_reading) = (target.clone(), true);
+        // The coordinator learns of the change at once.
+        Ok(if has_changed { Duration::ZERO } else { interval })
+    }
+
+    /// Replaces the topic ids of an assignment with names.
+    async fn names(&mut self, assignment: &Assignment) -> Result<BTreeSet<(String, i32)>, ClientError> {
+        let leaders = &mut self.coordinator.leaders;
+        if assignment.iter().any(|(id, _)| leaders.topic_name(*id).is_none()) {
+            let topics: Vec<&str> = self.topics.iter().map(String::as_str).collect();
+            leaders.refresh(&topics, Missing::StaysMissing).await?;
+        }
+        let named = assignment.iter().map(|(id, partition)| match leaders.topic_name(*id) {
+            Some(name) => Ok((name.to_owned(), *partition)),
+            None => {
+                let message = format!("the assigned topic {id} is not known yet");
+                Err(ClientError::Refused { request: "Metadata", code: ErrorCode::UnknownTopicId, message })
+            }
+        });
+        named.collect()
+    }
+
+    /// Gives up the partitions unless the error is transient. Reports it if it is permanent or has lasted for `trouble_max`.
+    fn on_failure(&mut self, state: &mut Reconciliation, error: ClientError, failing_since: &mut Option<Instant>) {
+        self.coordinator.learn(&error);
+        tracing::debug!(%error, "heartbeat");
+        let is_fenced = matches!(error.code(), Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId));
+        if !error.is_retriable() {
+            self.coordinator.reset_epoch();
+            state.target = None;
+            state.owned.clear();
+            self.ask_for_release();
+        }
+        let has_lasted = self.settings.consumer.trouble_max <= failing_since.get_or_insert_with(Instant::now).elapsed();
+        if !is_fenced && (!error.is_retriable() || has_lasted) {
+            *failing_since = None;
+            // While an earlier error waits for the caller, this one is dropped.
+            let _ = self.failures.try_send(error);
+        }
+    }
+}

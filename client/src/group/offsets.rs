@@ -1,0 +1,80 @@
+//! The requests that commit and fetch a group's offsets, as members and administrators send them.
+
+use std::collections::BTreeSet;
+
+use ottla_vocabulary::Offset;
+use ottla_wire::offset_commit_request::{OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_wire::offset_fetch_request::{OffsetFetchRequest, OffsetFetchRequestTopic};
+use ottla_wire::{ErrorCode, OffsetCommitResponse, OffsetFetchResponse};
+
+use super::Membership;
+use crate::admin::check;
+use crate::admin::members::PartitionName;
+use crate::connection::Answer;
+use crate::consumer::{Offsets, by_topic, numbers_by_topic};
+use crate::error::ClientError;
+
+/// The last version that names topics; later ones have ids. Every broker serves it.
+pub(crate) const COMMIT_VERSION: i16 = 9;
+/// The last version that asks for a single group. Every broker serves it.
+pub(crate) const FETCH_VERSION: i16 = 7;
+
+/// Returns the request that commits offsets.
+pub(crate) fn commit<'a>(membership: &Membership, offsets: &'a Offsets) -> OffsetCommitRequest<'a> {
+    let topics = by_topic(offsets).into_iter().map(|(topic, partitions)| {
+        let partitions = partitions.into_iter().map(|(partition_index, offset)| OffsetCommitRequestPartition {
+            partition_index,
+            committed_offset: offset.0,
+            ..OffsetCommitRequestPartition::default()
+        });
+        OffsetCommitRequestTopic { name: topic.into(), partitions: partitions.collect(), ..Default::default() }
+    });
+    OffsetCommitRequest {
+        group_id: membership.group.clone().into(),
+        generation_id_or_member_epoch: membership.generation,
+        member_id: membership.member_id.clone().into(),
+        topics: topics.collect(),
+        ..OffsetCommitRequest::default()
+    }
+}
+
+/// Reads the answer to a commit. A topic that was deleted needs no offsets.
+pub(crate) fn read_committed(answer: &Answer<'_>) -> Result<(), ClientError> {
+    let response: OffsetCommitResponse<'_> = answer.read()?;
+    for topic in &response.topics {
+        let codes = topic.partitions.iter().map(|partition| partition.error_code);
+        let mut codes = codes.filter(|code| ErrorCode::from(*code) != ErrorCode::UnknownTopicOrPartition);
+        codes.try_for_each(|code| check("OffsetCommit", code, None))?;
+    }
+    Ok(())
+}
+
+/// Returns the request for the offsets at which a member starts. It is refused while an open transaction may still change them
+/// (KIP-447).
+pub(crate) fn fetch_stable<'a>(group: &str, partitions: &'a BTreeSet<PartitionName>) -> OffsetFetchRequest<'a> {
+    let topics = numbers_by_topic(partitions).into_iter();
+    let topics = topics
+        .map(|(topic, numbers)| OffsetFetchRequestTopic { name: topic.into(), partition_indexes: numbers.into() });
+    OffsetFetchRequest { topics: Some(topics.collect()), require_stable: true, ..fetch_all(group) }
+}
+
+/// Returns the request for all committed offsets of a group.
+pub(crate) fn fetch_all<'a>(group: &str) -> OffsetFetchRequest<'a> {
+    OffsetFetchRequest { group_id: group.to_owned().into(), topics: None, ..OffsetFetchRequest::default() }
+}
+
+/// Reads the answer to a fetch. A partition without a committed offset is left out.
+pub(crate) fn read_fetched(answer: &Answer<'_>) -> Result<Offsets, ClientError> {
+    let response: OffsetFetchResponse<'_> = answer.read()?;
+    check("OffsetFetch", response.error_code, None)?;
+    let mut offsets = Offsets::new();
+    for topic in &response.topics {
+        for partition in &topic.partitions {
+            check("OffsetFetch", partition.error_code, None)?;
+            if 0 <= partition.committed_offset {
+                offsets.insert((topic.name.to_string(), partition.partition_index), Offset(partition.committed_offset));
+            }
+        }
+    }
+    Ok(offsets)
+}
