@@ -31,6 +31,8 @@ pub enum Request {
         group: GroupId,
         /// Of these partitions; none for all.
         partitions: Option<Vec<Partition>>,
+        /// Whether a partition is refused while an open transaction has committed an offset for it (KIP-447).
+        require_stable: bool,
     },
     /// Forget how far we have read.
     OffsetDelete {
@@ -155,6 +157,8 @@ pub struct OffsetCommit {
     pub retention: Option<Duration>,
     /// The request is of version 9 or later, whose answer for an unknown group differs.
     pub knows_group_not_found: bool,
+    /// The request is a TxnOffsetCommit, which need not name a member and is accepted during a rebalance.
+    pub is_transactional: bool,
     /// What is committed.
     pub offsets: Vec<(Partition, Commit)>,
 }
@@ -187,6 +191,9 @@ pub struct Committed {
     pub topic_id: TopicId,
 }
 
+/// The result of fetching one partition's offset; none where nothing is committed.
+pub type Fetched = Result<Option<Committed>, ErrorCode>;
+
 /// What a shard answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
@@ -200,8 +207,8 @@ pub enum Reply {
     Leave(Result<Vec<(Leaving, ErrorCode)>, ErrorCode>),
     /// To a commit, in the order of the request.
     OffsetCommit(Vec<(Partition, ErrorCode)>),
-    /// To a fetch: every partition that was asked for, none where nothing is committed.
-    OffsetFetch(Result<Vec<(Partition, Option<Committed>)>, ErrorCode>),
+    /// To a fetch: every partition that was asked for.
+    OffsetFetch(Result<Vec<(Partition, Fetched)>, ErrorCode>),
     /// To a deletion of offsets.
     OffsetDelete(Result<Vec<(Partition, ErrorCode)>, ErrorCode>),
     /// To a deletion.

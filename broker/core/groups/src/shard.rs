@@ -12,6 +12,7 @@ use ottla_wire::ErrorCode;
 
 use crate::classic::StaticRejoin;
 use crate::group::Group;
+use crate::offsets::PendingOffsets;
 use crate::record::Record;
 use crate::request::{Committed, Reply, Request};
 use crate::settings::Settings;
@@ -95,6 +96,7 @@ pub struct Shard<To> {
     pub(crate) settings: Settings,
     pub(crate) groups: BTreeMap<GroupId, Group<To>>,
     pub(crate) offsets: BTreeMap<GroupId, Offsets>,
+    pub(crate) pending: PendingOffsets,
     /// Groups of newer kinds, whose names are taken.
     pub(crate) foreign: BTreeSet<GroupId>,
     timers: Timers,
@@ -108,6 +110,7 @@ impl<To> Shard<To> {
             settings,
             groups: BTreeMap::new(),
             offsets: BTreeMap::new(),
+            pending: PendingOffsets::default(),
             foreign: BTreeSet::new(),
             timers: Timers::default(),
             actions: Vec::new(),
@@ -141,8 +144,8 @@ impl<To> Shard<To> {
             Request::Heartbeat(who) => self.heartbeat(now, &who, to),
             Request::Leave { group, members } => self.leave(now, &group, members, to),
             Request::OffsetCommit(commit) => self.commit_offsets(now, commit, to),
-            Request::OffsetFetch { group, partitions } => {
-                let reply = self.fetch_offsets(&group, partitions);
+            Request::OffsetFetch { group, partitions, require_stable } => {
+                let reply = self.fetch_offsets(&group, partitions, require_stable);
                 self.actions.push(Action::Reply { to, reply: Reply::OffsetFetch(reply) });
             }
             Request::OffsetDelete { group, partitions } => self.delete_offsets(now, &group, partitions, to),
@@ -291,6 +294,7 @@ impl<To> Machine for Shard<To> {
     type Refusal = core::convert::Infallible;
 
     fn replay(&mut self, _offset: Offset, record: &Record) -> Result<(), Self::Refusal> {
+        self.pending.on_record(record);
         match record {
             Record::Offset { group, topic, partition, committed: Some(committed) } => {
                 let offsets = self.offsets.entry(group.clone()).or_default();

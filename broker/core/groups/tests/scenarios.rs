@@ -15,7 +15,8 @@ use ottla_groups::request::{Commit, Identity, Join, Leaving, OffsetCommit, Parti
 use ottla_groups::{Action, Record, Reply, Request, Settings, Shard};
 use ottla_replicated::Machine;
 use ottla_vocabulary::{
-    Duration, GroupId, Instant, LeaderEpoch, MemberId, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName,
+    Duration, GroupId, Instant, LeaderEpoch, MemberId, Now, Offset, PartitionIndex, ProducerId, Timestamp, TopicId,
+    TopicName,
 };
 use ottla_wire::ErrorCode;
 
@@ -55,11 +56,28 @@ fn run(script: &str) -> String {
     text
 }
 
+/// An entry of the log that belongs to a transaction.
+enum Transactional {
+    Record(ProducerId, Record),
+    Marker(ProducerId, bool),
+}
+
+impl Transactional {
+    fn replay(&self, shard: &mut Shard<String>) {
+        match self {
+            Transactional::Record(producer, record) => shard.replay_pending(*producer, record.clone()),
+            Transactional::Marker(producer, commits) => shard.replay_marker(*producer, *commits),
+        }
+    }
+}
+
 struct World {
     shard: Shard<String>,
     settings: Settings,
     now: Now,
     log: Vec<Record>,
+    /// Each entry with the number of records in `log` before it.
+    transactional: Vec<(usize, Transactional)>,
     happened: Vec<String>,
     append_fails: Option<ErrorCode>,
     requests: usize,
@@ -77,6 +95,7 @@ impl World {
             settings,
             now,
             log: Vec::new(),
+            transactional: Vec::new(),
             happened: Vec::new(),
             append_fails: None,
             requests: 0,
@@ -132,6 +151,7 @@ impl World {
                 who: identity(),
                 retention: value("retention").map(|millis| Duration::from_millis(millis.parse().unwrap())),
                 knows_group_not_found: value("version").is_some_and(|version| version == "9"),
+                is_transactional: value("producer").is_some(),
                 offsets: pairs(&value("offsets").unwrap())
                     .map(|(place, offset)| {
                         let commit = Commit {
@@ -145,7 +165,7 @@ impl World {
             }),
             "fetch" => {
                 let partitions = value("partitions").map(|places| places.split(',').map(partition).collect());
-                Request::OffsetFetch { group: group.clone(), partitions }
+                Request::OffsetFetch { group: group.clone(), partitions, require_stable: words.contains(&"stable") }
             }
             "forget" => {
                 let partitions = value("partitions").unwrap().split(',').map(partition).collect();
@@ -158,6 +178,10 @@ impl World {
             "topic-deleted" => {
                 let actions = self.shard.on_topics_deleted(&[TopicName::new(words[1]).unwrap()]);
                 return self.act(actions);
+            }
+            "marker" => {
+                return self
+                    .write(Transactional::Marker(ProducerId(number("producer", 0).into()), words[1] == "commit"));
             }
             "next-append-fails" => {
                 self.append_fails = Some(ErrorCode::KafkaStorageError);
@@ -186,8 +210,27 @@ impl World {
         };
         self.requests += 1;
         let to = format!("{}#{}", words[0], self.requests);
-        let actions = self.shard.on_request(self.now, request, to);
-        self.act(actions);
+        match request {
+            Request::OffsetCommit(commit) if commit.is_transactional => {
+                let decision = self.shard.decide_commit(self.now, commit).map(Reply::OffsetCommit);
+                for record in decision.records {
+                    self.write(Transactional::Record(ProducerId(number("producer", 0).into()), record));
+                }
+                self.happened.push(format!("{to}: {}", show(&decision.reply)));
+            }
+            request => {
+                let actions = self.shard.on_request(self.now, request, to);
+                self.act(actions);
+            }
+        }
+    }
+
+    fn write(&mut self, entry: Transactional) {
+        if let Transactional::Record(producer, record) = &entry {
+            self.happened.push(format!("log {} pending for producer {}", show_record(record), producer.0));
+        }
+        entry.replay(&mut self.shard);
+        self.transactional.push((self.log.len(), entry));
     }
 
     /// Carries out what the shard asks for, as a node does.
@@ -244,12 +287,15 @@ impl World {
 
     fn replay(&self, records: &[Record]) -> Shard<String> {
         let mut shard = Shard::new(self.settings.clone());
+        let before = |offset| self.transactional.iter().filter(move |(place, _)| *place == offset);
         for (offset, record) in records.iter().enumerate() {
+            before(offset).for_each(|(_, entry)| entry.replay(&mut shard));
             let (key, value) = record.to_bytes().unwrap();
             let read = Record::from_bytes(&key, value.as_deref()).unwrap();
             assert_eq!(&read, record);
             shard.replay(Offset(offset as i64), &read).unwrap();
         }
+        before(records.len()).for_each(|(_, entry)| entry.replay(&mut shard));
         shard
     }
 
@@ -313,7 +359,10 @@ fn show(reply: &Reply) -> String {
         Reply::OffsetDelete(Err(code)) | Reply::OffsetFetch(Err(code)) => format!("{code:?}"),
         Reply::OffsetDelete(Ok(answers)) => list(answers, |(partition, code)| format!("{} {code:?}", place(partition))),
         Reply::OffsetFetch(Ok(answers)) => list(answers, |(partition, committed)| {
-            let offset = committed.as_ref().map_or("-".to_owned(), |one| one.offset.to_string());
+            let offset = match committed {
+                Ok(committed) => committed.as_ref().map_or("-".to_owned(), |one| one.offset.to_string()),
+                Err(code) => format!("{code:?}"),
+            };
             format!("{}={offset}", place(partition))
         }),
         Reply::Describe(group) => {

@@ -9,7 +9,7 @@ use ottla_waiting::Rank;
 pub(crate) const REPLAYED: Rank = Rank(1);
 /// The controller, with the metadata log.
 pub(crate) const CONTROLLER: Rank = Rank(2);
-/// The groups of one partition of `__consumer_offsets`, held while its records are appended.
+/// The shard of a coordinator, held while its records are appended.
 pub(crate) const COORDINATOR: Rank = Rank(3);
 /// The files of a log directory that speak of all its logs.
 pub(crate) const DIRECTORY: Rank = Rank(4);

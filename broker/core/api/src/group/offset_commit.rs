@@ -78,6 +78,7 @@ pub(crate) fn handle<F: Files>(
         },
         retention: retention(request.retention_time_ms),
         knows_group_not_found: GROUP_NOT_FOUND <= context.version(),
+        is_transactional: false,
         offsets,
     };
     apis.ask_group(context, &group, Request::OffsetCommit(commit), |context, reply| answer(context, topics, reply))

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_groups::request::{Committed, Partition};
+use ottla_groups::request::{Committed, Fetched, Partition};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicId, TopicName, Uuid};
 use ottla_wire::offset_fetch_response::{
@@ -62,8 +62,10 @@ pub(crate) fn handle<F: Files>(
     if questions.is_empty() {
         return answer(context, groups, Vec::new()).map(now::<F>);
     }
-    let questions =
-        questions.into_iter().map(|(group, partitions)| (group.clone(), Request::OffsetFetch { group, partitions }));
+    let require_stable = request.require_stable;
+    let questions = questions
+        .into_iter()
+        .map(move |(group, partitions)| (group.clone(), Request::OffsetFetch { group, partitions, require_stable }));
     apis.ask_groups(context, questions, |context, replies| answer(context, groups, replies))
 }
 
@@ -160,6 +162,13 @@ struct ToldPartition {
     code: ErrorCode,
 }
 
+impl ToldPartition {
+    fn of(index: PartitionIndex, fetched: Fetched) -> ToldPartition {
+        let code = fetched.as_ref().err().copied().unwrap_or(ErrorCode::None);
+        ToldPartition { index, committed: fetched.unwrap_or_default(), code }
+    }
+}
+
 /// One topic of the answer.
 struct ToldTopic {
     name: String,
@@ -209,7 +218,7 @@ pub(super) fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<Gro
 fn tell(
     context: &Context<'_>,
     asked: Option<Vec<Topic>>,
-    reply: Result<Vec<(Partition, Option<Committed>)>, ErrorCode>,
+    reply: Result<Vec<(Partition, Fetched)>, ErrorCode>,
 ) -> Result<Vec<ToldTopic>, ErrorCode> {
     let offsets = reply?;
     let Some(asked) = asked else { return Ok(tell_everything(context, offsets)) };
@@ -217,11 +226,7 @@ fn tell(
     let topics = asked.into_iter().map(|topic| {
         let partitions = topic.partitions.into_iter().map(|index| match topic.refusal {
             Some(code) => ToldPartition { index, committed: None, code },
-            None => ToldPartition {
-                index,
-                committed: offsets.next().and_then(|(_, committed)| committed),
-                code: ErrorCode::None,
-            },
+            None => ToldPartition::of(index, offsets.next().map_or(Ok(None), |(_, fetched)| fetched)),
         });
         ToldTopic { name: topic.name, id: topic.id, partitions: partitions.collect() }
     });
@@ -237,7 +242,7 @@ fn refuse_each(asked: Option<Vec<Topic>>, code: ErrorCode) -> Vec<ToldTopic> {
     topics.collect()
 }
 
-fn tell_everything(context: &Context<'_>, offsets: Vec<(Partition, Option<Committed>)>) -> Vec<ToldTopic> {
+fn tell_everything(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) -> Vec<ToldTopic> {
     let mut topics: Vec<ToldTopic> = Vec::new();
     for (partition, committed) in offsets {
         let name = partition.topic.as_str();
@@ -253,7 +258,7 @@ fn tell_everything(context: &Context<'_>, offsets: Vec<(Partition, Option<Commit
             topics.push(ToldTopic { name: name.to_owned(), id: known.unwrap_or_default(), partitions: Vec::new() });
         }
         if let Some(topic) = topics.last_mut() {
-            topic.partitions.push(ToldPartition { index: partition.partition, committed, code: ErrorCode::None });
+            topic.partitions.push(ToldPartition::of(partition.partition, committed));
         }
     }
     topics

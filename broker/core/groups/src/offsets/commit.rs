@@ -1,5 +1,6 @@
 //! OffsetCommit: a member of the present generation, or anybody for a group without members, says how far it has read.
 
+use ottla_replicated::Decision;
 use ottla_vocabulary::{Duration, LeaderEpoch, Now, Timestamp, TopicId};
 use ottla_wire::ErrorCode;
 
@@ -10,9 +11,19 @@ use crate::shard::{Purpose, Shard};
 
 impl<To> Shard<To> {
     pub(crate) fn commit_offsets(&mut self, now: Now, request: OffsetCommit, to: To) {
+        let Decision { records, reply } = self.decide_commit(now, request).map(Reply::OffsetCommit);
+        if records.is_empty() {
+            self.out(now).reply(to, reply);
+        } else {
+            self.out(now).append(records, Purpose::Answer { to, reply, failed });
+        }
+    }
+
+    /// Validates a commit, and returns its records and a code for each partition. For a TxnOffsetCommit the caller appends the
+    /// records as part of the transaction and passes them to [`Shard::replay_pending`].
+    pub fn decide_commit(&mut self, now: Now, request: OffsetCommit) -> Decision<Record, Vec<(Partition, ErrorCode)>> {
         if let Err(error) = self.check_commit(&request) {
-            let refused = request.offsets.into_iter().map(|(partition, _)| (partition, error)).collect();
-            return self.out(now).reply(to, Reply::OffsetCommit(refused));
+            return Decision::reply(request.offsets.into_iter().map(|(partition, _)| (partition, error)).collect());
         }
         // A commit shows that its member lives.
         self.with_group(now, &request.who.group, |group, out| group.hear(&request.who.member, out));
@@ -33,12 +44,7 @@ impl<To> Shard<To> {
             });
             answers.push((partition, ErrorCode::None));
         }
-        let reply = Reply::OffsetCommit(answers);
-        if records.is_empty() {
-            self.out(now).reply(to, reply);
-        } else {
-            self.out(now).append(records, Purpose::Answer { to, reply, failed });
-        }
+        Decision::new(records, answers)
     }
 
     fn check_commit(&self, request: &OffsetCommit) -> Result<(), ErrorCode> {
@@ -67,11 +73,13 @@ impl<To> Group<To> {
         }
         let is_stranger = who.generation < 0 && who.member.as_str().is_empty() && who.instance.is_none();
         if is_stranger {
-            return Err(ErrorCode::UnknownMemberId);
+            // Producers from before KIP-447 do not know the consumer's membership.
+            return if request.is_transactional { Ok(()) } else { Err(ErrorCode::UnknownMemberId) };
         }
         self.check(who)?;
         // Between the join and the assignment nobody owns anything.
-        if self.state == State::CompletingRebalance { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
+        let is_unassigned = self.state == State::CompletingRebalance && !request.is_transactional;
+        if is_unassigned { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
 }
 

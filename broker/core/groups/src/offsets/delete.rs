@@ -1,5 +1,7 @@
 //! OffsetDelete and DeleteGroups: an administrator forgets offsets, or a whole group.
 
+use std::collections::BTreeSet;
+
 use ottla_vocabulary::{GroupId, Now, TopicName};
 use ottla_wire::ErrorCode;
 
@@ -33,7 +35,7 @@ impl<To> Shard<To> {
             return Err(ErrorCode::InvalidGroupId);
         }
         let group = self.groups.get(id);
-        if group.is_none() && !self.offsets.contains_key(id) {
+        if group.is_none() && !self.offsets.contains_key(id) && !self.pending.has_group(id) {
             return Err(ErrorCode::GroupIdNotFound);
         }
         let is_consumer = |kind: &Option<String>| kind.as_deref() == Some("consumer");
@@ -54,7 +56,8 @@ impl<To> Shard<To> {
                 continue;
             }
             let place = (partition.topic.clone(), partition.partition);
-            if self.offsets.get(id).is_some_and(|offsets| offsets.contains_key(&place)) {
+            let is_committed = self.offsets.get(id).is_some_and(|offsets| offsets.contains_key(&place));
+            if is_committed || self.pending.contains(id, &place) {
                 records.push(Record::Offset { group: id.clone(), topic: place.0, partition: place.1, committed: None });
             }
             answers.push((partition, ErrorCode::None));
@@ -66,7 +69,7 @@ impl<To> Shard<To> {
         let refusal = match self.groups.get(id) {
             _ if self.foreign.contains(id) => Some(ErrorCode::NonEmptyGroup),
             Some(group) if group.state != State::Empty => Some(ErrorCode::NonEmptyGroup),
-            None if !self.offsets.contains_key(id) => Some(ErrorCode::GroupIdNotFound),
+            None if !self.offsets.contains_key(id) && !self.pending.has_group(id) => Some(ErrorCode::GroupIdNotFound),
             _ => None,
         };
         if let Some(error) = refusal {
@@ -80,20 +83,21 @@ impl<To> Shard<To> {
 
     /// These topics were deleted: offsets of theirs mean nothing any more, whoever committed them.
     pub fn on_topics_deleted(&mut self, topics: &[TopicName]) -> Vec<Action<To>> {
-        let ids: Vec<GroupId> = self.offsets.keys().cloned().collect();
+        let ids: BTreeSet<&GroupId> = self.offsets.keys().chain(self.pending.groups()).collect();
         let mut records = Vec::new();
-        for id in &ids {
+        for id in ids {
             records.extend(self.forget_offsets(id, |topic| topics.contains(topic)));
         }
         keep(records)
     }
 
-    /// Tombstones for a group's offsets of these topics.
+    /// Tombstones for a group's offsets of these topics, including those of open transactions.
     fn forget_offsets(&self, id: &GroupId, which: impl Fn(&TopicName) -> bool) -> Vec<Record> {
-        let offsets = self.offsets.get(id).into_iter().flatten();
-        let wanted = offsets.filter(|((topic, _), _)| which(topic));
+        let committed = self.offsets.get(id).into_iter().flat_map(|offsets| offsets.keys());
+        let wanted: BTreeSet<_> = committed.chain(self.pending.places(id)).filter(|(topic, _)| which(topic)).collect();
         wanted
-            .map(|((topic, partition), _)| Record::Offset {
+            .into_iter()
+            .map(|(topic, partition)| Record::Offset {
                 group: id.clone(),
                 topic: topic.clone(),
                 partition: *partition,

@@ -41,7 +41,8 @@ impl<To> Shard<To> {
         let mut records = Vec::new();
         let mut kept = 0;
         for ((topic, partition), committed) in self.offsets.get(id).into_iter().flatten() {
-            if !is_read(topic) && self.is_over(now, base(committed), committed.expires) {
+            let is_pending = || self.pending.contains(id, &(topic.clone(), *partition));
+            if !is_read(topic) && !is_pending() && self.is_over(now, base(committed), committed.expires) {
                 let (topic, partition) = (topic.clone(), *partition);
                 records.push(Record::Offset { group: id.clone(), topic, partition, committed: None });
             } else {
@@ -50,7 +51,7 @@ impl<To> Shard<To> {
         }
         let is_told = |group: &Group<To>| group.kept.is_some() || 0 < group.generation;
         let forgets_group = group.is_some_and(|group| is_empty && group.pending.is_empty() && is_told(group));
-        if forgets_group && kept == 0 {
+        if forgets_group && kept == 0 && !self.pending.has_group(id) {
             records.push(Record::Group { group: id.clone(), generation: None });
         }
         records

@@ -3,7 +3,7 @@
 use ottla_vocabulary::GroupId;
 use ottla_wire::ErrorCode;
 
-use crate::request::{Committed, Partition};
+use crate::request::{Committed, Fetched, Partition};
 use crate::shard::Shard;
 
 impl<To> Shard<To> {
@@ -11,7 +11,12 @@ impl<To> Shard<To> {
         &self,
         group: &GroupId,
         partitions: Option<Vec<Partition>>,
-    ) -> Result<Vec<(Partition, Option<Committed>)>, ErrorCode> {
+        require_stable: bool,
+    ) -> Result<Vec<(Partition, Fetched)>, ErrorCode> {
+        let stable = |place, committed| match require_stable && self.pending.contains(group, &place) {
+            true => Err(ErrorCode::UnstableOffsetCommit),
+            false => Ok(committed),
+        };
         let offsets = self.offsets.get(group);
         Ok(match partitions {
             Some(partitions) => partitions
@@ -24,7 +29,7 @@ impl<To> Shard<To> {
                         one.topic_id.0.is_zero() || partition.topic_id.0.is_zero() || one.topic_id == partition.topic_id
                     };
                     let committed = committed.filter(same).cloned();
-                    (partition, committed)
+                    (partition, stable(place, committed))
                 })
                 .collect(),
             None => offsets
@@ -32,7 +37,8 @@ impl<To> Shard<To> {
                 .flatten()
                 .map(|((topic, partition), committed)| {
                     let (topic, partition) = (topic.clone(), *partition);
-                    (Partition { topic, topic_id: committed.topic_id, partition }, Some(committed.clone()))
+                    let fetched = stable((topic.clone(), partition), Some(committed.clone()));
+                    (Partition { topic, topic_id: committed.topic_id, partition }, fetched)
                 })
                 .collect(),
         })

@@ -4,3 +4,6 @@ mod commit;
 mod delete;
 mod expire;
 mod fetch;
+mod pending;
+
+pub(crate) use self::pending::PendingOffsets;

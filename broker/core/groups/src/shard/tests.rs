@@ -180,7 +180,13 @@ fn any_request(dice: &mut Dice, id: &MemberId, generation: i32, unique: usize) -
         7 => {
             let commit = Commit { offset: Offset(7), leader_epoch: LeaderEpoch(1), metadata: format!("m{unique}") };
             let offsets = vec![(partition(), commit)];
-            Request::OffsetCommit(OffsetCommit { who, retention: None, knows_group_not_found: true, offsets })
+            Request::OffsetCommit(OffsetCommit {
+                who,
+                retention: None,
+                knows_group_not_found: true,
+                is_transactional: false,
+                offsets,
+            })
         }
         8 => Request::OffsetDelete { group, partitions: vec![partition()] },
         _ => Request::Leave { group, members: vec![crate::request::Leaving { member: id.clone(), instance }] },

@@ -1,20 +1,20 @@
-//! One coordinator: a shard with the partition that makes its state last.
+//! One coordinator: a shard with the partition that makes its state durable.
 //!
-//! It carries out what the shard asks for. A reply says up to where the log must be committed before it is true, and the
-//! request that gets it waits for that.
+//! The coordinator loads the shard, lets one caller at a time act on it, and keeps its deadlines. A reply says up to where the log
+//! must be committed before it is true, and the request that gets it waits for that.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
+use std::fmt::Debug;
 use std::sync::Arc;
 
 use futures_channel::oneshot;
-use ottla_commit_log::{Files, NewBatch};
-use ottla_groups::{Action, Record, Reply, Request, Settings, Shard};
-use ottla_records::{BatchBuilder, BatchOptions, batches};
-use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, TopicName};
-use ottla_waiting::{Disks, Lock, Watched, Work, before};
+use ottla_commit_log::Files;
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset, TopicName};
+use ottla_waiting::{Disks, Lock, Soon, Watched, Woken, Work, before};
 use ottla_wire::ErrorCode;
 
-use super::load::{LoadError, load};
+use super::journal::{Answered, Journal, To, coordinator_code};
+use super::load::{Entry, LoadError, Replayed, load};
 use crate::due::Due;
 use crate::partition::{Partition, Phase};
 use crate::ranks;
@@ -22,44 +22,67 @@ use crate::ranks;
 /// When a partition that could not be read is read again. Clients look for another coordinator meanwhile.
 const READ_AGAIN: Duration = Duration::from_secs(10);
 
-/// How long a request waits for the groups to be read, before its client is told to come again. A client comes again
-/// after 100 ms, so most are served sooner by waiting.
+/// How long a request waits for the shard to be loaded, before its client is told to retry. A client retries after 100 ms, so
+/// most are served sooner by waiting.
 const READ_WAIT: Duration = Duration::from_secs(1);
 
-/// Whom a shard replies to: a request that waits.
-pub(super) type To = oneshot::Sender<Answered>;
+/// A shard, as its coordinator drives it.
+pub(crate) trait Hosted<F: Files>: Debug + Send + Sized + 'static {
+    /// What all shards of this kind are made from.
+    type Context: Debug + Send + Sync + 'static;
 
-/// A reply, and up to where the log must be committed before it is true.
-#[derive(Debug)]
-pub(super) struct Answered {
-    reply: Reply,
-    until: Offset,
+    /// Returns an empty shard.
+    fn empty(context: &Self::Context) -> Self;
+
+    /// Applies an entry of the partition while it is loaded.
+    fn load(&mut self, entry: Entry<'_>) -> Replayed;
+
+    /// Starts the shard after the last entry.
+    fn start(&mut self, journal: &Journal<'_, F, Self>);
+
+    /// Returns when [`Hosted::tick`] must be called next.
+    fn due(&self) -> Option<Instant>;
+
+    /// Does the work that is due.
+    fn tick(&mut self, journal: &Journal<'_, F, Self>);
+
+    /// Removes the state that belongs to deleted topics.
+    fn forget_topics(&mut self, _journal: &Journal<'_, F, Self>, _topics: &[TopicName]) {}
+}
+
+/// The limits of a coordinator.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    /// How much of the partition is read at a time while loading.
+    pub(crate) load_bytes: u32,
+    /// How long a reply waits for its records to be committed.
+    pub(crate) commit_timeout: Duration,
 }
 
 /// A coordinator of one partition.
 #[derive(Debug)]
-pub(crate) struct Coordinator<F: Files> {
-    partition: Arc<Partition<F>>,
+pub(crate) struct Coordinator<F: Files, S: Hosted<F>> {
+    pub(crate) partition: Arc<Partition<F>>,
     /// Since when this node has led the partition without a break.
-    led_since: LeaderEpoch,
-    settings: Settings,
-    load_bytes: u32,
-    disks: Disks,
-    groups: Lock<Groups>,
+    pub(crate) led_since: LeaderEpoch,
+    pub(crate) disks: Disks,
+    context: Arc<S::Context>,
+    limits: Limits,
+    slot: Lock<Slot<S>>,
     knowledge: Watched<Knowledge>,
     /// When the shard next has something to do by itself.
     due: Due,
 }
 
 #[derive(Debug)]
-struct Groups {
+struct Slot<S> {
     /// Absent until the partition was read, and after it is led elsewhere.
-    shard: Option<Shard<To>>,
-    /// Topics that were deleted while the groups were not known: what is committed for them is removed as soon as they are.
+    shard: Option<S>,
+    /// Topics that were deleted while there was no shard. It is told of them when it starts.
     deleted: BTreeSet<TopicName>,
 }
 
-/// Whether the coordinator knows its groups.
+/// Whether the shard is loaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Knowledge {
     Reading,
@@ -70,21 +93,21 @@ enum Knowledge {
     Resigned,
 }
 
-impl<F: Files> Coordinator<F> {
+impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
     pub(super) fn new(
-        settings: Settings,
-        load_bytes: u32,
+        context: Arc<S::Context>,
+        limits: Limits,
         partition: Arc<Partition<F>>,
         led_since: LeaderEpoch,
         disks: Disks,
-    ) -> Coordinator<F> {
+    ) -> Coordinator<F, S> {
         Coordinator {
             partition,
             led_since,
-            settings,
-            load_bytes,
             disks,
-            groups: Lock::new(ranks::COORDINATOR, Groups { shard: None, deleted: BTreeSet::new() }),
+            context,
+            limits,
+            slot: Lock::new(ranks::COORDINATOR, Slot { shard: None, deleted: BTreeSet::new() }),
             knowledge: Watched::new(ranks::STANDING, Knowledge::Reading, Offset::ZERO),
             due: Due::new(None),
         }
@@ -94,60 +117,53 @@ impl<F: Files> Coordinator<F> {
         Arc::ptr_eq(&self.partition, partition) && self.led_since == led_since
     }
 
-    /// Reads the groups and then keeps their deadlines, until the coordinator resigns.
+    /// Loads the shard and then keeps its deadlines, until the coordinator resigns.
     pub(super) async fn run(self: Arc<Self>) {
         loop {
             self.partition.opened().await;
             let this = Arc::clone(&self);
             self.disks.later(self.partition.disk(), Work::Serve, move || this.read()).await;
-            match self.knowledge.look(|knowledge| *knowledge) {
+            match self.knowledge() {
                 Knowledge::Complete => break,
                 Knowledge::Resigned => return,
                 Knowledge::Reading | Knowledge::Failed => self.disks.sleep(READ_AGAIN).await,
             }
         }
-        while self.knowledge.look(|knowledge| *knowledge) == Knowledge::Complete {
+        while self.knowledge() == Knowledge::Complete {
             if self.due.has_come(&self.disks).await {
-                let this = Arc::clone(&self);
-                let ticked = self.disks.soon(self.partition.disk(), move || this.step(Shard::on_time));
-                ticked.get().await;
+                self.step_soon(S::tick).get().await;
             }
         }
     }
 
+    fn knowledge(&self) -> Knowledge {
+        self.knowledge.look(|knowledge| *knowledge)
+    }
+
+    pub(crate) fn has_resigned(&self) -> bool {
+        self.knowledge() == Knowledge::Resigned
+    }
+
     /// Reads the partition. May take as long as a disk does; nobody waits for a lock meanwhile.
     fn read(self: &Arc<Self>) {
-        let mut shard = Shard::new(self.settings.clone());
+        let mut shard = S::empty(&self.context);
         let name = &self.partition.name;
-        let knowledge = match load(&self.partition, &mut shard, self.load_bytes) {
+        let knowledge = match load(&self.partition, self.limits.load_bytes, |entry| shard.load(entry)) {
             Ok(loaded) => {
-                tracing::debug!(partition = %name, records = loaded.records, "groups are read");
+                tracing::debug!(partition = %name, records = loaded.records, "loaded the coordinator");
                 if 0 < loaded.unknown {
-                    let records = loaded.unknown;
-                    tracing::warn!(partition = %name, records, "records of unknown kinds are among the groups'");
+                    tracing::warn!(partition = %name, records = loaded.unknown, "skipped records of unknown kinds");
                 }
+                self.install(shard);
                 Knowledge::Complete
             }
             // A log that the disk refused to open is opened later, and then read.
             Err(LoadError::NotOpen) if self.partition.standing().phase == Phase::Closed => Knowledge::Resigned,
             Err(error) => {
-                tracing::error!(partition = %name, "read the groups: {error}");
+                tracing::error!(partition = %name, "load the coordinator: {error}");
                 Knowledge::Failed
             }
         };
-        let deleted = self.groups.with(|groups| {
-            if knowledge == Knowledge::Complete {
-                // Members' silence counts from now: reading may have taken long.
-                shard.on_loaded(self.disks.runtime().now());
-                groups.shard = Some(shard);
-            }
-            std::mem::take(&mut groups.deleted)
-        });
-        if !deleted.is_empty() && knowledge == Knowledge::Complete {
-            let deleted: Vec<TopicName> = deleted.into_iter().collect();
-            self.step(|shard, _| shard.on_topics_deleted(&deleted));
-        }
-        self.step(|_, _| Vec::new());
         let ((), woken) = self.knowledge.turn(|known| {
             if *known != Knowledge::Resigned {
                 *known = knowledge;
@@ -156,31 +172,47 @@ impl<F: Files> Coordinator<F> {
         drop(woken);
     }
 
-    /// Asks the shard; ends when the reply is committed.
-    pub(super) async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
+    /// Starts a shard that was loaded, unless the coordinator has resigned meanwhile.
+    fn install(self: &Arc<Self>, shard: S) {
+        let _woken = self.slot.with(|slot| {
+            if self.has_resigned() {
+                return Woken::default();
+            }
+            // Deadlines count from now: loading may have taken long.
+            let (shard, journal) = (slot.shard.insert(shard), Journal::new(self));
+            shard.start(&journal);
+            let deleted: Vec<TopicName> = std::mem::take(&mut slot.deleted).into_iter().collect();
+            if !deleted.is_empty() {
+                shard.forget_topics(&journal, &deleted);
+            }
+            self.due.set(shard.due())
+        });
+    }
+
+    /// Lets the shard handle a request, and returns its reply once that is committed.
+    pub(crate) async fn submit<T: Send + 'static>(
+        self: Arc<Self>,
+        handle: impl FnOnce(&mut S, &Journal<'_, F, S>, To<T>) + Send + 'static,
+    ) -> Result<T, ErrorCode> {
         self.knows().await?;
         let (to, answer) = oneshot::channel();
-        let this = Arc::clone(&self);
-        let asked = self.disks.soon(self.partition.disk(), move || {
-            this.step(|shard, now| {
-                shard.set_record_bytes_max(this.record_bytes_max());
-                shard.on_request(now, request, to)
-            });
-        });
-        asked.get().await;
-        // The shard drops whom it can no longer answer.
+        self.step_soon(move |shard, journal| handle(shard, journal, to)).get().await;
+        // A shard that is dropped drops the requests that it has not answered.
         let Answered { reply, until } = answer.await.map_err(|oneshot::Canceled| ErrorCode::NotCoordinator)?;
         let last_offset = Offset(until.0 - 1);
         if !self.partition.is_committed(last_offset, self.led_since) {
             let committed = self.partition.committed(last_offset, self.led_since);
-            let committed = before(self.disks.sleep(self.settings.commit_timeout), committed).await;
+            let committed = before(self.disks.sleep(self.limits.commit_timeout), committed).await;
             committed.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable)).map_err(coordinator_code)?;
         }
         Ok(reply)
     }
 
-    /// Waits until the groups are known, but not for long.
+    /// Waits until the shard is loaded, but not for long.
     async fn knows(&self) -> Result<(), ErrorCode> {
+        if self.knowledge() == Knowledge::Complete {
+            return Ok(());
+        }
         let is_decided = |knowledge: &mut Knowledge, _| match knowledge {
             Knowledge::Complete => Some(Ok(())),
             Knowledge::Failed | Knowledge::Resigned => Some(Err(ErrorCode::NotCoordinator)),
@@ -193,128 +225,46 @@ impl<F: Files> Coordinator<F> {
     pub(super) fn on_topics_deleted(self: &Arc<Self>, topics: &[TopicName]) {
         let (this, topics) = (Arc::clone(self), topics.to_vec());
         self.disks.queue(self.partition.disk(), Work::Serve, move || {
-            let is_known = this.groups.with(|groups| {
-                if groups.shard.is_none() {
-                    groups.deleted.extend(topics.iter().cloned()); // a topic's deletion is told once
+            let is_known = this.slot.with(|slot| {
+                if slot.shard.is_none() {
+                    slot.deleted.extend(topics.iter().cloned()); // a topic's deletion is told once
                 }
-                groups.shard.is_some()
+                slot.shard.is_some()
             });
             if is_known {
-                this.step(|shard, _| shard.on_topics_deleted(&topics));
+                this.step(|shard, journal| shard.forget_topics(journal, &topics));
             }
         });
     }
 
-    /// The partition is led elsewhere: whoever waits is sent away.
+    /// Drops the shard, and with it the requests that wait in it.
     pub(super) fn resign(self: &Arc<Self>) {
         let ((), woken) = self.knowledge.turn(|knowledge| *knowledge = Knowledge::Resigned);
         drop(woken);
         drop(self.due.set(None));
         let this = Arc::clone(self);
-        // Whom the shard would have answered is dropped with it.
         self.disks.queue(self.partition.disk(), Work::Serve, move || {
-            drop(this.groups.with(|groups| groups.shard.take()));
+            drop(this.slot.with(|slot| slot.shard.take()));
+            drop(this.due.set(None));
         });
     }
 
-    /// Lets the shard do something, and does what it asks for.
-    fn step(self: &Arc<Self>, act: impl FnOnce(&mut Shard<To>, Now) -> Vec<Action<To>>) {
-        let now = self.disks.runtime().now();
-        let due = self.groups.with(|groups| {
-            let shard = groups.shard.as_mut()?;
-            let actions = act(shard, now);
-            self.carry_out(shard, now, actions);
-            shard.next_due()
+    /// Does [`Coordinator::step`] on a thread that may wait for the disk.
+    pub(crate) fn step_soon<T: Send + 'static>(
+        self: &Arc<Self>,
+        act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T + Send + 'static,
+    ) -> Soon<Option<T>> {
+        let this = Arc::clone(self);
+        self.disks.soon(self.partition.disk(), move || this.step(act))
+    }
+
+    /// Acts on the shard. Returns `None` if it is not loaded. May take as long as the disk does.
+    pub(crate) fn step<T>(self: &Arc<Self>, act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T) -> Option<T> {
+        let (done, _woken) = self.slot.with(|slot| {
+            let done = slot.shard.as_mut().map(|shard| act(shard, &Journal::new(self)));
+            // Under the lock, so that an earlier step cannot overwrite the deadline of a later one.
+            (done, self.due.set(slot.shard.as_ref().and_then(S::due)))
         });
-        drop(self.due.set(due));
-    }
-
-    /// Does what the shard asks for, and what comes of that, in order.
-    fn carry_out(&self, shard: &mut Shard<To>, now: Now, actions: Vec<Action<To>>) {
-        let mut actions = VecDeque::from(actions);
-        while let Some(action) = actions.pop_front() {
-            match action {
-                Action::Reply { to, reply } => {
-                    let until = self.partition.standing().log_end;
-                    let _nobody_waits = to.send(Answered { reply, until });
-                }
-                Action::Append { records, then } => {
-                    let more = match self.append(now, &records, self.record_bytes_max()) {
-                        Ok(offset) => shard.on_appended(now, offset, &records, then),
-                        Err(code) => shard.on_append_failed(now, coordinator_code(code), then),
-                    };
-                    // What comes of an append comes before whatever was asked for after it.
-                    for action in more.into_iter().rev() {
-                        actions.push_front(action);
-                    }
-                }
-            }
-        }
-    }
-
-    /// `max.message.bytes` of `__consumer_offsets`, as it is now.
-    fn record_bytes_max(&self) -> usize {
-        usize::try_from(self.partition.settings.load().rules.max_message_bytes).unwrap_or(0)
-    }
-
-    /// Appends records as one batch of at most `bytes_max` and returns the first one's offset.
-    fn append(&self, now: Now, records: &[Record], bytes_max: usize) -> Result<Offset, ErrorCode> {
-        let bytes = build_batch(now, records.iter(), bytes_max).inspect_err(|code| {
-            if *code == ErrorCode::MessageTooLarge {
-                tracing::warn!(
-                    partition = %self.partition.name, records = records.len(),
-                    "records are not written, because they exceed the topic's max.message.bytes of {bytes_max}",
-                );
-            }
-        })?;
-        let batch = batches(&bytes).next().and_then(Result::ok).ok_or(ErrorCode::UnknownServerError)?;
-        let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-        Ok(self.partition.append_own(&self.disks, new, self.led_since, now)?.written.base_offset)
-    }
-}
-
-/// Builds a batch of at most `bytes_max`. Stops as soon as that is exceeded: every record repeats a group id of up to 32 KiB, so a small
-/// request can stand for gigabytes.
-fn build_batch<'a>(
-    now: Now,
-    records: impl Iterator<Item = &'a Record>,
-    bytes_max: usize,
-) -> Result<Vec<u8>, ErrorCode> {
-    let (mut builder, mut left) = (BatchBuilder::new(BatchOptions::default()), bytes_max);
-    for record in records {
-        let (key, value) = record.to_bytes().map_err(|_| ErrorCode::InvalidRequest)?;
-        let length = key.len() + value.as_deref().unwrap_or_default().len();
-        left = left.checked_sub(length).ok_or(ErrorCode::MessageTooLarge)?;
-        builder.push(now.wall, Some(&key), value.as_deref(), &[]);
-    }
-    builder.finish().ok().filter(|bytes| bytes.len() <= bytes_max).ok_or(ErrorCode::MessageTooLarge)
-}
-
-/// Kafka's code for what a coordinator could not do because of its log: what a client shall make of the error is to look
-/// for the coordinator again, or to wait.
-fn coordinator_code(code: ErrorCode) -> ErrorCode {
-    match code {
-        ErrorCode::UnknownTopicOrPartition | ErrorCode::NotEnoughReplicas | ErrorCode::RequestTimedOut => {
-            ErrorCode::CoordinatorNotAvailable
-        }
-        ErrorCode::NotLeaderOrFollower | ErrorCode::KafkaStorageError => ErrorCode::NotCoordinator,
-        ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => ErrorCode::UnknownServerError,
-        other => other,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_vocabulary::GroupId;
-
-    use super::*;
-
-    #[test]
-    fn an_oversized_batch_is_refused_before_it_is_built() {
-        let records = vec![Record::Group { group: GroupId::new(&"g".repeat(32_000)), generation: None }; 100];
-        let mut unread = records.iter();
-        assert_eq!(build_batch(Now::default(), &mut unread, 100_000), Err(ErrorCode::MessageTooLarge));
-        assert_eq!(unread.len(), 96);
-        assert!(build_batch(Now::default(), records.iter().take(3), 100_000).is_ok());
+        done
     }
 }

@@ -1,28 +1,37 @@
-//! Reading a partition of `__consumer_offsets` into a shard, from its start to its end.
+//! Reading a coordinator's partition from its start to its end.
 //!
-//! Offsets that were committed in a transaction count once the transaction's marker says so: we do not serve transactions
-//! yet, but a directory that another broker wrote may have them.
-//!
-//! What cannot be read ends the reading: a coordinator that had passed over a generation or an offset would send members to
-//! where they have been, or take offsets from those that it does not know. Only kinds of records that are not known at all
-//! are left where they are, as Kafka does: a newer release may have been here.
-
-use std::collections::BTreeMap;
+//! A record that cannot be read ends the loading: a coordinator that had skipped a generation, an offset or a transaction would
+//! give wrong answers. Only kinds of records that are not known at all are skipped, as Kafka does: a newer release may have been here.
 
 use ottla_commit_log::{FileError, Files, ReadError, ReadLimits};
-use ottla_groups::record::RecordError;
-use ottla_groups::{Record, Shard};
 use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, batches};
-use ottla_replicated::Machine;
 use ottla_vocabulary::{Offset, ProducerId};
 
-use super::hosted::To;
 use crate::partition::Partition;
+
+/// An entry of a coordinator's partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Entry<'a> {
+    /// A record. It has a producer if it is part of a transaction.
+    Record { offset: Offset, producer: Option<ProducerId>, key: &'a [u8], value: Option<&'a [u8]> },
+    /// The end of a transaction.
+    Marker { producer: ProducerId, commits: bool },
+}
+
+/// Whether a shard knows the kind of an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Known,
+    Unknown,
+}
+
+/// The result of applying an entry to a shard.
+pub(crate) type Replayed = Result<Kind, Box<dyn std::error::Error>>;
 
 /// Coordinators write batches of at most max.message.bytes; what claims to unpack to more than this is not theirs.
 const UNPACKED_BYTES_MAX: usize = 256 << 20;
 
-/// Why a partition could not be read. Whatever the reason, its groups have no coordinator.
+/// Why a partition could not be read. Whatever the reason, it has no coordinator.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LoadError {
     /// Its log was closed or removed, or the disk refused to open it.
@@ -39,7 +48,7 @@ pub(crate) enum LoadError {
     Batch(Offset, BatchError),
     /// A record is none that a coordinator writes.
     #[error("at offset {0}: {1}")]
-    Record(Offset, RecordError),
+    Record(Offset, Box<dyn std::error::Error>),
     /// A record says nothing of what it is about.
     #[error("at offset {0}: a record without a key")]
     NoKey(Offset),
@@ -57,11 +66,11 @@ pub(crate) struct Loaded {
     pub(crate) unknown: u64,
 }
 
-/// Replays the partition into the shard, `bytes_max` at a time; a batch that is larger is read whole.
+/// Replays the partition, `bytes_max` at a time; a batch that is larger is read whole.
 pub(super) fn load<F: Files>(
     partition: &Partition<F>,
-    shard: &mut Shard<To>,
     bytes_max: u32,
+    mut replay: impl FnMut(Entry<'_>) -> Replayed,
 ) -> Result<Loaded, LoadError> {
     let mut loading = Loading::default();
     let mut reached = None;
@@ -80,7 +89,7 @@ pub(super) fn load<F: Files>(
         for batch in batches(&bytes) {
             let at = reached.unwrap_or(from);
             let batch = batch.map_err(|error| LoadError::Batch(at, error))?;
-            loading.replay(&batch, shard)?;
+            loading.replay(&batch, &mut replay)?;
             reached = Some(batch.header().last_offset().next());
         }
         if reached.is_none_or(|reached| reached <= from) {
@@ -93,49 +102,35 @@ pub(super) fn load<F: Files>(
 struct Loading {
     loaded: Loaded,
     decompressor: Decompressor,
-    /// Records of transactions that have no marker yet.
-    open: BTreeMap<ProducerId, Vec<(Offset, Record)>>,
 }
 
 impl Loading {
-    fn replay(&mut self, batch: &BatchView<'_>, shard: &mut Shard<To>) -> Result<(), LoadError> {
+    fn replay(
+        &mut self,
+        batch: &BatchView<'_>,
+        replay: &mut impl FnMut(Entry<'_>) -> Replayed,
+    ) -> Result<(), LoadError> {
         let header = batch.header();
         let broken = |error| LoadError::Batch(header.base_offset, error);
         batch.check_crc().map_err(broken)?;
-        let mut read = Vec::new();
-        let mut marker = None;
         for record in batch.records(&mut self.decompressor, UNPACKED_BYTES_MAX).map_err(broken)? {
             let record = record.map_err(broken)?;
-            if header.attributes.is_control() {
-                marker = ControlRecordType::of(&record);
-                continue;
-            }
-            let key = record.key.ok_or(LoadError::NoKey(record.offset))?;
-            match Record::from_bytes(key, record.value) {
-                Ok(decoded) => {
-                    self.loaded.unknown += u64::from(matches!(decoded, Record::Unserved { is_known: false, .. }));
-                    read.push((record.offset, decoded));
+            let (offset, producer) = (record.offset, header.producer_id);
+            let entry = if header.attributes.is_control() {
+                match ControlRecordType::of(&record) {
+                    Some(ControlRecordType::Commit) => Entry::Marker { producer, commits: true },
+                    Some(ControlRecordType::Abort) => Entry::Marker { producer, commits: false },
+                    _ => continue,
                 }
-                Err(error) => return Err(LoadError::Record(record.offset, error)),
-            }
-        }
-        if header.attributes.is_control() {
-            let ended = self.open.remove(&header.producer_id).unwrap_or_default();
-            if marker == Some(ControlRecordType::Commit) {
-                self.apply(ended, shard);
-            }
-        } else if header.attributes.is_transactional() {
-            self.open.entry(header.producer_id).or_default().extend(read);
-        } else {
-            self.apply(read, shard);
+            } else {
+                let key = record.key.ok_or(LoadError::NoKey(offset))?;
+                let producer = header.attributes.is_transactional().then_some(producer);
+                Entry::Record { offset, producer, key, value: record.value }
+            };
+            let kind = replay(entry).map_err(|error| LoadError::Record(offset, error))?;
+            self.loaded.records += 1;
+            self.loaded.unknown += u64::from(kind == Kind::Unknown);
         }
         Ok(())
-    }
-
-    fn apply(&mut self, records: Vec<(Offset, Record)>, shard: &mut Shard<To>) {
-        for (offset, record) in records {
-            let Ok(()) = shard.replay(offset, &record);
-            self.loaded.records += 1;
-        }
     }
 }

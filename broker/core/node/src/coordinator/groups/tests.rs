@@ -5,7 +5,6 @@ use std::path::Path;
 use ottla_commit_log::{Checkpointed, Log, LogDirectory, NewBatch};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::Disk;
-use ottla_groups::Record;
 use ottla_groups::request::{Commit, Identity, OffsetCommit};
 use ottla_metadata::Image;
 use ottla_metadata::image::Partition as Described;
@@ -70,7 +69,7 @@ impl World {
     }
 
     fn ask(&self, request: Request) -> Option<Result<Reply, ErrorCode>> {
-        let coordinator = self.coordinators.at(PartitionIndex(0)).unwrap();
+        let coordinator = self.coordinators.host.at(PartitionIndex(0)).unwrap();
         let asked = self.runtime.start(coordinator.ask(request));
         self.runtime.run();
         asked.take()
@@ -93,7 +92,13 @@ impl World {
             partition: PartitionIndex(0),
         };
         let offset = Commit { offset: Offset(1), leader_epoch: LeaderEpoch::NONE, metadata: String::new() };
-        let commit = OffsetCommit { who, retention: None, knows_group_not_found: true, offsets: vec![(place, offset)] };
+        let commit = OffsetCommit {
+            who,
+            retention: None,
+            knows_group_not_found: true,
+            is_transactional: false,
+            offsets: vec![(place, offset)],
+        };
         match self.ask(Request::OffsetCommit(commit)).unwrap()? {
             Reply::OffsetCommit(codes) if codes[0].1 == ErrorCode::None => Ok(()),
             Reply::OffsetCommit(codes) => Err(codes[0].1),
@@ -137,7 +142,7 @@ fn a_coordinator_that_has_resigned_answers_nobody_who_came_too_late() {
     world.lead();
     assert_eq!(world.commit(), Ok(()));
     assert_eq!(world.names(), Ok(vec!["simple".to_owned()]));
-    let late = world.coordinators.at(PartitionIndex(0)).unwrap();
+    let late = world.coordinators.host.at(PartitionIndex(0)).unwrap();
     world.coordinators.resign(PartitionIndex(0));
     let told = world.runtime.start(late.ask(Request::List));
     world.runtime.run();
@@ -161,9 +166,9 @@ fn a_coordinator_goes_on_in_another_epoch_of_the_same_leader() {
             ..Described::default()
         };
         world.partition.describe(&world.disks, &described);
-        let former = world.coordinators.at(PartitionIndex(0)).unwrap();
+        let former = world.coordinators.host.at(PartitionIndex(0)).unwrap();
         world.lead();
-        Arc::ptr_eq(&former, &world.coordinators.at(PartitionIndex(0)).unwrap())
+        Arc::ptr_eq(&former, &world.coordinators.host.at(PartitionIndex(0)).unwrap())
     };
     assert!(describe(1, 1));
     assert_eq!(world.commit(), Ok(()));
@@ -234,7 +239,7 @@ fn whoever_asks_while_the_groups_are_read_waits_a_moment_and_then_comes_again() 
 
     world.runtime.hang(DiskId(1), Work::Serve, true);
     world.lead();
-    let coordinator = world.coordinators.at(PartitionIndex(0)).unwrap();
+    let coordinator = world.coordinators.host.at(PartitionIndex(0)).unwrap();
     let impatient = world.runtime.start(Arc::clone(&coordinator).ask(Request::List));
     world.pass(Duration::from_secs(1));
     assert_eq!(impatient.take(), Some(Err(ErrorCode::CoordinatorLoadInProgress)));

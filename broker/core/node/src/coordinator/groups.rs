@@ -1,0 +1,171 @@
+//! The group coordinators of this node: one for each partition of `__consumer_offsets` that it leads.
+//!
+//! A request is answered by the coordinator of its group, as a future that ends when the reply is committed. What a request
+//! means stands in `groups`.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_groups::{Action, Record, Reply, Request, Settings, Shard};
+use ottla_replicated::Machine;
+use ottla_vocabulary::{Instant, PartitionIndex, TopicName, Uuid};
+use ottla_waiting::{BoxFuture, Disks, all};
+use ottla_wire::ErrorCode;
+
+use super::host::{Host, some_at_a_time};
+use super::hosted::{Coordinator, Hosted, Limits};
+use super::journal::{Journal, To};
+use super::load::{Entry, Kind, Replayed};
+use crate::entropy::Entropy;
+use crate::partition::Partition;
+
+/// The topic in which the state of groups is kept.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+type GroupShard = Shard<To<Reply>>;
+
+/// The coordinators of this node, by partition of `__consumer_offsets`.
+#[derive(Debug)]
+pub struct Coordinators<F: Files> {
+    host: Host<F, GroupShard>,
+    entropy: Arc<Entropy>,
+}
+
+impl<F: Files> Coordinators<F> {
+    /// A node that coordinates nothing yet. `load_bytes` is `offsets.load.buffer.size`.
+    pub(crate) fn new(settings: Settings, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> Coordinators<F> {
+        let limits = Limits { load_bytes, commit_timeout: settings.commit_timeout };
+        Coordinators { host: Host::new(settings, limits, disks), entropy }
+    }
+
+    /// Coordinates the groups of a partition that this node leads.
+    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+        self.host.lead(partition);
+    }
+
+    /// Stops coordinating the groups of a partition.
+    pub(crate) fn resign(&self, index: PartitionIndex) {
+        self.host.resign(index);
+    }
+
+    /// Topics are gone, and with them what groups had read of them.
+    pub(crate) fn on_topics_deleted(&self, topics: &[TopicName]) {
+        self.host.every().into_iter().for_each(|coordinator| coordinator.on_topics_deleted(topics));
+    }
+
+    /// Asks the coordinator of a partition of `__consumer_offsets`; `None` while the topic does not exist.
+    ///
+    /// # Errors
+    /// Kafka's code, when the partition has no coordinator here, its groups are still being read, or the reply is not
+    /// committed in time.
+    pub async fn ask(&self, partition: Option<PartitionIndex>, mut request: Request) -> Result<Reply, ErrorCode> {
+        if let Request::Join(join) = &mut request {
+            join.unique = hyphenated(self.entropy.uuid());
+        }
+        let coordinator = partition.and_then(|index| self.host.at(index)).ok_or(ErrorCode::NotCoordinator)?;
+        coordinator.ask(request).await
+    }
+
+    /// Asks many questions, some at a time, each of which is made when it is asked. The replies are in their order.
+    pub async fn ask_each(
+        self: &Arc<Self>,
+        questions: impl Iterator<Item = (Option<PartitionIndex>, Request)>,
+    ) -> Vec<Result<Reply, ErrorCode>> {
+        let ask = |(partition, request)| {
+            let this = Arc::clone(self);
+            Box::pin(async move { this.ask(partition, request).await }) as BoxFuture<Result<Reply, ErrorCode>>
+        };
+        some_at_a_time(questions.map(ask)).await
+    }
+
+    /// Asks all coordinators of this node.
+    pub async fn ask_all(&self, request: Request) -> Vec<Result<Reply, ErrorCode>> {
+        let all_here = self.host.every().into_iter();
+        let asked = all_here.map(|one| Box::pin(one.ask(request.clone())) as BoxFuture<Result<Reply, ErrorCode>>);
+        all(asked.collect()).await
+    }
+}
+
+impl<F: Files> Coordinator<F, GroupShard> {
+    /// Asks the shard; ends when the reply is committed.
+    async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
+        self.submit(|shard, journal, to| {
+            shard.set_record_bytes_max(journal.batch_bytes_max());
+            let actions = shard.on_request(journal.now, request, to);
+            carry_out(shard, journal, actions);
+        })
+        .await
+    }
+}
+
+impl<F: Files> Hosted<F> for GroupShard {
+    type Context = Settings;
+
+    fn empty(settings: &Settings) -> GroupShard {
+        Shard::new(settings.clone())
+    }
+
+    fn load(&mut self, entry: Entry<'_>) -> Replayed {
+        match entry {
+            Entry::Record { offset, producer, key, value } => {
+                let record = Record::from_bytes(key, value)?;
+                let is_unknown = matches!(record, Record::Unserved { is_known: false, .. });
+                match producer {
+                    Some(producer) => self.replay_pending(producer, record),
+                    None => self.replay(offset, &record)?,
+                }
+                return Ok(if is_unknown { Kind::Unknown } else { Kind::Known });
+            }
+            Entry::Marker { producer, commits } => self.replay_marker(producer, commits),
+        }
+        Ok(Kind::Known)
+    }
+
+    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+        self.on_loaded(journal.now);
+    }
+
+    fn due(&self) -> Option<Instant> {
+        self.next_due()
+    }
+
+    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+        let actions = self.on_time(journal.now);
+        carry_out(self, journal, actions);
+    }
+
+    fn forget_topics(&mut self, journal: &Journal<'_, F, Self>, topics: &[TopicName]) {
+        let actions = self.on_topics_deleted(topics);
+        carry_out(self, journal, actions);
+    }
+}
+
+/// Does what the shard asks for, and what comes of that, in order.
+fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>, actions: Vec<Action<To<Reply>>>) {
+    let mut actions = VecDeque::from(actions);
+    while let Some(action) = actions.pop_front() {
+        match action {
+            Action::Reply { to, reply } => journal.reply(to, reply),
+            Action::Append { records, then } => {
+                let more = match journal.append(records.iter().map(Record::to_bytes)) {
+                    Ok(offset) => shard.on_appended(journal.now, offset, &records, then),
+                    Err(code) => shard.on_append_failed(journal.now, code, then),
+                };
+                // What comes of an append comes before whatever was asked for after it.
+                for action in more.into_iter().rev() {
+                    actions.push_front(action);
+                }
+            }
+        }
+    }
+}
+
+/// An id as Java prints a UUID, which is what the ids of members end in.
+fn hyphenated(id: Uuid) -> String {
+    let hex: String = id.0.iter().map(|byte| format!("{byte:02x}")).collect();
+    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
+}
+
+#[cfg(test)]
+mod tests;

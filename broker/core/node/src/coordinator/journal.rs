@@ -1,0 +1,114 @@
+//! What a shard can do during one step of its coordinator: append records, and reply.
+
+use std::sync::Arc;
+
+use futures_channel::oneshot;
+use ottla_commit_log::{Files, NewBatch};
+use ottla_records::{BatchBuilder, BatchOptions, batches};
+use ottla_vocabulary::{Now, Offset};
+use ottla_wire::{ErrorCode, WireError};
+
+use super::hosted::{Coordinator, Hosted};
+
+/// A request that waits for its reply.
+pub(crate) type To<T> = oneshot::Sender<Answered<T>>;
+
+/// The key and the value of a record; no value is a tombstone.
+pub(crate) type Encoded = Result<(Vec<u8>, Option<Vec<u8>>), WireError>;
+
+/// A reply, and up to where the log must be committed before it is true.
+#[derive(Debug)]
+pub(crate) struct Answered<T> {
+    pub(super) reply: T,
+    pub(super) until: Offset,
+}
+
+/// A shard's access to its partition.
+pub(crate) struct Journal<'c, F: Files, S: Hosted<F>> {
+    pub(crate) coordinator: &'c Arc<Coordinator<F, S>>,
+    /// The time of the step.
+    pub(crate) now: Now,
+}
+
+impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
+    pub(super) fn new(coordinator: &'c Arc<Coordinator<F, S>>) -> Journal<'c, F, S> {
+        Journal { coordinator, now: coordinator.disks.runtime().now() }
+    }
+
+    /// Returns the offset of the next record.
+    pub(crate) fn end(&self) -> Offset {
+        self.coordinator.partition.standing().log_end
+    }
+
+    /// Replies as soon as everything that was appended so far is committed.
+    pub(crate) fn reply<T>(&self, to: To<T>, reply: T) {
+        let _nobody_waits = to.send(Answered { reply, until: self.end() });
+    }
+
+    /// Returns `max.message.bytes` of the topic, as it is now.
+    pub(crate) fn batch_bytes_max(&self) -> usize {
+        usize::try_from(self.coordinator.partition.settings.load().rules.max_message_bytes).unwrap_or(0)
+    }
+
+    /// Appends records as one batch, and returns the offset of the first.
+    pub(crate) fn append(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
+        let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
+        let bytes_max = self.batch_bytes_max();
+        let bytes = build_batch(BatchOptions::default(), self.now, records, bytes_max).map_err(|code| {
+            if code == ErrorCode::MessageTooLarge {
+                tracing::warn!(
+                    partition = %partition.name,
+                    "records are not written, because they exceed the topic's max.message.bytes of {bytes_max}",
+                );
+            }
+            coordinator_code(code)
+        })?;
+        let batch = batches(&bytes).next().and_then(Result::ok).ok_or(ErrorCode::UnknownServerError)?;
+        let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
+        Ok(partition.append_own(disks, new, *led_since, self.now).map_err(coordinator_code)?.written.base_offset)
+    }
+}
+
+/// Builds a batch of at most `bytes_max`. Stops as soon as that is exceeded: every record repeats a group id of up to 32 KiB, so a small
+/// request can stand for gigabytes.
+fn build_batch(
+    options: BatchOptions,
+    now: Now,
+    records: impl Iterator<Item = Encoded>,
+    bytes_max: usize,
+) -> Result<Vec<u8>, ErrorCode> {
+    let (mut builder, mut left) = (BatchBuilder::new(options), bytes_max);
+    for record in records {
+        let (key, value) = record.map_err(|_| ErrorCode::InvalidRequest)?;
+        let length = key.len() + value.as_deref().unwrap_or_default().len();
+        left = left.checked_sub(length).ok_or(ErrorCode::MessageTooLarge)?;
+        builder.push(now.wall, Some(&key), value.as_deref(), &[]);
+    }
+    builder.finish().ok().filter(|bytes| bytes.len() <= bytes_max).ok_or(ErrorCode::MessageTooLarge)
+}
+
+/// Translates an error of the coordinator's log into one that makes clients wait, or look for the coordinator again.
+pub(super) fn coordinator_code(code: ErrorCode) -> ErrorCode {
+    match code {
+        ErrorCode::UnknownTopicOrPartition | ErrorCode::NotEnoughReplicas | ErrorCode::RequestTimedOut => {
+            ErrorCode::CoordinatorNotAvailable
+        }
+        ErrorCode::NotLeaderOrFollower | ErrorCode::KafkaStorageError => ErrorCode::NotCoordinator,
+        ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => ErrorCode::UnknownServerError,
+        other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_oversized_batch_is_refused_before_it_is_built() {
+        let records = || (0..100).map(|_| Ok((vec![0; 32_000], None)));
+        let (options, now, mut unread) = (BatchOptions::default(), Now::default(), records());
+        assert_eq!(build_batch(options, now, &mut unread, 100_000), Err(ErrorCode::MessageTooLarge));
+        assert_eq!(unread.len(), 96);
+        assert!(build_batch(options, now, records().take(3), 100_000).is_ok());
+    }
+}
