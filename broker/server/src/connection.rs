@@ -99,17 +99,17 @@ async fn requests(
         let reply = match answer {
             Answer::Reply(reply) => reply,
             Answer::Silent { mute_ms } => {
-                hold_back(mute_ms).await;
+                hold_back(mute_ms, limits.idle_max).await?;
                 continue;
             }
             Answer::Close(Close::UnacknowledgedProduce) => return None,
             Answer::Close(reason) => return Some(reason.to_string()),
         };
-        let mute_ms = reply.mute_ms;
+        let muted = hold_back(reply.mute_ms, limits.idle_max);
         if let Err(error) = send(stream, &shell.disks, reply).await {
             return unsent(&error);
         }
-        hold_back(mute_ms).await;
+        muted.await?;
     }
 }
 
@@ -119,10 +119,16 @@ pub(crate) fn unsent(error: &std::io::Error) -> Option<String> {
     (!has_gone).then(|| format!("send an answer: {error}"))
 }
 
-/// Reads nothing from a connection for as long as its quota says (KIP-219).
-async fn hold_back(mute_ms: u32) {
-    if 0 < mute_ms {
-        tokio::time::sleep(Duration::from_millis(u64::from(mute_ms))).await;
+/// Completes when the throttle time is over, counted from this call (KIP-219). Gives `None` if the connection has been idle for too
+/// long by then: a throttle time can be days, and the peer may have gone.
+fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()>> {
+    let mute = Duration::from_millis(u64::from(mute_ms));
+    let end = (!mute.is_zero()).then(|| tokio::time::Instant::now() + mute.min(idle_max));
+    async move {
+        if let Some(end) = end {
+            tokio::time::sleep_until(end).await;
+        }
+        (mute <= idle_max).then_some(())
     }
 }
 
@@ -212,6 +218,15 @@ mod tests {
         let waited = wait(&far, Box::pin(pending()), Duration::from_secs(600));
         let waited = tokio::time::timeout(Duration::from_secs(601), waited).await;
         assert!(matches!(waited, Ok(None)), "it ends as idle");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_is_muted_for_its_throttle_time_but_not_beyond_the_idle_limit() {
+        for (mute_ms, seconds, stays) in [(0, 0, true), (5000, 5, true), (u32::MAX, 600, false)] {
+            let start = tokio::time::Instant::now();
+            let is_open = hold_back(mute_ms, Duration::from_secs(600)).await.is_some();
+            assert_eq!((start.elapsed().as_secs(), is_open), (seconds, stays));
+        }
     }
 
     #[tokio::test]

@@ -11,6 +11,7 @@ use ottla_api::Listener;
 use ottla_config::BrokerConfig;
 use ottla_config::broker::sections::NetworkConfig;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
 
 use crate::connection::{Limits, refused, serve};
 use crate::connection_rate::RateLimits;
@@ -19,6 +20,9 @@ use crate::login_memory::LoginMemory;
 use crate::security::{Admitted, Security};
 use crate::shell::Shell;
 use crate::socket::{Reading, Socket};
+
+/// How many connections over their address's quota a listener keeps open at a time. Each takes a file descriptor.
+const THROTTLED_MAX: usize = 256;
 
 /// A listener of this process.
 #[derive(Debug)]
@@ -49,9 +53,13 @@ fn is_protected(config: &BrokerConfig, listener: &str) -> bool {
     config.listeners.inter_broker == listener && 1 < config.listeners.broker().count()
 }
 
+fn is_for_clients(config: &BrokerConfig, listener: &str) -> bool {
+    !is_protected(config, listener) && !config.listeners.is_controller(listener)
+}
+
 /// Returns the limits on the rate of a listener's connections. Listeners between nodes have only their own.
 fn rate_limits(config: &BrokerConfig, listener: &str) -> RateLimits {
-    let is_for_clients = !is_protected(config, listener) && !config.listeners.is_controller(listener);
+    let is_for_clients = is_for_clients(config, listener);
     let own = config.network.connection_rate_max_of.iter().find(|(name, _)| name.eq_ignore_ascii_case(listener));
     RateLimits {
         all: is_for_clients.then_some(config.network.connection_rate_max),
@@ -133,12 +141,23 @@ pub(crate) async fn accept(
     crowd: Arc<Crowd>,
 ) {
     let name = &served.listener.name;
+    let throttled = Arc::new(Semaphore::new(THROTTLED_MAX));
     loop {
         let rates = rate_limits(&shell.node.config(), name);
         crowd.rate.wait(name, rates).await;
         crowd.room(name, || admission(&shell.node.config(), name, None)).await;
         match socket.accept().await {
             Ok((stream, address)) => {
+                let rates = match charge_address(&shell, name, address.ip()) {
+                    None => rates,
+                    // A quota replaces the limit for all addresses.
+                    Some(Ok(())) => RateLimits { of_address: None, ..rates },
+                    Some(Err(throttle)) => {
+                        refused(&shell, address, name, "its address exceeds its connection_creation_rate quota");
+                        close_after(stream, throttle, &throttled);
+                        continue;
+                    }
+                };
                 if !crowd.rate.count(name, address.ip(), rates) {
                     refused(&shell, address, name, "its address exceeds ottla.max.connection.creation.rate.per.ip");
                     continue;
@@ -158,6 +177,24 @@ pub(crate) async fn accept(
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
         }
+    }
+}
+
+/// Counts a connection against the quota of its address, if that has one and the listener is for clients.
+fn charge_address(shell: &Shell, listener: &str, address: IpAddr) -> Option<Result<(), Duration>> {
+    let node = &shell.node;
+    let charge = || node.usage.admit_connection(&node.image(), address, shell.clocks.now().instant);
+    is_for_clients(&node.config(), listener).then(charge)?
+}
+
+/// Closes a connection after its throttle time, so that its client does not come back at once (KIP-612). Without a free slot it is
+/// closed now.
+fn close_after(stream: TcpStream, throttle: Duration, slots: &Arc<Semaphore>) {
+    if let Ok(slot) = Arc::clone(slots).try_acquire_owned() {
+        tokio::spawn(async move {
+            tokio::time::sleep(throttle).await;
+            drop((stream, slot));
+        });
     }
 }
 

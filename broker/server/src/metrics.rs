@@ -6,6 +6,8 @@
 //! Neither is the traffic between voters (`kafka_server_raftchannelmetrics_*`, `…_raftmetrics_fetch_records_rate`) while a
 //! quorum has one voter: a dashboard without data says so, a constant 0 would look like a quorum that has stopped.
 
+mod quotas;
+
 use std::fmt::{Display, Write};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
@@ -117,6 +119,7 @@ impl Open {
         let last = std::mem::replace(&mut *self.last.lock(), reading.clone());
         rates(page, &last, &reading);
         self.sockets(page, &measures);
+        quotas::tell(page, &self.shell.node.usage, self.shell.clocks.now().instant);
     }
 
     fn sockets(&self, page: &mut Page, measures: &Measures) {

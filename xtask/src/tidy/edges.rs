@@ -19,16 +19,18 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("replicated", &["vocabulary"]),
     ("sasl", &["vocabulary", "wire"]),
     ("kerberos", &["vocabulary"]),
+    ("quotas", &["vocabulary"]),
     ("waiting", &["vocabulary"]),
     ("authorization", &["vocabulary", "replicated"]),
     ("records", &["vocabulary", "wire", "config"]),
     ("commit-log", &["vocabulary", "wire", "records", "config"]),
-    ("metadata", &["vocabulary", "wire", "records", "config", "replicated", "authorization", "sasl"]),
+    ("metadata", &["vocabulary", "wire", "records", "config", "replicated", "authorization", "sasl", "quotas"]),
     ("groups", &["vocabulary", "wire", "records", "config", "replicated"]),
     (
         "node",
         &[
             "vocabulary",
+            "quotas",
             "wire",
             "records",
             "config",
@@ -45,6 +47,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "api",
         &[
             "vocabulary",
+            "quotas",
             "wire",
             "records",
             "config",
@@ -63,6 +66,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "server",
         &[
             "vocabulary",
+            "quotas",
             "waiting",
             "wire",
             "config",

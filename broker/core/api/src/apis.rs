@@ -22,7 +22,6 @@ use crate::configs::{FixedLoggers, Loggers, Reports};
 use crate::context::{Context, Late, View};
 use crate::gssapi::{Acceptor, NoKerberos};
 use crate::peer::{ListenerRole, Peer};
-use crate::quotas::{NoQuotas, Quotas};
 use crate::request::{self, Body, receive};
 use crate::response::Encoded;
 
@@ -44,8 +43,8 @@ pub struct Hooks {
     pub audit: Box<dyn Audit>,
     /// Checks Kerberos tickets.
     pub kerberos: Box<dyn Acceptor>,
-    /// Who must wait.
-    pub quotas: Box<dyn Quotas>,
+    /// The least throttle time of every answer. With it, tests see that no API loses the throttle time.
+    pub throttle_ms_min: u32,
     /// The levels of this process' loggers.
     pub loggers: Box<dyn Loggers>,
     /// The state that the shell reports to administrators.
@@ -53,14 +52,14 @@ pub struct Hooks {
 }
 
 impl Default for Hooks {
-    /// Requests are authorized as configured, nobody is held back, and nothing is logged beside the requests.
+    /// Requests are authorized as configured, and nothing is logged beside the requests.
     fn default() -> Hooks {
         Hooks {
             authorizer: Box::new(StandardAuthorizer),
             policy: None,
             audit: Box::new(NoAudit),
             kerberos: Box::new(NoKerberos),
-            quotas: Box::new(NoQuotas),
+            throttle_ms_min: 0,
             loggers: Box::new(FixedLoggers),
             reports: None,
         }
@@ -87,7 +86,8 @@ impl Known {
             config: &self.config,
             authorizer: apis.hooks.authorizer.as_ref(),
             audit: apis.hooks.audit.as_ref(),
-            quotas: apis.hooks.quotas.as_ref(),
+            usage: &apis.node.usage,
+            throttle_ms_min: apis.hooks.throttle_ms_min,
             loggers: apis.hooks.loggers.as_ref(),
             reports: apis.hooks.reports.as_deref(),
             cluster_id: &identity.cluster_id,
@@ -120,11 +120,20 @@ impl<F: Files> Apis<F> {
             Ok(received) => received,
             Err(close) => return Soon::Now(Answer::Close(close)),
         };
-        let is_super_user =
-            || known.config.authorization.iter().any(|config| config.super_users.contains(&peer.principal));
+        if known.image.quotas.is_empty() { self.dispatch(&context, body) } else { self.handle_throttled(context, body) }
+    }
+
+    /// Answers a request, after asking the policy if one decides about its peer.
+    pub(crate) fn dispatch<'a>(
+        self: &Arc<Self>,
+        context: &Context<'a>,
+        body: Body<'a>,
+    ) -> Soon<Answer<DescriptorOf<F>>> {
+        let authorization = &context.view.config.authorization;
+        let is_super_user = || authorization.iter().any(|config| config.super_users.contains(&context.peer.principal));
         match &self.hooks.policy {
-            Some(policy) if !is_super_user() => self.handle_by_policy(policy, &context, &body),
-            _ => self.answer(&context, body),
+            Some(policy) if !is_super_user() => self.handle_by_policy(policy, context, &body),
+            _ => self.answer(context, body),
         }
     }
 

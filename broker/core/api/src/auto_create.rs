@@ -12,10 +12,16 @@ use ottla_node::Node;
 use ottla_node::controller::{Controller, Replied};
 use ottla_node::coordinator::OFFSETS_TOPIC;
 use ottla_node::peers::PeerAnswer;
+use ottla_quotas::Kind;
 use ottla_vocabulary::{Now, TopicName};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::create_topics_response::CreatableTopicResult;
-use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
+use ottla_wire::frame::request_frame;
+use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode, Message};
+
+use crate::answer::Failure;
+use crate::apis::Apis;
+use crate::context::Context;
 
 /// The topic in which the state of transactions is kept.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
@@ -58,6 +64,25 @@ pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'
     }
 }
 
+/// Creates the topics that a client asked for by Metadata. If the client has a mutation quota, the request is made in its name, so
+/// that the controller charges it.
+pub(crate) fn create_for_client<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    topics: Vec<CreatableTopic<'static>>,
+) -> Result<(), Failure> {
+    if topics.is_empty() || context.quota(Kind::Mutation).is_none() {
+        create_soon(&apis.node, topics);
+        return Ok(());
+    }
+    let request = CreateTopicsRequest { topics: topics.into(), timeout_ms: TIMEOUT_MS, validate_only: false };
+    let frame = request_frame(&request, CreateTopicsRequest::VERSION_MAX, 0, context.client_id);
+    let frame = frame.map_err(Failure::Unwritable)?.into_bytes();
+    let answer = apis.handle(context.now, context.peer, &frame[4..]);
+    apis.node.runtime().spawn(Box::pin(async move { drop(answer.get().await) }));
+    Ok(())
+}
+
 /// Asks whoever decides to create these topics. Nobody waits for that: the client asks again.
 pub(crate) fn create_soon<F: Files>(node: &Arc<Node<F>>, topics: Vec<CreatableTopic<'static>>) {
     if topics.is_empty() {
@@ -87,8 +112,9 @@ fn create<F: Files>(
     topics: &[CreatableTopic<'_>],
     now: Now,
 ) -> Replied<()> {
-    let decision =
-        controller.decide(config, |cluster, random| decide_create_topics(cluster, topics, false, &|_| false, random));
+    let decision = controller.decide(config, |cluster, random| {
+        decide_create_topics(cluster, topics, false, &|_| false, random, &mut |_| Ok(()))
+    });
     let Some(decision) = decision else {
         return (Err(Refusal::of(ErrorCode::NotController)), Err(ErrorCode::NotController));
     };

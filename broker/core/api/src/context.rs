@@ -6,6 +6,8 @@ use ottla_authorization::ResourceType;
 use ottla_authorization::policy::{Action, Ruling};
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
+use ottla_node::client_usage::{ClientUsage, Quota};
+use ottla_quotas::Kind;
 use ottla_vocabulary::{Duration, NodeId, Now};
 
 use crate::answer::Failure;
@@ -14,7 +16,6 @@ use crate::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict
 use crate::configs::{Loggers, Reports};
 use crate::inquiry::Inquiry;
 use crate::peer::{ListenerRole, Peer};
-use crate::quotas::Quotas;
 use crate::response::Head;
 
 /// What the broker knows, as of one moment.
@@ -28,8 +29,10 @@ pub(crate) struct View<'a> {
     pub(crate) authorizer: &'a dyn Authorizer,
     /// Whom to tell of that.
     pub(crate) audit: &'a dyn Audit,
-    /// Whom to ask how long to wait.
-    pub(crate) quotas: &'a dyn Quotas,
+    /// What clients have used of their quotas.
+    pub(crate) usage: &'a ClientUsage,
+    /// The least throttle time of every answer.
+    pub(crate) throttle_ms_min: u32,
     /// The levels of this process' loggers.
     pub(crate) loggers: &'a dyn Loggers,
     /// The state that the shell reports to administrators.
@@ -76,6 +79,11 @@ impl<'a> Context<'a> {
     /// Whether the request came over a listener by which nodes speak to each other.
     pub(crate) fn is_between_nodes(&self) -> bool {
         self.peer.listener.is_between_nodes(self.view.config)
+    }
+
+    /// Returns the quota of a kind that applies to the client, if one does.
+    pub(crate) fn quota(&self, kind: Kind) -> Option<Quota<'a>> {
+        self.view.usage.quota(self.view.image, kind, self.peer.principal.name(), self.client_id.unwrap_or_default())
     }
 
     /// Whether the peer may do this. If not, what it asks for is refused.

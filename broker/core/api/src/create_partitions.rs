@@ -14,7 +14,11 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head};
+use crate::throttle::Mutations;
 use crate::topics::{self, Occurrence};
+
+/// From this version on a client over its mutation quota is refused.
+const STRICT_QUOTA: i16 = 3;
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,
@@ -43,12 +47,13 @@ pub(crate) fn handle<F: Files>(
     }
 
     context.ensure_decided()?;
+    let mut mutations = Mutations::of(context, STRICT_QUOTA);
     let decision = controller.decide(context.view.config, |cluster, random| {
-        decide_create_partitions(cluster, &topics, request.validate_only, random)
+        decide_create_partitions(cluster, &topics, request.validate_only, random, &mut |count| mutations.admit(count))
     });
     let decision = decision.ok_or(Failure::NoController)?;
 
-    let head = context.head;
+    let head = mutations.head();
     let names: Vec<String> = topics.into_iter().map(|topic| topic.name.into_owned()).collect();
     let reply = encode(head, &names, &refused, &decision.reply)?;
     let saw = controller.append(&decision.records, context.now);

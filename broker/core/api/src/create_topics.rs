@@ -18,7 +18,11 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head};
+use crate::throttle::Mutations;
 use crate::topics::{self, Occurrence};
+
+/// From this version on a client over its mutation quota is refused.
+const STRICT_QUOTA: i16 = 6;
 
 /// The configurations of so many new topics are told in one answer, which are some mebibytes: a topic is named by a few bytes
 /// and its configuration told by thousands. The others are created all the same.
@@ -68,8 +72,11 @@ pub(crate) fn handle<F: Files>(
         is_seen && described.get() <= DESCRIBED_MAX
     };
     context.ensure_decided()?;
+    let mut mutations = Mutations::of(context, STRICT_QUOTA);
     let decision = controller.decide(context.view.config, |cluster, random| {
-        decide_create_topics(cluster, &topics, request.validate_only, &may_describe, random)
+        decide_create_topics(cluster, &topics, request.validate_only, &may_describe, random, &mut |count| {
+            mutations.admit(count)
+        })
     });
     let decision = decision.ok_or(Failure::NoController)?;
     let mut decided = decision
@@ -77,7 +84,7 @@ pub(crate) fn handle<F: Files>(
         .unwrap_or_else(|refusal| topics.iter().map(|topic| refused(&topic.name, refusal.clone())).collect());
     tell_undescribed(&mut decided, &hidden);
 
-    let head = context.head;
+    let head = mutations.head();
     let names: Vec<Cow<'static, str>> = decided.iter().map(|topic| topic.name.clone()).collect();
     let reply = encode(head, results.iter().cloned().chain(decided).collect())?;
     let saw = controller.append(&decision.records, context.now);

@@ -17,6 +17,10 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head};
+use crate::throttle::Mutations;
+
+/// From this version on a client over its mutation quota is refused.
+const STRICT_QUOTA: i16 = 5;
 
 /// One topic, with what the answer may say of it.
 #[derive(Clone, Debug)]
@@ -56,10 +60,13 @@ pub(crate) fn handle<F: Files>(
 
     let ids: Vec<TopicId> = topics.iter().filter(|topic| topic.refusal.is_none()).map(|topic| topic.id).collect();
     context.ensure_decided()?;
-    let decision = controller.decide(context.view.config, |cluster, _| decide_delete_topics(cluster, &ids));
+    let mut mutations = Mutations::of(context, STRICT_QUOTA);
+    let decision = controller.decide(context.view.config, |cluster, _| {
+        decide_delete_topics(cluster, &ids, &mut |count| mutations.admit(count))
+    });
     let decision = decision.ok_or(Failure::NoController)?;
 
-    let head = context.head;
+    let head = mutations.head();
     let reply = encode(head, &topics, &decision.reply)?;
     let saw = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);

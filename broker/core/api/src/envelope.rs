@@ -12,7 +12,7 @@ use ottla_vocabulary::{Duration, Principal, Secret};
 use ottla_waiting::{Soon, before};
 use ottla_wire::{
     ApiKey, DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse, ErrorCode, Message, Reader, RequestHeader,
-    WireError,
+    ResponseHeader, WireError,
 };
 
 use crate::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply, now};
@@ -20,6 +20,7 @@ use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, Late};
 use crate::peer::{Peer, Proof};
+use crate::response::Head;
 
 /// How long a broker waits before it retries.
 const BACKOFF: Duration = Duration::from_millis(50);
@@ -38,6 +39,7 @@ pub(crate) fn is_forwarded(api: ApiKey) -> bool {
             | ApiKey::CreatePartitions
             | ApiKey::AlterConfigs
             | ApiKey::IncrementalAlterConfigs
+            | ApiKey::AlterClientQuotas
             | ApiKey::UpdateFeatures
             | ApiKey::AlterUserScramCredentials
             | ApiKey::CreateDelegationToken
@@ -76,7 +78,7 @@ pub(crate) fn forward<F: Files>(
                     ActiveController::Nobody => node.controller.is_led().await,
                     ActiveController::At(address) => {
                         let answer = node.controller.ask_other(&address, &sealed(&late.peer, &frame), patience).await;
-                        match answer.and_then(|answer| Ok(opened(&answer.read()?, late.head.throttle_ms))) {
+                        match answer.and_then(|answer| Ok(opened(&answer.read()?, late.head))) {
                             Ok(Some(answer)) => return answer,
                             Ok(None) => {}
                             Err(error) => tracing::debug!(controller = %address, "hand a request on: {error}"),
@@ -116,18 +118,43 @@ fn sealed<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
 }
 
 /// Unwraps the response; `None` if the other node is not the active controller any more.
-fn opened<D>(response: &EnvelopeResponse<'_>, mute_ms: u32) -> Option<Answer<D>> {
+fn opened<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
     match (ErrorCode::from_code(response.error_code), &response.response_data) {
         (ErrorCode::NotController, _) => None,
         (ErrorCode::None, Some(data)) => {
             let mut bytes = (data.len() as u32).to_be_bytes().to_vec();
             bytes.extend_from_slice(data);
+            let mute_ms = merge_throttle(head, &mut bytes[4..]);
             Some(Answer::Reply(Reply { bytes, splices: Vec::new(), mute_ms }))
         }
         (code, _) => {
             tracing::warn!("the controller did not handle a request that was handed on: {}", code.name());
             Some(Answer::Close(Close::Refused(code)))
         }
+    }
+}
+
+/// Puts the larger of the controller's and this broker's throttle times into a response, and returns it. The controller cannot
+/// mute the client, so the broker does.
+fn merge_throttle(head: Head, response: &mut [u8]) -> u32 {
+    let field = throttle_position(head, response).and_then(|at| response.get_mut(at..)?.first_chunk_mut());
+    let Some(field) = field else { return head.throttle_ms };
+    let head = head.throttled(u32::try_from(i32::from_be_bytes(*field)).unwrap_or(0));
+    *field = head.throttle().to_be_bytes();
+    head.throttle_ms
+}
+
+/// Returns where the response of a forwarded API has its throttle time.
+fn throttle_position(head: Head, response: &[u8]) -> Option<usize> {
+    let mut reader = Reader::new(response);
+    ResponseHeader::read_frame(&mut reader, head.api, head.version).ok()?;
+    match head.api {
+        ApiKey::DescribeQuorum => None,
+        // These have it last. From version 2 on an empty list of tagged fields follows.
+        ApiKey::CreateDelegationToken | ApiKey::RenewDelegationToken | ApiKey::ExpireDelegationToken => {
+            response.len().checked_sub(size_of::<i32>() + usize::from(2 <= head.version))
+        }
+        _ => Some(reader.position()),
     }
 }
 
@@ -187,4 +214,44 @@ fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, WireE
     };
     let principal = Principal::new(&principal.r#type, &principal.name);
     Ok(Peer { proof, ..Peer::new(principal, SocketAddr::new(address, 0), Arc::clone(&broker.listener)) })
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_wire::frame::response_frame;
+
+    use super::*;
+    use crate::served::SERVED;
+
+    #[test]
+    fn every_forwarded_response_gets_the_larger_throttle_time() {
+        let mut checked = vec![ApiKey::DescribeQuorum];
+        macro_rules! check {
+            ($($response:ident)*) => {$({
+                use ottla_wire::$response as Response;
+                let api = ApiKey::from_key(Response::KEY).unwrap();
+                checked.push(api);
+                for version in Response::VERSION_MIN..=Response::VERSION_MAX {
+                    let with = |throttle_time_ms| {
+                        let mut response = Response::default();
+                        response.throttle_time_ms = throttle_time_ms;
+                        response_frame(&response, version, 5).unwrap().into_bytes()
+                    };
+                    for (controller, broker) in [(900, 30), (30, 900)] {
+                        let (mut bytes, head) = (with(controller), Head { api, version, correlation_id: 5, throttle_ms: broker });
+                        assert_eq!((merge_throttle(head, &mut bytes[4..]), bytes), (900, with(900)), "{head:?}");
+                    }
+                }
+            })*};
+        }
+        check!(
+            CreateTopicsResponse DeleteTopicsResponse CreateAclsResponse DeleteAclsResponse CreatePartitionsResponse
+            AlterConfigsResponse IncrementalAlterConfigsResponse AlterClientQuotasResponse UpdateFeaturesResponse
+            AlterUserScramCredentialsResponse CreateDelegationTokenResponse RenewDelegationTokenResponse
+            ExpireDelegationTokenResponse AddRaftVoterResponse RemoveRaftVoterResponse ElectLeadersResponse
+            AlterPartitionReassignmentsResponse ListPartitionReassignmentsResponse UnregisterBrokerResponse
+            UnregisterControllerResponse
+        );
+        assert!(SERVED.iter().all(|api| is_forwarded(*api) == checked.contains(api)));
+    }
 }

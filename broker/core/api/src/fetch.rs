@@ -13,6 +13,7 @@ use ottla_node::fetch_sessions::{BorrowedSession, Limits, Owner, PartitionAnswer
 use ottla_node::network::Address;
 use ottla_node::partition::{Follower, Isolation, PartitionRequest, Place, Read, Scope, TopicKey};
 use ottla_quorum::ReplicaKey;
+use ottla_quotas::Kind;
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, Uuid};
 use ottla_waiting::{Soon, before};
 use ottla_wire::fetch_response::{
@@ -27,7 +28,7 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, Late, millis};
 use crate::quorum::{Sender, refusal};
 use crate::response::Encoded;
-use crate::topics;
+use crate::{throttle, topics};
 
 /// From this version on consumers read from followers, too.
 const ANY_REPLICA: i16 = 11;
@@ -35,6 +36,8 @@ const ANY_REPLICA: i16 = 11;
 const LEADERS: i16 = 12;
 /// From this version on topics are named by their ids.
 const BY_ID: i16 = 13;
+/// From this version on a follower sends its broker epoch with its id.
+const REPLICA_STATE: i16 = 15;
 /// From this version on answers say where leaders are reached.
 const ENDPOINTS: i16 = 16;
 
@@ -83,7 +86,7 @@ pub(crate) fn handle<F: Files>(
     let progress = fetch.read(apis, context, &mut session);
     let waits = !fetch.wait_max.is_zero() || progress.is_reading;
     if session.is_empty() || fetch.has_enough(progress) || !waits {
-        let reply = answer(context, session.id, session.answer(&apis.node.replicas), None)?;
+        let reply = fetch.reply(apis, context, &mut session, progress)?;
         return Ok(Soon::Now(Answer::Reply(reply)));
     }
     let (apis, late, began) = (Arc::clone(apis), Late::of(context), context.now.instant);
@@ -101,19 +104,27 @@ pub(crate) fn handle<F: Files>(
             is_reading = progress.is_reading && progress.bytes == 0;
             let now = context.now.instant;
             if fetch.has_enough(progress) || patience <= now || (!is_reading && (is_late || deadline <= now)) {
-                let reply = answer(&context, session.id, session.answer(&apis.node.replicas), None);
+                let reply = fetch.reply(&apis, &context, &mut session, progress);
                 return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);
             }
         }
     })))
 }
 
+/// Returns the node that fetches; negative for a consumer.
+pub(crate) fn replica_id(version: i16, request: &FetchRequest<'_>) -> i32 {
+    if REPLICA_STATE <= version { request.replica_state.replica_id } else { request.replica_id }
+}
+
 impl Fetch {
     fn of(context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
-        let says_epoch = 15 <= context.version();
-        let replica = if says_epoch { request.replica_state.replica_id } else { request.replica_id };
+        let says_epoch = REPLICA_STATE <= context.version();
+        let replica = replica_id(context.version(), request);
         let bytes_max = u32::try_from(request.max_bytes).unwrap_or(0);
         let bytes_max = bytes_max.min(context.view.config.network.fetch_bytes_max);
+        // An answer larger than the quota's burst would be withheld every time.
+        let quota = (replica < 0).then(|| context.quota(Kind::Fetch)).flatten();
+        let bytes_max = quota.map_or(bytes_max, |quota| bytes_max.min(quota.burst() as u32));
         // A follower that is not registered sends -1, which is no broker's epoch.
         let epoch = says_epoch.then_some(BrokerEpoch(request.replica_state.replica_epoch));
         let follower = (0 <= replica).then_some(Follower { node: NodeId(replica), epoch });
@@ -146,6 +157,30 @@ impl Fetch {
         let resolve = |place: &Place| self.resolve(context, place);
         let near = self.near(context);
         session.read(&apis.node.replicas, context.view.image.end, self.limits, &near, resolve)
+    }
+
+    /// Answers with what was read. A consumer over a quota gets only its throttle time, and asks for the same records again.
+    fn reply<F: Files>(
+        &self,
+        apis: &Apis<F>,
+        context: &Context<'_>,
+        session: &mut BorrowedSession<F>,
+        progress: Progress,
+    ) -> Result<Reply<DescriptorOf<F>>, Failure> {
+        if self.is_follower() {
+            return answer(context, session.id, session.answer(&apis.node.replicas), None);
+        }
+        if let Err(throttle_ms) = throttle::admit_fetch(context, progress.bytes) {
+            session.withhold();
+            let context = Context { head: context.head.throttled(throttle_ms), ..*context };
+            return answer::<F>(&context, session.id, Vec::new(), None);
+        }
+        let reply = answer(context, session.id, session.answer(&apis.node.replicas), None)?;
+        if let Some(quota) = context.quota(Kind::Fetch) {
+            // What surrounds the records counts too.
+            quota.add(reply.bytes.len() as f64, context.now.instant);
+        }
+        Ok(reply)
     }
 
     /// The brokers in the rack of a consumer that should read there.

@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
+use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_metadata::image::{Partition, Topic};
@@ -27,7 +28,7 @@ const CREATED_MAX: usize = 1000;
 type Missing = Vec<CreatableTopic<'static>>;
 
 pub(crate) fn handle<'a, F: Files>(
-    apis: &Apis<F>,
+    apis: &Arc<Apis<F>>,
     context: &Context<'a>,
     request: &MetadataRequest<'a>,
     budget: &mut Budget,
@@ -98,7 +99,7 @@ pub(crate) fn handle<'a, F: Files>(
         error_code: ErrorCode::None.code(),
     };
     let encoded = context.head.encode(&answer)?;
-    auto_create::create_soon(&apis.node, missing);
+    auto_create::create_for_client(apis, context, missing)?;
     Ok(now::<F>(encoded))
 }
 

@@ -23,7 +23,8 @@ use crate::{
     create_partitions, create_topics, delegation_tokens, delete_records, delete_topics, describe_cluster,
     describe_log_dirs, describe_producers, describe_quorum, describe_topic_partitions, elect_leaders, envelope, fetch,
     find_coordinator, group, init_producer_id, list_offsets, list_partition_reassignments, metadata,
-    offset_for_leader_epoch, produce, quorum, registration, sasl, scram_credentials, unregister, update_features,
+    offset_for_leader_epoch, produce, quorum, quotas, registration, sasl, scram_credentials, unregister,
+    update_features,
 };
 
 /// A request's body, and the memory that reading it may take.
@@ -71,12 +72,11 @@ pub(crate) fn receive<'a>(
         // A reader only ever borrows.
         Some(Cow::Owned(_)) | None => None,
     };
-    let throttle_ms = view.quotas.charge(now, peer, client_id, api, frame.len());
     let answers_any_version = api == ApiKey::ApiVersions;
     if !is_served(api, peer.listener.role) || !(answers_any_version || is_version_served(api, version)) {
         return Err(Close::Unserved { key: api.key(), version });
     }
-    let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms };
+    let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms: view.throttle_ms_min };
     Ok((Context { now, head, peer, client_id, view, inquiry: None }, Body::new(frame, reader.position())))
 }
 
@@ -101,6 +101,7 @@ pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, m
         ApiKey::DescribeConfigs => configs::describe::handle(context, &read(context, reader)?, budget),
         ApiKey::ListConfigResources => configs::list::handle(context, &read(context, reader)?, budget),
         ApiKey::DescribeUserScramCredentials => scram_credentials::describe(context, &read(context, reader)?, budget),
+        ApiKey::DescribeClientQuotas => quotas::describe(context, &read(context, reader)?),
         ApiKey::DescribeDelegationToken => delegation_tokens::describe(context, &read(context, reader)?, budget),
         ApiKey::SaslHandshake => sasl::handshake_is_over(context, &read(context, reader)?),
         ApiKey::SaslAuthenticate => sasl::login_is_over(context, &read(context, reader)?),
@@ -171,6 +172,7 @@ pub(crate) fn decide<'a, F: Files>(
         ApiKey::IncrementalAlterConfigs => {
             configs::alter::handle_incremental(controller, context, &read(context, reader)?, budget)
         }
+        ApiKey::AlterClientQuotas => quotas::alter(controller, context, &read(context, reader)?, budget),
         ApiKey::UpdateFeatures => update_features::handle(controller, context, &read(context, reader)?, budget),
         ApiKey::AlterUserScramCredentials => {
             scram_credentials::alter(controller, context, &read(context, reader)?, budget)

@@ -14,7 +14,7 @@ pub(crate) struct Head {
     pub(crate) version: i16,
     /// The client's number of the request.
     pub(crate) correlation_id: i32,
-    /// What the quota hook said: told in the answer, and kept by not reading from the connection for so long.
+    /// The throttle time: sent in the answer, and enforced by not reading from the connection for so long.
     pub(crate) throttle_ms: u32,
 }
 
@@ -33,6 +33,11 @@ impl Head {
     /// `throttle_time_ms` as answers carry it.
     pub(crate) fn throttle(&self) -> i32 {
         i32::try_from(self.throttle_ms).unwrap_or(i32::MAX)
+    }
+
+    /// Returns the head with at least this throttle time. Of several quotas, the one that is exceeded most decides.
+    pub(crate) fn throttled(self, throttle_ms: u32) -> Head {
+        Head { throttle_ms: self.throttle_ms.max(throttle_ms), ..self }
     }
 
     /// Encodes the answer.

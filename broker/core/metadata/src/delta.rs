@@ -26,8 +26,8 @@ pub struct Delta {
     pub brokers: Vec<NodeId>,
     /// Whether any feature's level changed.
     pub features: bool,
-    /// Whether any stored but unenforced records (quotas) changed.
-    pub kept: bool,
+    /// Whether any client quota changed.
+    pub quotas: bool,
 }
 
 /// One partition that changed.
@@ -55,7 +55,7 @@ impl Delta {
     pub fn between(before: &Image, now: &Image) -> Delta {
         let mut delta = Delta {
             features: !same(&before.features, &now.features),
-            kept: !same(&before.kept, &now.kept),
+            quotas: !same(&before.quotas, &now.quotas),
             ..Delta::default()
         };
         for (_, then, topic) in now.topics.differing(&before.topics) {
@@ -171,7 +171,7 @@ mod tests {
         assert_eq!(delta.partitions.len(), 1);
         assert!(delta.partitions[0].leader_changed());
         assert_eq!(delta.configs, [Resource::topic("again"), Resource::topic("kept")]);
-        assert_eq!((delta.brokers, delta.features, delta.kept), (vec![NodeId(4)], true, false));
+        assert_eq!((delta.brokers, delta.features, delta.quotas), (vec![NodeId(4)], true, false));
     }
 
     #[test]

@@ -16,6 +16,7 @@ use ottla_wire::{
 };
 
 use crate::image::features::{KRAFT_VERSION, METADATA_VERSION};
+use crate::image::quotas::replay_quota;
 use crate::image::{
     Account, Broker, Controller, Image, MetadataVersion, Partition, Resource, ResourceType, Token, access_rules,
 };
@@ -179,7 +180,7 @@ fn apply(image: &mut Image, offset: Offset, record: &MetadataRecord<'_>) -> Resu
             Ok(())
         }
         MetadataRecord::ClientQuota(record) => {
-            Arc::make_mut(&mut image.kept).keep_quota(record);
+            replay_quota(Arc::make_mut(&mut image.quotas), record);
             Ok(())
         }
         MetadataRecord::DelegationToken(record) => {

@@ -15,6 +15,7 @@ use ottla_wire::{
 use crate::decide::Record;
 use crate::image::credentials::credential_record;
 use crate::image::features::METADATA_VERSION;
+use crate::image::quotas::quota_records;
 use crate::image::{Configs, Image, Resource, access_rules};
 use crate::log::{Control, LogError, options, push_control, read_controls, replay_records};
 use crate::replay::Metadata;
@@ -202,7 +203,7 @@ pub fn image_records(image: &Image) -> impl Iterator<Item = Record> {
         .chain(controllers)
         .chain(topics)
         .chain(configs)
-        .chain(image.kept.quota_records().map(Record::from))
+        .chain(quota_records(&image.quotas).map(Record::from))
         .chain(producer_ids)
         .chain(access_rules)
         .chain(credentials)

@@ -15,6 +15,7 @@ use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
 use ottla_waiting::{Disks, Runtime, Work, before};
 
 use crate::broker::{Broker, Life, Parts, Stage};
+use crate::client_usage::ClientUsage;
 use crate::controller::{ActiveController, Controller, ControllerSetup, ControllerThread, METADATA_DISK, Term};
 use crate::coordinator::Coordinators;
 use crate::directories::{FoundDirectory, open_directories};
@@ -297,6 +298,7 @@ fn assemble<F: Files>(
         groups: Arc::clone(&groups),
     });
     Ok(Arc::new(Node {
+        usage: ClientUsage::new(&broker.config.load()),
         broker: Arc::new(broker),
         controller,
         replicas,

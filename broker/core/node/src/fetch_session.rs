@@ -276,6 +276,15 @@ impl<F: Files> Session<F> {
         progress
     }
 
+    /// Drops what was read instead of answering with it. The next read finds it again.
+    pub(crate) fn withhold(&mut self) {
+        for (key, position) in &mut self.positions {
+            if position.found.take().is_some() && !std::mem::replace(&mut position.is_queued, true) {
+                self.to_read.push_back(*key);
+            }
+        }
+    }
+
     /// The answer: all partitions, or only those that have news. The client knows it from then on.
     pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
         let mut answers = Vec::new();

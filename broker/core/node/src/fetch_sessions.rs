@@ -94,6 +94,16 @@ impl<F: Files> BorrowedSession<F> {
         self.session.changed()
     }
 
+    /// Gives up what was read, because the client is throttled. A session that this request would have begun ends: its client
+    /// never gets the first, full answer.
+    pub fn withhold(&mut self) {
+        self.session.withhold();
+        if !self.is_incremental {
+            let id = std::mem::take(&mut self.id);
+            drop(self.sessions.table.with(|table| table.end(id)));
+        }
+    }
+
     /// The answer: all partitions, or in a session that goes on those with news. The client knows it from then on.
     pub fn answer(&mut self, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
         self.session.answer(self.is_incremental, replicas)

@@ -10,12 +10,13 @@
 //! data path, `copy` and `in_sync` between brokers; [`coordinator`] the groups; [`broker`] with `follow` and `reconfigure` this broker and the metadata that
 //! it knows, `producer_ids` what it gives out, `assign` where its replicas lie; [`controller`] with `metadata_log` and `snapshot` who decides; `upkeep`
 //! the work that nobody waits for, `directory_health` and `offline` the disks that fail and `backlog` what waits for slow ones;
-//! [`measure`] what can be seen from outside; `due` the times and `ranks` the order of locks, which the parts share.
+//! [`client_usage`] what clients have used of their quotas; [`measure`] what can be seen from outside; `due` the times and `ranks` the order of locks, which the parts share.
 
 mod assign;
 pub mod backlog;
 pub mod boot;
 pub mod broker;
+pub mod client_usage;
 pub mod controller;
 pub mod coordinator;
 mod copy;

@@ -15,6 +15,7 @@ use ottla_waiting::Runtime;
 use ottla_wire::{ErrorCode, Message};
 
 use crate::broker::{Broker, Stage};
+use crate::client_usage::ClientUsage;
 use crate::controller::{Controller, ControllerThread, Replied, Saw};
 use crate::coordinator::Coordinators;
 use crate::fetch_sessions::FetchSessions;
@@ -34,6 +35,8 @@ pub struct Node<F: Files> {
     /// The fetch sessions of clients.
     pub fetch_sessions: Arc<FetchSessions<F>>,
     pub(crate) producer_ids: ProducerIds,
+    /// What clients have used of their quotas.
+    pub usage: ClientUsage,
     pub(crate) volumes: Option<Volumes>,
     pub(crate) requests: AtomicU64,
 }

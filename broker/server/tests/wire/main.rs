@@ -4,6 +4,7 @@
 
 mod logins;
 mod policy;
+mod quotas;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

@@ -13,6 +13,7 @@ mod history;
 mod mutants;
 mod nearest;
 mod quorum;
+mod quotas;
 mod scenarios;
 mod throttle;
 mod trouble;

@@ -77,7 +77,7 @@ fn forward<'m, F: Files>(
     let forwarded = envelope::forward(apis, context, &frame, begin);
     Ok(Soon::Later(Box::pin(async move {
         match forwarded.get().await {
-            Answer::Reply(reply) => together(head, &reply.bytes[4..], answered)
+            Answer::Reply(reply) => together(head.throttled(reply.mute_ms), &reply.bytes[4..], answered)
                 .map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),
             other => other,
         }

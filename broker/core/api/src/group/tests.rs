@@ -19,7 +19,7 @@ use super::*;
 use crate::authorizer::{Asker, Grounds, Verdict};
 use crate::context::View;
 use crate::response::Head;
-use crate::{Authorizer, FixedLoggers, Listener, ListenerRole, NoAudit, NoQuotas, Peer, StandardAuthorizer};
+use crate::{Authorizer, FixedLoggers, Listener, ListenerRole, NoAudit, Peer, StandardAuthorizer};
 
 /// Nobody may do anything.
 struct AllowNothing;
@@ -44,7 +44,8 @@ fn with_context<T>(api: ApiKey, version: i16, authorizer: &dyn Authorizer, act: 
         config: &config,
         authorizer,
         audit: &NoAudit,
-        quotas: &NoQuotas,
+        usage: &ottla_node::client_usage::ClientUsage::new(&config),
+        throttle_ms_min: 0,
         loggers: &FixedLoggers,
         reports: None,
         cluster_id: "c",

@@ -12,6 +12,7 @@ mod disk;
 mod large;
 mod late;
 mod nearest;
+mod quotas;
 mod reassignments;
 mod relocations;
 mod requests;

@@ -105,6 +105,8 @@ const ROWS: &[Row] = &[
     row("AlterConfigs of a topic", alter_topic, &["AlterConfigs Topic"], "NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
     row("IncrementalAlterConfigs of a broker", alter_broker, &["AlterConfigs Cluster"], "NONE", &[CLUSTER]),
     row("ListConfigResources", config_resources, &["DescribeConfigs Cluster"], "NONE", &[CLUSTER]),
+    row("DescribeClientQuotas", describe_quotas, &["DescribeConfigs Cluster"], "NONE", &[CLUSTER]),
+    row("AlterClientQuotas", alter_quotas, &["AlterConfigs Cluster"], "NONE", &[CLUSTER]),
     row("DescribeLogDirs", log_dirs, &["Describe Cluster"], "NONE NONE", &[CLUSTER]),
     row("AlterReplicaLogDirs", alter_log_dirs, &["Alter Cluster"], "LOG_DIR_NOT_FOUND", &[CLUSTER]),
     row("ElectLeaders", elect, &["Alter Cluster"], "NONE ELECTION_NOT_NEEDED", &["CLUSTER_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED"]),

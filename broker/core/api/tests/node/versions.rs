@@ -118,6 +118,7 @@ impl Law {
         configs(self);
         moves(self);
         users::users(self);
+        users::quotas(self);
         users::tokens(self);
         let listener = Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller };
         self.world.peer.listener = Arc::new(listener);
@@ -275,6 +276,8 @@ const RIGHTS: &[(&str, &[&str])] = &[
     ("RenewDelegationToken", &[]),
     ("ExpireDelegationToken", &[]),
     ("DescribeDelegationToken", &["Describe token"]),
+    ("DescribeClientQuotas", &["DescribeConfigs cluster"]),
+    ("AlterClientQuotas", &["AlterConfigs cluster"]),
     ("SaslHandshake", &[]),
     ("SaslAuthenticate", &[]),
     ("DescribeUserScramCredentials", &["Describe cluster"]),

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_api::{
-    Answer, Apis, Authorizer, Close, DescriptorOf, FixedLoggers, Hooks, Listener, ListenerRole, Loggers, Peer, Quotas,
-    Reply, StandardAuthorizer,
+    Answer, Apis, Authorizer, Close, DescriptorOf, FixedLoggers, Hooks, Listener, ListenerRole, Loggers, Peer, Reply,
+    StandardAuthorizer,
 };
 use ottla_commit_log::Descriptor;
 use ottla_config::{BrokerConfig, Properties};
@@ -34,6 +34,8 @@ pub(crate) struct World {
     pub(crate) runtime: Simulated,
     pub(crate) now: Now,
     pub(crate) peer: Peer,
+    /// How long the last answer mutes its connection.
+    pub(crate) mute_ms: u32,
     waiting: Vec<Option<Outcome<Answer<DescriptorOf<Disk>>>>>,
 }
 
@@ -107,17 +109,8 @@ impl Starting {
     }
 }
 
-/// What the quota hook says of every request; every answer must carry it.
+/// The least throttle time; every answer must carry it.
 pub(crate) const HELD_MS: u32 = 7;
-
-/// Holds every client back.
-pub(crate) struct EverybodyWaits;
-
-impl Quotas for EverybodyWaits {
-    fn charge(&self, _: Now, _: &Peer, _: Option<&str>, _: ApiKey, _: usize) -> u32 {
-        HELD_MS
-    }
-}
 
 impl Drop for World {
     fn drop(&mut self) {
@@ -165,11 +158,9 @@ impl World {
         runtime.run();
         let listener = Listener { name: "PLAINTEXT".to_owned(), role: ListenerRole::Broker };
         let peer = Peer::new(Principal::anonymous(), ([127, 0, 0, 1], 40_000).into(), Arc::new(listener));
-        let apis = Apis::new(
-            Arc::clone(&node),
-            Hooks { authorizer, quotas: Box::new(EverybodyWaits), loggers, ..Hooks::default() },
-        );
-        World { apis, node, now: runtime.now(), runtime, peer, waiting: Vec::new() }
+        let apis =
+            Apis::new(Arc::clone(&node), Hooks { authorizer, throttle_ms_min: HELD_MS, loggers, ..Hooks::default() });
+        World { apis, node, now: runtime.now(), runtime, peer, mute_ms: 0, waiting: Vec::new() }
     }
 
     pub(crate) fn send<'a, M: Message<'a>>(&mut self, request: &M, version: i16) -> Came {
@@ -181,7 +172,7 @@ impl World {
         match self.apis.handle(self.now, &self.peer, frame) {
             Soon::Now(answer) => {
                 self.runtime.run(); // what the request left to be done
-                came(answer)
+                self.came(answer)
             }
             Soon::Later(answer) => {
                 let token = Token(self.waiting.len());
@@ -196,7 +187,18 @@ impl World {
         self.runtime.run();
         let answer = self.waiting[token.0].as_ref()?.take()?;
         self.waiting[token.0] = None;
-        Some(came(answer))
+        Some(self.came(answer))
+    }
+
+    fn came(&mut self, answer: Answer<DescriptorOf<Disk>>) -> Came {
+        let (came, mute_ms) = match answer {
+            Answer::Reply(reply) => (Came::Reply(whole(&reply)), reply.mute_ms),
+            Answer::Silent { mute_ms } => (Came::Silent, mute_ms),
+            Answer::Close(close) => return Came::Close(close),
+        };
+        assert!(HELD_MS <= mute_ms, "no answer is a way around a quota");
+        self.mute_ms = mute_ms;
+        came
     }
 
     /// The late reply to a request, if it has come.
@@ -307,19 +309,8 @@ pub(crate) fn produced(bytes: &[u8]) -> (ErrorCode, i64) {
     (ErrorCode::from_code(partition.error_code), partition.base_offset)
 }
 
-fn came(answer: Answer<DescriptorOf<Disk>>) -> Came {
-    match answer {
-        Answer::Reply(reply) => Came::Reply(whole(&reply)),
-        Answer::Silent { mute_ms } => {
-            assert_eq!(mute_ms, HELD_MS, "no answer is no way around a quota");
-            Came::Silent
-        }
-        Answer::Close(close) => Came::Close(close),
-    }
-}
-
 pub(crate) fn whole(reply: &Reply<DescriptorOf<Disk>>) -> Vec<u8> {
-    assert_eq!(reply.mute_ms, HELD_MS, "the client is held back after every answer");
+    assert!(HELD_MS <= reply.mute_ms, "the client is held back after every answer");
     let mut bytes = Vec::new();
     let mut sent = 0;
     for splice in &reply.splices {

@@ -16,24 +16,24 @@ pub(super) const BROKER: &[Key] = &[
         .doc("How long each of these windows is."),
     unset("client.quota.callback.class", Kind::Class)
         .low()
-        .not_yet("quotas")
+        .no_effect("quotas are those that administrators set, there is no Java here to load a class in")
         .doc("A class that decides which quota holds for a client."),
     int("controller.quota.window.num", "11")
         .at_least(1)
         .low()
-        .not_yet("quotas")
+        .by("quotas")
         .doc("How many windows are kept in which changes of topics are measured."),
     int("controller.quota.window.size.seconds", "1")
         .at_least(1)
         .low()
-        .not_yet("quotas")
+        .by("quotas")
         .doc("How long each of these windows is."),
     int("quota.window.num", "11")
         .at_least(1)
         .low()
-        .not_yet("quotas")
+        .by("quotas")
         .doc("How many windows are kept in which clients' bytes and request times are measured."),
-    int("quota.window.size.seconds", "1").at_least(1).low().not_yet("quotas").doc("How long each of these windows is."),
+    int("quota.window.size.seconds", "1").at_least(1).low().by("quotas").doc("How long each of these windows is."),
     int("replication.quota.window.num", "11")
         .at_least(1)
         .low()

@@ -8,7 +8,7 @@ use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 
 use super::create_topics::{check_assignment, duplicate, new_partition, nobody_active, usable_brokers};
 use super::place::{Random, place};
-use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
+use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 
 /// Adds partitions, or with `validate_only` says whether they could be; the reply says it of each topic in turn.
 pub fn decide_create_partitions(
@@ -16,6 +16,7 @@ pub fn decide_create_partitions(
     topics: &[CreatePartitionsTopic<'_>],
     validate_only: bool,
     random: &mut Random<'_>,
+    admit: &mut Admit<'_>,
 ) -> Outcome<Vec<Result<(), Refusal>>> {
     let added = |topic: &CreatePartitionsTopic<'_>| {
         let known = context.image.topics.by_text(&topic.name)?;
@@ -30,7 +31,7 @@ pub fn decide_create_partitions(
     let mut named = BTreeSet::new();
     for topic in topics {
         let made = match named.insert(&*topic.name) {
-            true => create_partitions(context, topic, random),
+            true => create_partitions(context, topic, random, admit),
             false => Err(duplicate()),
         };
         replies.push(made.map(|made| records.extend(made)));
@@ -45,6 +46,7 @@ fn create_partitions(
     context: Context<'_>,
     request: &CreatePartitionsTopic<'_>,
     random: &mut Random<'_>,
+    admit: &mut Admit<'_>,
 ) -> Result<Vec<Record>, Refusal> {
     let topic = context.image.topics.by_text(&request.name);
     let topic = topic.ok_or_else(|| Refusal::silent(ErrorCode::UnknownTopicOrPartition))?;
@@ -70,6 +72,7 @@ fn create_partitions(
         );
         return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
     }
+    admit(added)?;
     let factor = topic.replication_factor();
     let replicas: Vec<Vec<NodeId>> = match &request.assignments {
         Some(named) => named.iter().map(|assignment| assignment.broker_ids.iter().map(NodeId).collect()).collect(),

@@ -11,7 +11,7 @@ use ottla_wire::{ErrorCode, TopicRecord};
 use super::configs::{ConfigChange, alter_new_topic};
 use super::effective::effective;
 use super::place::{Random, UsableBroker, place};
-use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
+use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 use crate::image::{Partition, Resource, Settings};
 
 /// Creates topics, or with `validate_only` says what would happen. The topics are those that the client may create, none
@@ -22,8 +22,9 @@ pub fn decide_create_topics(
     validate_only: bool,
     may_describe: &dyn Fn(&str) -> bool,
     random: &mut Random<'_>,
+    admit: &mut Admit<'_>,
 ) -> Outcome<Vec<CreatableTopicResult<'static>>> {
-    outcome(create_topics(context, topics, validate_only, may_describe, random))
+    outcome(create_topics(context, topics, validate_only, may_describe, random, admit))
 }
 
 fn create_topics(
@@ -32,6 +33,7 @@ fn create_topics(
     validate_only: bool,
     may_describe: &dyn Fn(&str) -> bool,
     random: &mut Random<'_>,
+    admit: &mut Admit<'_>,
 ) -> Result<(Vec<Record>, Vec<CreatableTopicResult<'static>>), Refusal> {
     check_partition_total(context, topics)?;
     let mut records = Vec::new();
@@ -40,7 +42,7 @@ fn create_topics(
     let mut named = BTreeSet::new();
     for topic in topics {
         let made = match named.insert(&*topic.name) {
-            true => create_topic(context, topic, may_describe(&topic.name), random, &mut ids),
+            true => create_topic(context, topic, may_describe(&topic.name), random, admit, &mut ids),
             false => Err(duplicate()),
         };
         match made {
@@ -78,6 +80,7 @@ fn create_topic(
     topic: &CreatableTopic<'_>,
     may_describe: bool,
     random: &mut Random<'_>,
+    admit: &mut Admit<'_>,
     ids: &mut BTreeSet<Uuid>,
 ) -> Result<(Vec<Record>, CreatableTopicResult<'static>), Refusal> {
     let name = check_name(context, &topic.name)?;
@@ -86,6 +89,7 @@ fn create_topic(
     let config_records = alter_new_topic(context, &Resource::topic(name.as_str()), &changes)?;
     let partitions =
         if topic.assignments.is_empty() { placed(context, topic, random)? } else { assigned(context, topic)? };
+    admit(partitions.len())?;
     let id = draw_id(context, random, ids);
     let result = answer(context, &name, id, &partitions, may_describe.then_some(&settings));
     let mut records: Vec<Record> = vec![TopicRecord { name: name.as_str().to_owned().into(), topic_id: id }.into()];

@@ -5,11 +5,15 @@ use std::collections::BTreeSet;
 use ottla_vocabulary::TopicId;
 use ottla_wire::{ErrorCode, RemoveTopicRecord};
 
-use super::{Context, Outcome, Record, Refusal, outcome};
+use super::{Admit, Context, Outcome, Record, Refusal, outcome};
 
 /// Deletes topics; the reply says of each in turn whether it is gone. The whole request is refused where deletion is
 /// switched off.
-pub fn decide_delete_topics(context: Context<'_>, ids: &[TopicId]) -> Outcome<Vec<Result<(), Refusal>>> {
+pub fn decide_delete_topics(
+    context: Context<'_>,
+    ids: &[TopicId],
+    admit: &mut Admit<'_>,
+) -> Outcome<Vec<Result<(), Refusal>>> {
     if !context.config.topics.deletion {
         return outcome(Err(Refusal::of(ErrorCode::TopicDeletionDisabled)));
     }
@@ -17,11 +21,13 @@ pub fn decide_delete_topics(context: Context<'_>, ids: &[TopicId]) -> Outcome<Ve
     let mut replies = Vec::with_capacity(ids.len());
     let mut named = BTreeSet::new();
     for id in ids {
-        let known = context.image.topics.get(*id).is_some() && named.insert(*id);
-        if known {
+        let topic = context.image.topics.get(*id).filter(|_| named.insert(*id));
+        let topic = topic.ok_or_else(|| Refusal::of(ErrorCode::UnknownTopicId));
+        let reply = topic.and_then(|topic| admit(topic.partitions.len()));
+        if reply.is_ok() {
             records.push(RemoveTopicRecord { topic_id: id.0 }.into());
         }
-        replies.push(if known { Ok(()) } else { Err(Refusal::of(ErrorCode::UnknownTopicId)) });
+        replies.push(reply);
     }
     outcome(Ok((records, replies)))
 }

@@ -22,6 +22,7 @@ pub mod heartbeat;
 pub mod leadership;
 pub mod place;
 pub mod producer_ids;
+pub mod quotas;
 pub mod reassign;
 pub mod register;
 pub mod scram;
@@ -43,6 +44,9 @@ pub type Record = MetadataRecord<'static>;
 pub type Decision<Reply> = ottla_replicated::Decision<Record, Reply>;
 /// Records and a reply, or Kafka's refusal. A refusal too may have seen what is not committed, and waits like a reply.
 pub type Outcome<Reply> = Decision<Result<Reply, Refusal>>;
+
+/// Charges the partitions that a topic gains or loses to the client's mutation quota, which may refuse them.
+pub type Admit<'a> = dyn FnMut(usize) -> Result<(), Refusal> + 'a;
 
 /// What every decision looks at.
 #[derive(Clone, Copy, Debug)]

@@ -8,21 +8,21 @@ pub mod cluster;
 pub mod configs;
 pub mod credentials;
 pub mod features;
-pub mod kept;
 pub mod partition;
+pub(crate) mod quotas;
 pub mod tokens;
 pub mod topics;
 
 use std::sync::Arc;
 
 use ottla_authorization::Rules;
+use ottla_quotas::Quotas;
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId};
 
 pub use cluster::{Broker, Cluster, Controller, Endpoint, LevelRange};
 pub use configs::{Configs, Resource, ResourceType, Settings};
 pub use credentials::{Account, Credentials};
 pub use features::{Features, MetadataVersion};
-pub use kept::Kept;
 pub use partition::{LeaderRecovery, Partition, directory};
 pub use tokens::{Token, Tokens};
 pub use topics::{Topic, Topics};
@@ -50,8 +50,8 @@ pub struct Image {
     pub credentials: Credentials,
     /// Delegation tokens.
     pub tokens: Tokens,
-    /// What is kept for its records alone.
-    pub kept: Arc<Kept>,
+    /// Client quotas.
+    pub quotas: Arc<Quotas>,
 }
 
 impl Default for Image {
@@ -67,7 +67,7 @@ impl Default for Image {
             access_rules: Arc::default(),
             credentials: Credentials::default(),
             tokens: Tokens::default(),
-            kept: Arc::default(),
+            quotas: Arc::default(),
         }
     }
 }

@@ -108,7 +108,7 @@ fn a_log_and_snapshots_of_apache_kafka_are_read_as_kafka_reads_them() {
     assert_eq!(image.features.level("transaction.version"), 2, "levels that we do not serve are kept");
     assert_eq!(image.features.level("eligible.leader.replicas.version"), 1);
     assert_eq!(image.access_rules.len(), 1);
-    assert_eq!(image.kept.quotas.len(), 2, "what is not served yet is kept");
+    assert_eq!(image.quotas.iter().count(), 2);
     assert_eq!(image.credentials.sorted().len(), 1);
     assert!(image.next_producer_id.is_some());
 
@@ -299,8 +299,10 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
     };
     let create = |ours: &mut Controller, name, partitions| {
         let topics = [topic(name, partitions)];
-        ours.decide(|context, random| create_topics::decide_create_topics(context, &topics, false, &|_| true, random))
-            .unwrap()
+        ours.decide(|context, random| {
+            create_topics::decide_create_topics(context, &topics, false, &|_| true, random, &mut |_| Ok(()))
+        })
+        .unwrap()
     };
     create(&mut ours, "before", 2);
     let change = [(Resource::all_brokers(), vec![configs::ConfigChange::set("log.retention.ms", "999")])];

@@ -406,7 +406,14 @@ impl Controller {
             |context, _, dice| {
                 let mut random = || next(dice);
                 let topics = if command.has("twice") { vec![topic.clone(), topic] } else { vec![topic] };
-                create_topics::decide_create_topics(context, &topics, validate, &|_| shown, &mut random)
+                create_topics::decide_create_topics(
+                    context,
+                    &topics,
+                    validate,
+                    &|_| shown,
+                    &mut random,
+                    &mut |_| Ok(()),
+                )
             },
             |results| results.iter().flat_map(show::created).collect(),
         )
@@ -422,7 +429,13 @@ impl Controller {
         let validate = command.has("validate");
         self.act(
             |context, _, dice| {
-                create_partitions::decide_create_partitions(context, &[topic], validate, &mut || next(dice))
+                create_partitions::decide_create_partitions(
+                    context,
+                    &[topic],
+                    validate,
+                    &mut || next(dice),
+                    &mut |_| Ok(()),
+                )
             },
             |replies| show::each(&replies),
         )
@@ -431,7 +444,10 @@ impl Controller {
     fn delete_topic(&mut self, command: &Command<'_>) -> Vec<String> {
         let known = self.harness.state.image().topics.by_text(command.about).map(|topic| topic.id);
         let ids = [known.unwrap_or(ottla_vocabulary::TopicId(id(255)))];
-        self.act(|context, _, _| delete_topics::decide_delete_topics(context, &ids), |replies| show::each(&replies))
+        self.act(
+            |context, _, _| delete_topics::decide_delete_topics(context, &ids, &mut |_| Ok(())),
+            |replies| show::each(&replies),
+        )
     }
 
     fn alter(&mut self, command: &Command<'_>) -> Vec<String> {

@@ -6,7 +6,7 @@ use ottla_vocabulary::Principal;
 use ottla_wire::{FetchRequest, FetchResponse};
 
 use super::*;
-use crate::world::{EverybodyWaits, read, reply, values};
+use crate::world::{HELD_MS, read, reply, values};
 
 /// Has cached only the rulings on the topic `flights`, so requests that name two topics are decided in part.
 impl Policy for Exactly {
@@ -26,7 +26,7 @@ fn ruling(rights: &Exactly, action: &Action) -> Ruling {
 
 fn obeying(folder: &std::path::Path, rights: Exactly) -> World {
     let mut world = World::new(folder, CONFIG);
-    let hooks = Hooks { policy: Some(Arc::new(rights)), quotas: Box::new(EverybodyWaits), ..Hooks::default() };
+    let hooks = Hooks { policy: Some(Arc::new(rights)), throttle_ms_min: HELD_MS, ..Hooks::default() };
     world.apis = Apis::new(Arc::clone(&world.node), hooks);
     world.peer.principal = Principal::new("User", "alice");
     world

@@ -317,6 +317,15 @@ pub(super) fn config_resources(world: &mut World) -> String {
     codes_of!(world, ListConfigResourcesRequest::default(), ListConfigResourcesResponse, 1)
 }
 
+pub(super) fn describe_quotas(world: &mut World) -> String {
+    codes_of!(world, DescribeClientQuotasRequest::default(), DescribeClientQuotasResponse, 1)
+}
+
+pub(super) fn alter_quotas(world: &mut World) -> String {
+    let request = crate::quotas::alteration(&["user=bob producer_byte_rate=5"]);
+    codes_of!(world, request, AlterClientQuotasResponse, 1)
+}
+
 pub(super) fn log_dirs(world: &mut World) -> String {
     codes_of!(world, DescribeLogDirsRequest { topics: None }, DescribeLogDirsResponse, 4)
 }

@@ -1,4 +1,4 @@
-//! The law of versions for logins, SCRAM credentials and delegation tokens.
+//! The law of versions for logins, SCRAM credentials, quotas and delegation tokens.
 
 use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Principal, Secret};
@@ -27,6 +27,13 @@ pub(super) fn users(law: &mut Law) {
         let named = ["alice", "nobody", "twice", "twice"].map(|name| UserName { name: name.into() });
         [None, Some(named.to_vec().into())].map(|users| DescribeUserScramCredentialsRequest { users }).to_vec()
     });
+}
+
+pub(super) fn quotas(law: &mut Law) {
+    law.holds(is!(AlterClientQuotasResponse), |_, _| {
+        vec![crate::quotas::alteration(&["user=dave,client-id producer_byte_rate=5", "nobody=x y=1"])]
+    });
+    law.holds(is!(DescribeClientQuotasResponse), |_, _| ["", "nobody"].map(crate::quotas::filter).to_vec());
 }
 
 pub(super) fn tokens(law: &mut Law) {

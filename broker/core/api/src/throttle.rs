@@ -1,0 +1,131 @@
+//! Charges requests to their clients' quotas. The throttle time is sent in the response, and the shell mutes the connection for that
+//! long afterwards (KIP-219).
+//!
+//! Request time and produced bytes are charged here, around every API. `fetch` and the APIs that change topics charge their own
+//! quotas, because these decide what the response contains. See decision 0048.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_metadata::decide::Refusal;
+use ottla_node::client_usage::Quota;
+use ottla_quotas::Kind;
+use ottla_vocabulary::Instant;
+use ottla_waiting::Soon;
+use ottla_wire::{ApiKey, ErrorCode, FetchRequest, Message, Reader};
+
+use crate::answer::{Answer, DescriptorOf};
+use crate::apis::Apis;
+use crate::context::Context;
+use crate::request::Body;
+use crate::response::Head;
+use crate::{envelope, fetch, produce};
+
+impl<F: Files> Apis<F> {
+    /// Handles a request while some quota is set.
+    pub(crate) fn handle_throttled<'a>(
+        self: &Arc<Self>,
+        mut context: Context<'a>,
+        body: Body<'a>,
+    ) -> Soon<Answer<DescriptorOf<F>>> {
+        let arrival = context.now.instant;
+        if context.head.api == ApiKey::Produce
+            && let Some(quota) = context.quota(Kind::Produce)
+        {
+            context.head = context.head.throttled(quota.charge(body.frame.len() as f64, arrival));
+        }
+        let Some(quota) = context.quota(Kind::Request).filter(|_| !is_exempt(&context, &body)) else {
+            return self.dispatch(&context, body);
+        };
+        context.head = context.head.throttled(quota.charge(0.0, arrival));
+        let answer = self.dispatch(&context, body);
+        self.charge_time(quota, arrival);
+        let Soon::Later(mut answer) = answer else { return answer };
+        let (this, principal) = (Arc::clone(self), context.peer.principal.clone());
+        let client_id = context.client_id.unwrap_or_default().to_owned();
+        // Only the time in which the request runs counts, not the time in which it waits.
+        Soon::Later(Box::pin(poll_fn(move |task| {
+            let resumed = this.node.runtime().now().instant;
+            let polled = answer.as_mut().poll(task);
+            if let Some(quota) = this.node.usage.quota(&this.node.image(), Kind::Request, principal.name(), &client_id)
+            {
+                this.charge_time(quota, resumed);
+            }
+            polled
+        })))
+    }
+
+    /// Charges the time since `start`, in percent of a second.
+    fn charge_time(&self, quota: Quota<'_>, start: Instant) {
+        let now = self.node.runtime().now().instant;
+        quota.add(now.since(start).as_secs_f64() * 100.0, now);
+    }
+}
+
+/// Returns whether a request is free of the request quota: a produce without acknowledgement, as in Kafka, and whatever nodes ask
+/// each other. A default quota must not be able to stop replication or the quorum.
+fn is_exempt(context: &Context<'_>, body: &Body<'_>) -> bool {
+    match context.head.api {
+        api if context.is_at_controller() => !envelope::is_forwarded(api),
+        ApiKey::Produce => produce::expects_no_answer(body.frame),
+        _ if !context.is_between_nodes() => false,
+        ApiKey::WriteTxnMarkers => true,
+        // From this version on only brokers send it.
+        ApiKey::AddPartitionsToTxn => 4 <= context.version(),
+        ApiKey::Fetch => FetchRequest::read(&mut Reader::new(&body.frame[body.begin()..]), context.version())
+            .is_ok_and(|request| 0 <= fetch::replica_id(context.version(), &request)),
+        _ => false,
+    }
+}
+
+/// The controller mutation quota during one request (KIP-599).
+pub(crate) struct Mutations<'a> {
+    quota: Option<Quota<'a>>,
+    /// Whether the client knows THROTTLING_QUOTA_EXCEEDED. An older one gets what it asks for, and is muted afterwards.
+    is_strict: bool,
+    now: Instant,
+    head: Head,
+}
+
+impl<'a> Mutations<'a> {
+    /// `strict_since` is the version of the API that brought the error code.
+    pub(crate) fn of(context: &Context<'a>, strict_since: i16) -> Mutations<'a> {
+        Mutations {
+            quota: context.quota(Kind::Mutation),
+            is_strict: strict_since <= context.version(),
+            now: context.now.instant,
+            head: context.head,
+        }
+    }
+
+    /// Charges the partitions that one topic gains or loses.
+    pub(crate) fn admit(&mut self, partitions: usize) -> Result<(), Refusal> {
+        let Some(quota) = self.quota else { return Ok(()) };
+        if !self.is_strict {
+            self.head = self.head.throttled(quota.charge(partitions as f64, self.now));
+            return Ok(());
+        }
+        quota.admit(partitions as f64, self.now).map_err(|throttle_ms| {
+            self.head = self.head.throttled(throttle_ms);
+            Refusal::silent(ErrorCode::ThrottlingQuotaExceeded)
+        })
+    }
+
+    /// Returns the head of the response, with the throttle time so far.
+    pub(crate) fn head(&self) -> Head {
+        self.head
+    }
+}
+
+/// Charges the records of a consumer's fetch, unless the consumer is over its byte rate or its request quota.
+///
+/// # Errors
+/// The throttle time in milliseconds; the response must be empty then.
+pub(crate) fn admit_fetch(context: &Context<'_>, record_bytes: u64) -> Result<(), u32> {
+    let is_over_request_quota = context.view.throttle_ms_min < context.head.throttle_ms;
+    if is_over_request_quota {
+        return Err(context.head.throttle_ms);
+    }
+    context.quota(Kind::Fetch).map_or(Ok(()), |quota| quota.admit(record_bytes as f64, context.now.instant))
+}
