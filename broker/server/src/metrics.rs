@@ -7,6 +7,7 @@
 //! quorum has one voter: a dashboard without data says so, a constant 0 would look like a quorum that has stopped.
 
 mod quotas;
+mod telemetry;
 
 use std::fmt::{Display, Write};
 use std::sync::atomic::Ordering;
@@ -119,7 +120,9 @@ impl Open {
         let last = std::mem::replace(&mut *self.last.lock(), reading.clone());
         rates(page, &last, &reading);
         self.sockets(page, &measures);
-        quotas::tell(page, &self.shell.node.usage, self.shell.clocks.now().instant);
+        let (node, now) = (&self.shell.node, self.shell.clocks.now().instant);
+        quotas::tell(page, &node.usage, now);
+        telemetry::tell(page, node.telemetry(), now);
     }
 
     fn sockets(&self, page: &mut Page, measures: &Measures) {

@@ -83,6 +83,8 @@ responses! {
     OfListPartitionReassignments: ListPartitionReassignmentsResponse, OfUnregisterBroker: UnregisterBrokerResponse,
     OfUnregisterController: UnregisterControllerResponse,
     OfDescribeAcls: DescribeAclsResponse, OfCreateAcls: CreateAclsResponse, OfDeleteAcls: DeleteAclsResponse,
+    OfDescribeClientQuotas: DescribeClientQuotasResponse, OfAlterClientQuotas: AlterClientQuotasResponse,
+    OfGetTelemetrySubscriptions: GetTelemetrySubscriptionsResponse, OfPushTelemetry: PushTelemetryResponse,
     OfSaslHandshake: SaslHandshakeResponse, OfSaslAuthenticate: SaslAuthenticateResponse,
     OfAlterUserScramCredentials: AlterUserScramCredentialsResponse,
     OfDescribeUserScramCredentials: DescribeUserScramCredentialsResponse,
@@ -379,8 +381,16 @@ fn every_advertised_version_is_answered() {
     peer.every::<_, OfRenewDelegationToken>(|_| RenewDelegationTokenRequest::default());
     peer.every::<_, OfExpireDelegationToken>(|_| ExpireDelegationTokenRequest::default());
     peer.every::<_, OfDescribeDelegationToken>(|_| DescribeDelegationTokenRequest::default());
+    peer.every::<_, OfDescribeClientQuotas>(|_| DescribeClientQuotasRequest::default());
+    peer.every::<_, OfAlterClientQuotas>(|_| AlterClientQuotasRequest {
+        entries: vec![Default::default()].into(),
+        validate_only: false,
+    });
 
     if let Broker::Ottla(_) = &broker {
+        // Kafka advertises these only with a plug-in.
+        peer.every::<_, OfGetTelemetrySubscriptions>(|_| GetTelemetrySubscriptionsRequest::default());
+        peer.every::<_, OfPushTelemetry>(|_| PushTelemetryRequest::default());
         every_advertised_version_was_asked(&peer);
         let log = broker.log();
         let errors: Vec<&str> = log.lines().filter(|line| line.contains("ERROR")).collect();

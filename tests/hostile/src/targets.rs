@@ -8,6 +8,7 @@ mod records;
 mod requests;
 mod sasl;
 mod settings;
+mod telemetry;
 mod wire;
 
 /// Feeds one input to the decoders, and returns whether they accepted it. Panics when it finds a defect.
@@ -34,6 +35,7 @@ pub const TARGETS: &[Target] = &[
     login::TARGET,
     wire::TARGET,
     records::TARGET,
+    telemetry::TARGET,
     settings::TARGET,
     requests::TARGET,
 ];

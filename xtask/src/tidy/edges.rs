@@ -23,14 +23,19 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("waiting", &["vocabulary"]),
     ("authorization", &["vocabulary", "replicated"]),
     ("records", &["vocabulary", "wire", "config"]),
+    ("telemetry", &["vocabulary", "wire", "records", "config"]),
     ("commit-log", &["vocabulary", "wire", "records", "config"]),
-    ("metadata", &["vocabulary", "wire", "records", "config", "replicated", "authorization", "sasl", "quotas"]),
+    (
+        "metadata",
+        &["vocabulary", "wire", "records", "config", "replicated", "authorization", "sasl", "quotas", "telemetry"],
+    ),
     ("groups", &["vocabulary", "wire", "records", "config", "replicated"]),
     (
         "node",
         &[
             "vocabulary",
             "quotas",
+            "telemetry",
             "wire",
             "records",
             "config",
@@ -48,6 +53,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         &[
             "vocabulary",
             "quotas",
+            "telemetry",
             "wire",
             "records",
             "config",

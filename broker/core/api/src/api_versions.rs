@@ -26,6 +26,9 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>
     } else {
         None
     };
+    if 3 <= context.version() && refusal.is_none() {
+        context.peer.on_introduced(&request.client_software_name, &request.client_software_version);
+    }
     let answer = match refusal {
         Some(code) => ApiVersionsResponse {
             error_code: code.code(),

@@ -60,6 +60,7 @@ mod quotas;
 mod registration;
 pub mod sasl;
 mod scram_credentials;
+mod telemetry;
 mod unregister;
 mod update_features;
 

@@ -1,13 +1,16 @@
 //! Who is at the other end of a connection, and over which listener.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use ottla_authorization::policy::Caller;
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{NodeId, Principal, Secret};
 
 use crate::response::Head;
+
+/// How much is kept of the name and the version of a client's software. They arrive before the login.
+const SOFTWARE_CHARS_MAX: usize = 100;
 
 /// A party that sends requests.
 #[derive(Clone, Debug)]
@@ -22,12 +25,30 @@ pub struct Peer {
     pub proof: Proof,
     /// The node ids that its certificate names.
     pub node_ids: Arc<[NodeId]>,
+    /// The name and the version of its software, from its first ApiVersions request. The copies of a peer share them.
+    pub software: Arc<OnceLock<[String; 2]>>,
 }
 
 impl Peer {
     /// Returns a peer of which only the principal is known.
     pub fn new(principal: Principal, address: SocketAddr, listener: Arc<Listener>) -> Peer {
-        Peer { principal, address, listener, proof: Proof::Principal, node_ids: Arc::default() }
+        Peer {
+            principal,
+            address,
+            listener,
+            proof: Proof::Principal,
+            node_ids: Arc::default(),
+            software: Arc::default(),
+        }
+    }
+
+    /// Returns the name and the version of the peer's software; Kafka's `unknown` if it has not sent them.
+    pub(crate) fn software(&self) -> (&str, &str) {
+        self.software.get().map_or(("unknown", "unknown"), |[name, version]| (name, version))
+    }
+
+    pub(crate) fn on_introduced(&self, name: &str, version: &str) {
+        self.software.get_or_init(|| [name, version].map(|text| text.chars().take(SOFTWARE_CHARS_MAX).collect()));
     }
 
     /// Describes the peer and its request to a policy.

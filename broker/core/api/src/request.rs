@@ -23,7 +23,7 @@ use crate::{
     create_partitions, create_topics, delegation_tokens, delete_records, delete_topics, describe_cluster,
     describe_log_dirs, describe_producers, describe_quorum, describe_topic_partitions, elect_leaders, envelope, fetch,
     find_coordinator, group, init_producer_id, list_offsets, list_partition_reassignments, metadata,
-    offset_for_leader_epoch, produce, quorum, quotas, registration, sasl, scram_credentials, unregister,
+    offset_for_leader_epoch, produce, quorum, quotas, registration, sasl, scram_credentials, telemetry, unregister,
     update_features,
 };
 
@@ -131,6 +131,8 @@ fn ask<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<
             fetch::handle_metadata(apis, context, &read(context, reader)?, budget)
         }
         ApiKey::Fetch => fetch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::GetTelemetrySubscriptions => telemetry::subscribe(apis, context, &read(context, reader)?),
+        ApiKey::PushTelemetry => telemetry::push(apis, context, &read(context, reader)?),
         ApiKey::Envelope => envelope::handle(apis, context, &read(context, reader)?),
         ApiKey::ListOffsets => list_offsets::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DeleteRecords => delete_records::handle(apis, context, &read(context, reader)?, budget),

@@ -66,6 +66,8 @@ pub const SERVED: &[ApiKey] = &[
     ApiKey::UnregisterBroker,
     ApiKey::AllocateProducerIds,
     ApiKey::ControllerRegistration,
+    ApiKey::GetTelemetrySubscriptions,
+    ApiKey::PushTelemetry,
     ApiKey::AssignReplicasToDirs,
     ApiKey::ListConfigResources,
     ApiKey::DescribeTopicPartitions,

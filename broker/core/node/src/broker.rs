@@ -30,6 +30,7 @@ use crate::node::Identity;
 use crate::peers::{PeerAnswer, Peers, Unanswered};
 use crate::ranks;
 use crate::replicas::Replicas;
+use crate::telemetry::Telemetry;
 
 /// After a refusal the registration is tried again this much later.
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(200);
@@ -95,6 +96,7 @@ pub(crate) struct Broker<F: Files> {
     pub(crate) controller: Arc<ControllerThread<F>>,
     pub(crate) replicas: Arc<Replicas<F>>,
     pub(crate) groups: Arc<Coordinators<F>>,
+    pub(crate) telemetry: Telemetry,
     pub(crate) copying: Copying,
     pub(crate) assignments: Assignments,
     /// Over which the broker registers and says that it lives. The controller misses it when that connection breaks, so nobody
@@ -139,6 +141,7 @@ impl<F: Files> Broker<F> {
             past_lives,
             lifeline: controller.peers.another(),
             controller,
+            telemetry: Telemetry::new(Arc::clone(&replicas.entropy)),
             copying: Copying::new(),
             assignments: Assignments::new(),
             disks: replicas.disks.clone(),

@@ -103,6 +103,9 @@ impl<F: Files> Broker<F> {
         if delta.configs.iter().any(|resource| resource.kind == ResourceType::BROKER) {
             self.reconfigure(&image);
         }
+        if delta.configs.iter().any(|resource| resource.kind == ResourceType::CLIENT_METRICS) {
+            self.telemetry.configure(&image);
+        }
         let config = self.config.load_full();
         for topic in &delta.deleted {
             for index in topic.partitions.keys() {

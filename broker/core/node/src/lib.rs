@@ -10,7 +10,8 @@
 //! data path, `copy` and `in_sync` between brokers; [`coordinator`] the groups; [`broker`] with `follow` and `reconfigure` this broker and the metadata that
 //! it knows, `producer_ids` what it gives out, `assign` where its replicas lie; [`controller`] with `metadata_log` and `snapshot` who decides; `upkeep`
 //! the work that nobody waits for, `directory_health` and `offline` the disks that fail and `backlog` what waits for slow ones;
-//! [`client_usage`] what clients have used of their quotas; [`measure`] what can be seen from outside; `due` the times and `ranks` the order of locks, which the parts share.
+//! [`client_usage`] what clients have used of their quotas, [`telemetry`] the metrics that they push;
+//! [`measure`] what can be seen from outside; `due` the times and `ranks` the order of locks, which the parts share.
 
 mod assign;
 pub mod backlog;
@@ -50,6 +51,7 @@ pub mod replicas;
 mod settings;
 mod snapshot;
 mod snapshot_file;
+pub mod telemetry;
 mod throttle;
 mod upkeep;
 mod wall_clock;

@@ -22,6 +22,7 @@ use crate::fetch_sessions::FetchSessions;
 use crate::peers::{PeerAnswer, Unanswered};
 use crate::producer_ids::ProducerIds;
 use crate::replicas::Replicas;
+use crate::telemetry::Telemetry;
 
 /// A node over some [`Files`].
 pub struct Node<F: Files> {
@@ -73,6 +74,11 @@ impl<F: Files> Node<F> {
     /// The cluster as this broker knows it.
     pub fn image(&self) -> Arc<Image> {
         self.broker.image.load_full()
+    }
+
+    /// The metrics of clients.
+    pub fn telemetry(&self) -> &Telemetry {
+        &self.broker.telemetry
     }
 
     /// Where the broker is in its life.

@@ -54,7 +54,7 @@ pub struct Replicas<F: Files> {
     pub(crate) files: F,
     pub(crate) disks: Disks,
     own: NodeId,
-    entropy: Arc<Entropy>,
+    pub(crate) entropy: Arc<Entropy>,
     pub(crate) directories: Vec<Arc<Directory<F>>>,
     table: RwLock<Partitions<F>>,
     /// Until all partitions that the cluster had before the start have their place.

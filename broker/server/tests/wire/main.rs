@@ -5,6 +5,7 @@
 mod logins;
 mod policy;
 mod quotas;
+mod telemetry;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

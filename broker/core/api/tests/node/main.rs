@@ -19,6 +19,7 @@ mod requests;
 mod rights;
 mod sasl;
 mod start;
+mod telemetry;
 mod throttle;
 mod versions;
 mod world;

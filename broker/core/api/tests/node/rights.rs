@@ -118,6 +118,8 @@ const ROWS: &[Row] = &[
     row("UnregisterController", unregister_controller, &["Alter Cluster"], "CONTROLLER_ID_NOT_REGISTERED", &[CLUSTER]),
     row("RemoveRaftVoter", remove_voter, &["Alter Cluster"], "VOTER_NOT_FOUND", &[CLUSTER]),
     row("DescribeCluster", describe_cluster, &[], "NONE", &[]),
+    row("GetTelemetrySubscriptions", subscribe, &[], "NONE", &[]),
+    row("PushTelemetry", push, &[], "INVALID_REQUEST", &[]),
     row("ApiVersions", api_versions, &[], "NONE", &[]),
 ];
 

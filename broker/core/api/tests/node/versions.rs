@@ -119,6 +119,7 @@ impl Law {
         moves(self);
         users::users(self);
         users::quotas(self);
+        users::telemetry(self);
         users::tokens(self);
         let listener = Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller };
         self.world.peer.listener = Arc::new(listener);
@@ -278,6 +279,8 @@ const RIGHTS: &[(&str, &[&str])] = &[
     ("DescribeDelegationToken", &["Describe token"]),
     ("DescribeClientQuotas", &["DescribeConfigs cluster"]),
     ("AlterClientQuotas", &["AlterConfigs cluster"]),
+    ("GetTelemetrySubscriptions", &[]),
+    ("PushTelemetry", &[]),
     ("SaslHandshake", &[]),
     ("SaslAuthenticate", &[]),
     ("DescribeUserScramCredentials", &["Describe cluster"]),

@@ -99,6 +99,8 @@ pub struct NetworkConfig {
     pub queued_request_bytes_max: Option<u64>,
     /// `fetch.max.bytes`.
     pub fetch_bytes_max: u32,
+    /// `telemetry.max.bytes`.
+    pub telemetry_bytes_max: u32,
     /// `max.incremental.fetch.session.cache.slots`.
     pub fetch_session_slots: u32,
     /// `max.request.partition.size.limit`.
@@ -362,6 +364,7 @@ impl NetworkConfig {
             queued_requests_max: values.size("queued.max.requests"),
             queued_request_bytes_max: u64::try_from(queued).ok().filter(|bytes| 0 < *bytes),
             fetch_bytes_max: values.size("fetch.max.bytes"),
+            telemetry_bytes_max: values.size("telemetry.max.bytes"),
             fetch_session_slots: values.size("max.incremental.fetch.session.cache.slots"),
             request_partitions_max: values.size("max.request.partition.size.limit"),
             request_timeout: values.millis("request.timeout.ms"),

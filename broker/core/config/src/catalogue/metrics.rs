@@ -37,23 +37,23 @@ pub(super) const BROKER: &[Key] = &[
     int("telemetry.max.bytes", "1048576")
         .at_least(1)
         .low()
-        .not_yet("client metrics")
-        .doc("The most bytes of metrics that a client may push at once."),
+        .by("telemetry")
+        .doc("The most bytes of metrics that a client may push at once, before and after decompression."),
 ];
 
 pub(super) const CLIENT_METRICS: &[Key] = &[
     int("interval.ms", "300000")
         .cluster_wide()
-        .not_yet("client metrics")
+        .by("telemetry")
         .doc("How often the clients of a subscription push their metrics."),
     list("match", "")
         .bounds(DISTINCT)
         .cluster_wide()
-        .not_yet("client metrics")
+        .by("telemetry")
         .doc("Which clients a subscription is for, as key=pattern entries."),
     list("metrics", "")
         .bounds(DISTINCT)
         .cluster_wide()
-        .not_yet("client metrics")
-        .doc("Prefixes of the metrics that a subscription asks for; an empty one asks for all."),
+        .by("telemetry")
+        .doc("Prefixes of the metrics that a subscription asks for; * asks for all."),
 ];

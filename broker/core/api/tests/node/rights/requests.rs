@@ -326,6 +326,14 @@ pub(super) fn alter_quotas(world: &mut World) -> String {
     codes_of!(world, request, AlterClientQuotasResponse, 1)
 }
 
+pub(super) fn subscribe(world: &mut World) -> String {
+    codes_of!(world, GetTelemetrySubscriptionsRequest::default(), GetTelemetrySubscriptionsResponse, 0)
+}
+
+pub(super) fn push(world: &mut World) -> String {
+    codes_of!(world, PushTelemetryRequest::default(), PushTelemetryResponse, 0)
+}
+
 pub(super) fn log_dirs(world: &mut World) -> String {
     codes_of!(world, DescribeLogDirsRequest { topics: None }, DescribeLogDirsResponse, 4)
 }

@@ -1,4 +1,4 @@
-//! The law of versions for logins, SCRAM credentials, quotas and delegation tokens.
+//! The law of versions for logins, SCRAM credentials, quotas, telemetry and delegation tokens.
 
 use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Principal, Secret};
@@ -34,6 +34,16 @@ pub(super) fn quotas(law: &mut Law) {
         vec![crate::quotas::alteration(&["user=dave,client-id producer_byte_rate=5", "nobody=x y=1"])]
     });
     law.holds(is!(DescribeClientQuotasResponse), |_, _| ["", "nobody"].map(crate::quotas::filter).to_vec());
+}
+
+pub(super) fn telemetry(law: &mut Law) {
+    let ids = [Uuid::ZERO, Uuid([5; 16]), Uuid([5; 16])];
+    law.holds(is!(GetTelemetrySubscriptionsResponse), |_, _| {
+        ids.map(|client_instance_id| GetTelemetrySubscriptionsRequest { client_instance_id }).into()
+    });
+    law.holds(is!(PushTelemetryResponse), |_, _| {
+        ids.map(|client_instance_id| PushTelemetryRequest { client_instance_id, ..Default::default() }).into()
+    });
 }
 
 pub(super) fn tokens(law: &mut Law) {
