@@ -9,6 +9,7 @@ mod controller;
 mod delegation_tokens;
 mod directories;
 mod disk;
+mod features;
 mod large;
 mod late;
 mod nearest;
