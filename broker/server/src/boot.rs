@@ -15,6 +15,7 @@ use ottla_node::{Node, Setup, Stage, Volumes, format_if_new};
 use ottla_waiting::{Disks, Runtime};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::audit::AuditLog;
@@ -118,12 +119,12 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let exposition = Arc::new(Exposition::new(Handle::current()));
     let health = Health::start(http_socket, exposition.clone())?;
     // Certificates may change meanwhile, too.
-    let (mut beside, fixed) = (JoinSet::new(), Arc::new(config.clone()));
-    let refreshing = beside.spawn(stores.clone().keep_fresh(move || Arc::clone(&fixed)));
+    let (mut beside, (configs, in_force)) = (JoinSet::new(), watch::channel(Arc::new(config.clone())));
+    beside.spawn(stores.clone().keep_fresh(in_force.clone()));
     let services = Arc::new(Services::start(&config, for_service).await?);
     // 4. The directories, the metadata log, the partitions; until the broker is in service.
     let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
-    let network = Arc::new(TcpNetwork::new(&config, stores.clone()));
+    let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
     let node = open(config.clone(), Arc::clone(&threads), network, descriptors.files).await?;
     let audit = AuditLog::default();
     let hooks = Hooks {
@@ -132,6 +133,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
         kerberos: kerberos.acceptor(),
         policy: services.policy(),
         reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services)))),
+        preflight: Some(Box::new(stores)),
         ..Hooks::default()
     };
     let shell = Shell::new(Apis::new(node, hooks), Disks::new(threads), clocks, audit.clone(), services);
@@ -140,11 +142,8 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // 5. The tasks beside the connections.
     beside.spawn(free_buffers(Arc::clone(&shell)));
     beside.spawn(audit.keep_summing_up());
-    refreshing.abort();
-    let node = Arc::clone(&shell.node);
-    beside.spawn(stores.keep_fresh(move || node.config()));
-    let node = Arc::clone(&shell.node);
-    beside.spawn(kerberos.keep_fresh(move || node.config()));
+    beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
+    beside.spawn(kerberos.keep_fresh(in_force));
     // 6. Other controllers, without whom it may never be known who leads; then, once the broker is in service, everybody.
     let mut accepting = JoinSet::new();
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
@@ -162,6 +161,14 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
         "serving"
     );
     Ok(Running { shell, accepting, beside, health })
+}
+
+/// Passes each configuration that comes into force to the parts of the shell that exist before the node does.
+async fn announce_configs(node: Arc<Node<Disk>>, configs: watch::Sender<Arc<BrokerConfig>>) {
+    loop {
+        let known = Arc::clone(&configs.borrow());
+        configs.send_replace(node.next_config(&known).await);
+    }
 }
 
 /// Reads the configuration and logs its warnings.

@@ -9,6 +9,7 @@ use anyhow::{Error, Result};
 use ottla_api::gssapi::Acceptor;
 use ottla_config::BrokerConfig;
 use ottla_config::broker::kerberos::KerberosConfig;
+use tokio::sync::watch;
 
 /// The keytabs of all listeners, if the program has Kerberos.
 #[derive(Clone, Default)]
@@ -37,9 +38,9 @@ impl Kerberos {
         return Box::new(ottla_api::gssapi::NoKerberos);
     }
 
-    /// Reads the keytabs again periodically, until the future is dropped.
+    /// Reads the keytabs again periodically and when the configuration changes, until the future is dropped.
     #[cfg_attr(not(feature = "gssapi"), expect(unused_variables))]
-    pub(crate) async fn keep_fresh(self, config: impl Fn() -> Arc<BrokerConfig> + Send) {
+    pub(crate) async fn keep_fresh(self, config: watch::Receiver<Arc<BrokerConfig>>) {
         #[cfg(feature = "gssapi")]
         self.keytabs.keep_fresh(config).await;
     }

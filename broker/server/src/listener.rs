@@ -143,11 +143,12 @@ pub(crate) async fn accept(
     let name = &served.listener.name;
     let throttled = Arc::new(Semaphore::new(THROTTLED_MAX));
     loop {
-        let rates = rate_limits(&shell.node.config(), name);
-        crowd.rate.wait(name, rates).await;
+        crowd.rate.wait(name, rate_limits(&shell.node.config(), name)).await;
         crowd.room(name, || admission(&shell.node.config(), name, None)).await;
         match socket.accept().await {
             Ok((stream, address)) => {
+                // The configuration may have changed while nobody came.
+                let rates = rate_limits(&shell.node.config(), name);
                 let rates = match charge_address(&shell, name, address.ip()) {
                     None => rates,
                     // A quota replaces the limit for all addresses.

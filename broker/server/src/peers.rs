@@ -4,11 +4,9 @@
 //! configuration.
 //! Deliberately not here: requests, timeouts and retries, which belong to the node.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use ottla_config::broker::sasl::SaslConfig;
 use ottla_config::{BrokerConfig, SecurityProtocol};
 use ottla_node::network::{Address, Exchanged, Link, Lost, Network};
 use ottla_sasl::{LoginError, Next, PendingLogin};
@@ -19,6 +17,7 @@ use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_rustls::{TlsConnector, TlsStream};
 
@@ -36,23 +35,20 @@ const FIRST_BYTES_MAX: usize = 64 << 10;
 /// Connects to other nodes over TCP.
 #[derive(Clone, Debug)]
 pub struct TcpNetwork {
-    protocols: Arc<BTreeMap<String, SecurityProtocol>>,
+    /// The configuration in force: a new connection logs in with the current account.
+    config: watch::Receiver<Arc<BrokerConfig>>,
     stores: Stores,
-    /// By the listener's name.
-    logins: Arc<BTreeMap<String, Login>>,
 }
 
 impl TcpNetwork {
     /// Uses the protocols of `listener.security.protocol.map`, and for each listener the certificates of this node's listener
     /// with the same name.
-    pub fn new(config: &BrokerConfig, stores: Stores) -> TcpNetwork {
-        let login = |(name, sasl): (&String, &SaslConfig)| Some((name.clone(), sasl.login.clone()?));
-        let logins = Arc::new(config.sasl.iter().filter_map(login).collect());
-        TcpNetwork { protocols: Arc::new(config.listeners.protocols.clone()), stores, logins }
+    pub fn new(config: watch::Receiver<Arc<BrokerConfig>>, stores: Stores) -> TcpNetwork {
+        TcpNetwork { config, stores }
     }
 
     fn protocol(&self, listener: &str) -> Result<SecurityProtocol> {
-        let protocol = self.protocols.get(listener).copied();
+        let protocol = self.config.borrow().listeners.protocols.get(listener).copied();
         protocol
             .with_context(|| format!("listener.security.protocol.map does not say how to speak to listener {listener}"))
     }
@@ -79,7 +75,7 @@ impl TcpNetwork {
 
     async fn link(&self, to: &Address) -> Result<TcpLink> {
         let login = if self.protocol(&to.listener)?.uses_sasl() {
-            let login = self.logins.get(&to.listener).cloned();
+            let login = self.config.borrow().sasl.get(&to.listener).and_then(|sasl| sasl.login.clone());
             Some(login.with_context(|| format!("there is no account for listener {}", to.listener))?)
         } else {
             None
@@ -185,6 +181,15 @@ mod tests {
 
     use super::*;
 
+    /// Returns the network of a node that uses listener A, and knows the protocols of S and T.
+    fn network() -> TcpNetwork {
+        let text = "process.roles=broker\nnode.id=1\nlisteners=A://h:1\ninter.broker.listener.name=A\n\
+                    controller.listener.names=C\ncontroller.quorum.bootstrap.servers=h:3\n\
+                    listener.security.protocol.map=A:PLAINTEXT,C:PLAINTEXT,S:SASL_PLAINTEXT,T:SSL";
+        let (config, _) = BrokerConfig::load(&ottla_config::Properties::parse(text).unwrap()).unwrap();
+        TcpNetwork::new(watch::channel(Arc::new(config)).1, Stores::default())
+    }
+
     /// Asks a peer that says this, whatever it is asked, and then goes.
     async fn ask(answer: &'static [u8]) -> Result<Vec<u8>, String> {
         let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -194,10 +199,8 @@ mod tests {
             stream.read_exact(&mut [0; 6]).await.unwrap();
             stream.write_all(answer).await.unwrap();
         });
-        let protocols = Arc::new([("A".to_owned(), SecurityProtocol::Plaintext)].into());
-        let network = TcpNetwork { protocols, stores: Stores::default(), logins: Arc::default() };
         let to = Address { listener: "A".to_owned(), host: "127.0.0.1".to_owned(), port };
-        let link = network.connect(&to).await.unwrap();
+        let link = network().connect(&to).await.unwrap();
         link.exchange(b"\0\0\0\x02hi".to_vec()).await.map(|(answer, _)| answer).map_err(|Lost(why)| why)
     }
 
@@ -217,10 +220,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_listener_that_cannot_be_spoken_to_is_not_tried() {
-        let protocols =
-            [("S".to_owned(), SecurityProtocol::SaslPlaintext), ("T".to_owned(), SecurityProtocol::Ssl)].into();
-        let (protocols, stores) = (Arc::new(protocols), Stores::default());
-        let network = TcpNetwork { protocols, stores, logins: Arc::default() };
+        let network = network();
         for (listener, expected) in [("S", "no account"), ("T", "no certificates"), ("U", "does not say how to speak")]
         {
             let to = Address { listener: listener.to_owned(), host: "127.0.0.1".to_owned(), port: 1 };

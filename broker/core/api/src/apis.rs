@@ -18,7 +18,7 @@ use ottla_waiting::Soon;
 use crate::answer::{Answer, Answered, DescriptorOf, Failure, now};
 use crate::audit::{Audit, NoAudit};
 use crate::authorizer::{Authorizer, StandardAuthorizer};
-use crate::configs::{FixedLoggers, Loggers, Reports};
+use crate::configs::{FixedLoggers, Loggers, Preflight, Reports};
 use crate::context::{Context, Late, View};
 use crate::gssapi::{Acceptor, NoKerberos};
 use crate::peer::{ListenerRole, Peer};
@@ -49,6 +49,8 @@ pub struct Hooks {
     pub loggers: Box<dyn Loggers>,
     /// The state that the shell reports to administrators.
     pub reports: Option<Box<dyn Reports>>,
+    /// The shell's check of a change to this node's configuration.
+    pub preflight: Option<Box<dyn Preflight>>,
 }
 
 impl Default for Hooks {
@@ -62,6 +64,7 @@ impl Default for Hooks {
             throttle_ms_min: 0,
             loggers: Box::new(FixedLoggers),
             reports: None,
+            preflight: None,
         }
     }
 }
@@ -90,6 +93,7 @@ impl Known {
             throttle_ms_min: apis.hooks.throttle_ms_min,
             loggers: apis.hooks.loggers.as_ref(),
             reports: apis.hooks.reports.as_deref(),
+            preflight: apis.hooks.preflight.as_deref(),
             cluster_id: &identity.cluster_id,
             node_id: identity.node_id,
             controller: apis.node.controller.leader(),

@@ -7,6 +7,7 @@ pub(crate) mod forwarding;
 pub(crate) mod list;
 mod loggers;
 
+use ottla_config::BrokerConfig;
 use ottla_metadata::image::ResourceType;
 use ottla_wire::ErrorCode;
 
@@ -17,6 +18,15 @@ use crate::context::Context;
 pub trait Reports: Send + Sync {
     /// Returns the state as read-only configuration entries: names and values.
     fn entries(&self) -> Vec<(String, String)>;
+}
+
+/// Checks what only the shell can know of a new configuration: whether the certificates that it names can be used.
+pub trait Preflight: Send + Sync {
+    /// Checks the settings that differ from those in force. Changes nothing.
+    ///
+    /// # Errors
+    /// Why the configuration could not take effect.
+    fn check(&self, current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String>;
 }
 
 /// The levels of a process' loggers, which the shell keeps.

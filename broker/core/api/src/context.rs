@@ -13,7 +13,7 @@ use ottla_vocabulary::{Duration, NodeId, Now};
 use crate::answer::Failure;
 use crate::audit::{Audit, Judged, Purpose};
 use crate::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
-use crate::configs::{Loggers, Reports};
+use crate::configs::{Loggers, Preflight, Reports};
 use crate::inquiry::Inquiry;
 use crate::peer::{ListenerRole, Peer};
 use crate::response::Head;
@@ -37,6 +37,8 @@ pub(crate) struct View<'a> {
     pub(crate) loggers: &'a dyn Loggers,
     /// The state that the shell reports to administrators.
     pub(crate) reports: Option<&'a dyn Reports>,
+    /// The shell's check of a change to this node's configuration.
+    pub(crate) preflight: Option<&'a dyn Preflight>,
     /// The cluster's id.
     pub(crate) cluster_id: &'a str,
     /// This node.

@@ -68,7 +68,7 @@ pub use answer::{Answer, Close, DescriptorOf, Reply, Splice};
 pub use apis::{Apis, Hooks};
 pub use audit::{Audit, NoAudit};
 pub use authorizer::{Authorizer, StandardAuthorizer};
-pub use configs::{FixedLoggers, Loggers, Reports};
+pub use configs::{FixedLoggers, Loggers, Preflight, Reports};
 pub use peer::{Listener, ListenerRole, Peer, Proof};
 pub use produce::expects_no_answer;
 pub use sasl::{PendingLogin, Session, Step};

@@ -206,6 +206,7 @@ impl<F: Files> Broker<F> {
         loop {
             let (sent, interval) = (self.now(), self.config.load().session.heartbeat_interval);
             let failed = self.life.look(|life| life.offline.len());
+            let cordoned = self.cordoned_directories();
             let (request, asked) = (self.heartbeat(epoch), self.controller.active());
             let shown = Offset(request.current_metadata_offset + 1);
             let offline: Vec<Uuid> = request.offline_log_dirs.iter().collect();
@@ -244,10 +245,11 @@ impl<F: Files> Broker<F> {
                 Stage::NotRunning | Stage::Running | Stage::ShuttingDown => interval,
             };
             // It asks at once when it knows more metadata, which is what a starting broker waits for, when it wants to go, and
-            // when a log directory has failed.
+            // when a log directory has failed or was cordoned.
             let has_news = self.life.until(shown, |life, end| {
                 let is_caught_up = stage == Stage::Starting && shown < end;
-                (life.stage != stage || is_caught_up || life.offline.len() != failed).then_some(())
+                let directories_changed = life.offline.len() != failed || self.cordoned_directories() != cordoned;
+                (life.stage != stage || is_caught_up || directories_changed).then_some(())
             });
             // A new controller has heard of nobody yet.
             let calls = before(self.controller.moves_from(asked), has_news);

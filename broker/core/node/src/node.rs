@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
-use ottla_vocabulary::{Duration, NodeId, Now};
+use ottla_vocabulary::{Duration, NodeId, Now, Offset};
 use ottla_waiting::Runtime;
 use ottla_wire::{ErrorCode, Message};
 
-use crate::broker::{Broker, Stage};
+use crate::broker::{Broker, Life, Stage};
 use crate::client_usage::ClientUsage;
 use crate::controller::{Controller, ControllerThread, Replied, Saw};
 use crate::coordinator::Coordinators;
@@ -69,6 +69,12 @@ impl<F: Files> Node<F> {
     /// The configuration in force.
     pub fn config(&self) -> Arc<BrokerConfig> {
         self.broker.config.load_full()
+    }
+
+    /// Waits until another configuration than `known` is in force, and returns it.
+    pub async fn next_config(&self, known: &Arc<BrokerConfig>) -> Arc<BrokerConfig> {
+        let changed = |_: &mut Life, _| Some(self.config()).filter(|config| !Arc::ptr_eq(config, known));
+        self.broker.life.until(Offset::ZERO, changed).await
     }
 
     /// The cluster as this broker knows it.

@@ -11,6 +11,7 @@ use ottla_config::broker::kerberos::KerberosConfig;
 use ottla_kerberos::{Keytab, Login, ReplayCache, Step};
 use ottla_vocabulary::Timestamp;
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
 use super::listeners;
 
@@ -44,10 +45,13 @@ struct PendingLogin {
 }
 
 impl Keytabs {
-    pub(super) async fn keep_fresh(self, config: impl Fn() -> Arc<BrokerConfig> + Send) {
+    pub(super) async fn keep_fresh(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
         loop {
-            tokio::time::sleep(REFRESH_INTERVAL).await;
-            let (keytabs, config) = (self.clone(), config());
+            tokio::select! {
+                () = tokio::time::sleep(REFRESH_INTERVAL) => {}
+                Ok(()) = config.changed() => {}
+            }
+            let (keytabs, config) = (self.clone(), Arc::clone(&config.borrow_and_update()));
             let is_used = listeners(&config).next().is_some();
             if is_used && let Err(error) = tokio::task::spawn_blocking(move || keytabs.refresh(&config)).await {
                 tracing::error!("checking for changed keytabs broke an invariant: {error}");

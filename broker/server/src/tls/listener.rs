@@ -103,6 +103,14 @@ impl Tls {
         *last = refusal;
     }
 
+    /// Checks that [`Tls::refresh`] would apply these settings.
+    ///
+    /// # Errors
+    /// Why it would keep the previous ones.
+    pub(crate) fn check(&self, tls: &TlsConfig) -> Result<()> {
+        self.changed(tls).map(drop)
+    }
+
     fn changed(&self, tls: &TlsConfig) -> Result<Option<InForce>> {
         let made_of = MadeOf::read(tls)?;
         let before = self.in_force();

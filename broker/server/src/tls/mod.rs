@@ -26,7 +26,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use ottla_api::Preflight;
 use ottla_config::BrokerConfig;
+use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
 pub(crate) use explain::{explain, is_departure};
@@ -66,15 +68,18 @@ impl Stores {
 
     /// Applies changes of files and of the configuration until the task is dropped. Open connections are not affected. If
     /// changed stores cannot be used, the previous ones stay in force.
-    pub async fn keep_fresh(self, config: impl Fn() -> Arc<BrokerConfig> + Send) {
+    pub async fn keep_fresh(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
         if self.0.is_empty() {
             return;
         }
         let mut ticks = tokio::time::interval(LOOK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            ticks.tick().await;
-            let (stores, config) = (self.clone(), config());
+            tokio::select! {
+                _ = ticks.tick() => {}
+                Ok(()) = config.changed() => {}
+            }
+            let (stores, config) = (self.clone(), Arc::clone(&config.borrow_and_update()));
             // Files may lie on a disk that hangs.
             let looking = tokio::task::spawn_blocking(move || stores.refresh(&config));
             if let Err(error) = looking.await {
@@ -100,5 +105,15 @@ impl Stores {
             }
         }
         entries
+    }
+}
+
+impl Preflight for Stores {
+    fn check(&self, current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String> {
+        for (name, tls) in changed.tls.iter().filter(|(name, tls)| current.tls.get(*name) != Some(tls)) {
+            let checked = self.of(name).map_or(Ok(()), |loaded| loaded.check(tls));
+            checked.map_err(|error| format!("listener {name} cannot use the new TLS settings: {error:#}"))?;
+        }
+        Ok(())
     }
 }

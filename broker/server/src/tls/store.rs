@@ -37,7 +37,11 @@ enum Format<'a> {
 /// Reads the current contents of a store.
 pub(super) fn bytes(store: &Store) -> Result<Vec<u8>> {
     match store {
-        Store::File(path) | Store::Binary { path, .. } => std::fs::read(path).context("the file cannot be read"),
+        Store::File(path) | Store::Binary { path, .. } => {
+            // Reading a pipe or a device might never end.
+            anyhow::ensure!(std::fs::metadata(path).map_or(true, |found| found.is_file()), "it is not a regular file");
+            std::fs::read(path).context("the file cannot be read")
+        }
         Store::Text(text) => Ok(text.reveal().as_bytes().to_vec()),
     }
 }

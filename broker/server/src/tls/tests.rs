@@ -5,13 +5,14 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ottla_api::Preflight;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_node::network::{Address, Link, Lost, Network};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::{LOOK_INTERVAL, Stores};
 use crate::peers::TcpNetwork;
@@ -79,6 +80,10 @@ impl Node {
         self.folder.path().join(name)
     }
 
+    fn fixed_config(&self) -> watch::Receiver<Arc<BrokerConfig>> {
+        watch::channel(Arc::new(self.config.clone())).1
+    }
+
     fn security(&self) -> Security {
         let listener = self.config.listeners.controller().next().unwrap();
         Security::of(listener, &self.stores).unwrap()
@@ -109,7 +114,7 @@ impl Node {
 
     async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn Link>, Lost> {
         let to = Address { listener: "CONTROLLER".to_owned(), host: host.to_owned(), port };
-        TcpNetwork::new(&self.config, self.stores.clone()).connect(&to).await
+        TcpNetwork::new(self.fixed_config(), self.stores.clone()).connect(&to).await
     }
 }
 
@@ -137,7 +142,7 @@ pub(crate) async fn pair() -> (Stream, Stream) {
     let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = socket.local_addr().unwrap().port();
     let to = Address { listener: "CONTROLLER".to_owned(), host: "localhost".to_owned(), port };
-    let network = TcpNetwork::new(&node.config, node.stores.clone());
+    let network = TcpNetwork::new(node.fixed_config(), node.stores.clone());
     let accept = async { node.security().secure(socket.accept().await.unwrap().0.into()).await };
     let (near, far) = tokio::join!(accept, network.open(&to));
     (near.unwrap().unwrap().0, far.unwrap())
@@ -294,8 +299,7 @@ async fn a_secret_that_kubernetes_changes_is_noticed() {
     std::os::unix::fs::symlink("..1", server.file("..data")).unwrap();
     std::fs::remove_file(server.file("keystore.pem")).unwrap();
     std::os::unix::fs::symlink("..data/keystore.pem", server.file("keystore.pem")).unwrap();
-    let config = Arc::new(server.config.clone());
-    tokio::spawn(server.stores.clone().keep_fresh(move || Arc::clone(&config)));
+    tokio::spawn(server.stores.clone().keep_fresh(server.fixed_config()));
     tokio::time::sleep(LOOK_INTERVAL * 2).await;
 
     std::os::unix::fs::symlink("..2", server.file("..next")).unwrap();
@@ -305,6 +309,31 @@ async fn a_secret_that_kubernetes_changes_is_noticed() {
     let (port, _told) = server.serve().await;
     let client = Node::new(&after.keystore("x", "h"), &after.truststore(), "");
     carries(client.connect("localhost", port).await.unwrap()).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dynamic_key_store_is_checked_first_and_used_at_once() {
+    let authority = Authority::new("ours");
+    let node = Node::new(&authority.keystore("node", "localhost"), &authority.truststore(), "");
+    std::fs::write(node.file("new.pem"), authority.keystore("node", "localhost")).unwrap();
+    let with = |name: &str| {
+        let text = format!("listener.name.controller.ssl.keystore.location={}", node.file(name).display());
+        node.config.with_dynamic(Properties::new(), Properties::parse(&text).unwrap()).unwrap().0
+    };
+    for (name, why) in
+        [("missing.pem", "cannot be read"), ("truststore.pem", "0 private keys"), ("", "not a regular file")]
+    {
+        let refusal = node.stores.check(&node.config, &with(name)).unwrap_err();
+        assert!(refusal.contains(why), "{refusal}");
+    }
+    let (before, (configs, in_force)) = (node.stores.fingerprints(), watch::channel(Arc::new(node.config.clone())));
+    tokio::spawn(node.stores.clone().keep_fresh(in_force));
+    node.stores.check(&node.config, &with("new.pem")).unwrap();
+    tokio::time::sleep(LOOK_INTERVAL / 10).await;
+    assert_eq!(node.stores.fingerprints(), before);
+    configs.send_replace(Arc::new(with("new.pem")));
+    tokio::time::sleep(LOOK_INTERVAL / 10).await;
+    assert_ne!(node.stores.fingerprints(), before);
 }
 
 #[test]

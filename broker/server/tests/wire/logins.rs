@@ -1,8 +1,13 @@
 //! Logins over real sockets: what strangers can do, and for how long.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ottla_config::{BrokerConfig, Properties};
+use ottla_node::network::{Address, Network};
+use ottla_server::peers::TcpNetwork;
+use ottla_server::tls::Stores;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
@@ -11,6 +16,7 @@ use ottla_wire::{
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::sync::watch;
 
 use crate::{Broker, Logging, ask, broker, exchange, hear, read};
 
@@ -176,4 +182,25 @@ async fn a_login_that_waits_for_the_identity_provider_makes_room_in_memory() {
     // The first four bytes announce a little more than the budget of 16 MiB.
     exchange(broker.listen, &vec![1; 17 << 20]).await;
     broker.wait_for(&format!("this one was the oldest listener=\"PLAINTEXT\" peer={peer} ")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_logs_in_with_the_account_that_is_in_force() {
+    let folder = tempfile::tempdir().unwrap();
+    let broker = guarded(folder.path(), &[]).await;
+    let config = |password: &str| {
+        let settings = SETTINGS.join("\n").replace("password=secret", &format!("password={password}"));
+        let text = format!(
+            "process.roles=broker\nnode.id=2\nlisteners=PLAINTEXT://h:1\ninter.broker.listener.name=PLAINTEXT\n\
+             controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=h:3\n{settings}"
+        );
+        Arc::new(BrokerConfig::load(&Properties::parse(&text).unwrap()).unwrap().0)
+    };
+    let (configs, in_force) = watch::channel(config("outdated"));
+    let network = TcpNetwork::new(in_force, Stores::default());
+    let to = Address { listener: "PLAINTEXT".to_owned(), host: "127.0.0.1".to_owned(), port: broker.address.port() };
+    assert!(network.connect(&to).await.is_err());
+    configs.send_replace(config("secret"));
+    assert!(network.connect(&to).await.is_ok());
+    broker.running.stop().await.unwrap();
 }

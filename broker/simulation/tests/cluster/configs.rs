@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use ottla_simulation::cluster::{Cluster, THREE};
+use ottla_simulation::cluster::{Cluster, DIRECTORIES, Death, THREE};
+use ottla_vocabulary::NodeId;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{
     AlterConfigsRequest, AlterConfigsResponse, ErrorCode, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse, alter_configs_request,
 };
+
+use crate::directories::{partition, started_apart};
 
 pub(crate) const TOPIC: i8 = 2;
 pub(crate) const BROKER: i8 = 4;
@@ -87,4 +90,47 @@ fn a_broker_checks_what_is_set_for_it_before_the_controller_decides() {
     assert_eq!(replace(&mut cluster, place, &brokers, ("log.retention.ms", "9000")), [ErrorCode::None, wrong]);
     assert_eq!(replace(&mut cluster, place, &brokers, ("max.connections.per.ip", "0")), [wrong, wrong]);
     await_retention(&mut cluster, place, 9000);
+}
+
+#[test]
+fn a_change_is_in_force_on_every_node_within_a_second() {
+    let (mut cluster, _) = started_apart(3);
+    // Several rounds, so that changes meet heartbeats and fetches at different points of their waits.
+    for round in 1..=6 {
+        cluster.pass(330).unwrap();
+        let (began, cordoned) = (cluster.now().instant, if round % 2 == 1 { DIRECTORIES[1] } else { "" });
+        let asked = [
+            (BROKER, "", "log.retention.ms", &*format!("{round}000000")),
+            (BROKER, "4", "cordoned.log.dirs", cordoned),
+        ];
+        assert_eq!(set(&mut cluster, 3, &asked), [ErrorCode::None; 2]);
+        let has_it = |cluster: &Cluster, place| {
+            let (node, image) = (cluster.node(place).unwrap(), cluster.image(place).unwrap());
+            // Controllers learn of cordoned directories from the broker's heartbeat.
+            let is_cordoned = image.cluster.broker(NodeId(4)).unwrap().cordoned.iter().flatten().count() == 1;
+            node.config().topic_defaults.retention_ms == round * 1_000_000 && is_cordoned != cordoned.is_empty()
+        };
+        assert!(cluster.until(5000, |cluster| (0..6).all(|place| has_it(cluster, place))).unwrap());
+        let took = cluster.now().instant.since(began);
+        assert!(took.as_millis() < 1000, "round {round} took {took:?}");
+    }
+}
+
+#[test]
+fn allowing_unclean_elections_gives_a_leaderless_partition_its_leader_at_once() {
+    for (kind, name) in [(TOPIC, "flights"), (BROKER, "")] {
+        let (mut cluster, _) = started_apart(4);
+        for place in 3..6 {
+            cluster.end(place, Death::Kill);
+            let is_out =
+                |cluster: &Cluster| cluster.image(0).unwrap().cluster.broker(NodeId(place as i32 + 1)).unwrap().fenced;
+            assert!(cluster.until(20_000, is_out).unwrap());
+        }
+        cluster.start(3);
+        assert!(cluster.until(20_000, |cluster| cluster.serves(3)).unwrap());
+        let is_led = |cluster: &Cluster| partition(&cluster.image(3).unwrap(), 0).leader.is_some();
+        assert!(!cluster.until(2000, is_led).unwrap());
+        assert_eq!(set(&mut cluster, 3, &[(kind, name, "unclean.leader.election.enable", "true")]), [ErrorCode::None]);
+        assert!(cluster.until(1000, is_led).unwrap());
+    }
 }

@@ -283,7 +283,7 @@ fn check_broker(context: &Context<'_>, resource: &Resource, scope: Scope, mut af
             "Listeners cannot be added, removed or moved while the broker runs: change its file, and restart it";
         return Err(refuse(message.to_owned()));
     }
-    Ok(())
+    context.view.preflight.map_or(Ok(()), |preflight| preflight.check(config, &changed).map_err(refuse))
 }
 
 /// The answer; `tried` are the resources that were tried, with what became of each.

@@ -48,6 +48,7 @@ fn with_context<T>(api: ApiKey, version: i16, authorizer: &dyn Authorizer, act: 
         throttle_ms_min: 0,
         loggers: &FixedLoggers,
         reports: None,
+        preflight: None,
         cluster_id: "c",
         node_id: NodeId(1),
         controller: None,

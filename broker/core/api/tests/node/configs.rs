@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use ottla_api::Loggers;
+use ottla_api::{Apis, Hooks, Loggers, Preflight};
+use ottla_config::BrokerConfig;
 use ottla_wire::describe_configs_request::DescribeConfigsResource;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{
@@ -13,7 +14,7 @@ use ottla_wire::{
 };
 
 use crate::controller::{Other, listener};
-use crate::world::{World, read};
+use crate::world::{HELD_MS, World, read};
 
 pub(crate) const TOPIC: i8 = 2;
 pub(crate) const BROKER: i8 = 4;
@@ -108,6 +109,32 @@ fn a_brokers_change_that_contradicts_what_else_is_set_is_refused() {
     let told = alter(&mut world, BROKER, "", &[("log.retention.ms", APPEND, "7")]);
     assert_eq!(told.0, ErrorCode::InvalidConfig);
     assert_eq!(told.1, "Config value append is not allowed for config key: log.retention.ms");
+}
+
+/// A shell that cannot use one value.
+struct Picky;
+
+impl Preflight for Picky {
+    fn check(&self, _: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String> {
+        if changed.network.connections_max == 13 { Err("unusable".to_owned()) } else { Ok(()) }
+    }
+}
+
+#[test]
+fn the_shell_may_refuse_a_change_and_hears_of_the_others() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), "");
+    world.apis = Apis::new(
+        Arc::clone(&world.node),
+        Hooks { preflight: Some(Box::new(Picky)), throttle_ms_min: HELD_MS, ..Hooks::default() },
+    );
+    let node = Arc::clone(&world.node);
+    let heard = world.runtime.start(async move { node.next_config(&node.config()).await });
+    let refused = alter(&mut world, BROKER, "1", &[("max.connections", SET, "13"), ("log.retention.ms", SET, "5")]);
+    assert_eq!(refused, (ErrorCode::InvalidRequest, "unusable".to_owned()));
+    assert!(heard.take().is_none());
+    assert!(is_fine(&alter(&mut world, BROKER, "1", &[("max.connections", SET, "14")])));
+    assert_eq!(heard.take().unwrap().network.connections_max, 14);
 }
 
 #[test]

@@ -190,6 +190,8 @@ pub struct ReplicationConfig {
     pub leader_rebalance: bool,
     /// `leader.imbalance.check.interval.seconds`.
     pub leader_rebalance_interval: Duration,
+    /// `unclean.leader.election.interval.ms`.
+    pub unclean_election_interval: Duration,
     /// `leader.replication.throttled.rate`: bytes a second.
     pub leader_rate_max: u64,
     /// `follower.replication.throttled.rate`: bytes a second.
@@ -443,6 +445,7 @@ impl ReplicationConfig {
             rack_aware: values.text("replica.selector.class").is_some(),
             leader_rebalance: values.boolean("auto.leader.rebalance.enable"),
             leader_rebalance_interval: values.seconds("leader.imbalance.check.interval.seconds"),
+            unclean_election_interval: values.millis("unclean.leader.election.interval.ms"),
             leader_rate_max: values.long("leader.replication.throttled.rate").unsigned_abs(),
             follower_rate_max: values.long("follower.replication.throttled.rate").unsigned_abs(),
             relocation_rate_max: values.long("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs(),

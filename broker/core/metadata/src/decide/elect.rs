@@ -1,4 +1,4 @@
-//! ElectLeaders, and the balancing of leaders that a controller does by itself.
+//! ElectLeaders, and the elections that a controller holds by itself.
 
 use std::collections::BTreeSet;
 
@@ -84,6 +84,17 @@ pub fn decide_balance_leaders(context: Context<'_>) -> Decision<bool> {
     let imbalanced = context.image.topics.partitions().filter(|(_, _, partition)| !partition.has_preferred_leader());
     let made = imbalanced
         .filter_map(|(topic, index, partition)| elected(context, topic, index, partition, Election::Preferred));
+    let records: Vec<Record> = made.take(ELECTIONS_MAX).collect();
+    let more = records.len() == ELECTIONS_MAX;
+    Decision::new(records, more)
+}
+
+/// Elects leaders for the partitions that have none and whose configuration allows an unclean election; the reply says whether more are
+/// left than one round elects.
+pub fn decide_elect_unclean(context: Context<'_>) -> Decision<bool> {
+    let leaderless = context.image.topics.partitions().filter(|(_, _, partition)| partition.leader.is_none());
+    let changes = leaderless.map(|(topic, index, partition)| PartitionChange::new(context, topic, index, partition));
+    let made = changes.filter(|change| change.election == Election::Unclean).filter_map(|change| change.record());
     let records: Vec<Record> = made.take(ELECTIONS_MAX).collect();
     let more = records.len() == ELECTIONS_MAX;
     Decision::new(records, more)

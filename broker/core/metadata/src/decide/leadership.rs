@@ -14,6 +14,9 @@ use super::{Context, Record};
 use crate::image::partition::{NO_RECOVERY_CHANGE, ids};
 use crate::image::{LeaderRecovery, Partition, Topic};
 
+/// The key of topics and brokers that allows unclean elections.
+pub const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
+
 /// How far an election may go.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Election {
@@ -71,7 +74,7 @@ pub struct Assignment {
 impl<'a> PartitionChange<'a> {
     /// No change yet; unclean elections as the topic's configuration allows.
     pub fn new(context: Context<'a>, topic: &'a Topic, index: PartitionIndex, partition: &'a Partition) -> Self {
-        let unclean = effective_topic_value(context, &topic.name, "unclean.leader.election.enable");
+        let unclean = effective_topic_value(context, &topic.name, UNCLEAN_ELECTION);
         let election = if unclean.is_some_and(|text| text.eq_ignore_ascii_case("true")) {
             Election::Unclean
         } else {

@@ -5,6 +5,7 @@
 
 use ottla_commit_log::{FileError, Files, FlushOutcome, FlushWork};
 use ottla_config::BrokerConfig;
+use ottla_metadata::decide::leadership::UNCLEAN_ELECTION;
 use ottla_metadata::decide::{RECORDS_MAX, Record};
 use ottla_metadata::image::LeaderRecovery;
 use ottla_metadata::log::{BATCH_BYTES_MAX, encode_batch};
@@ -90,6 +91,9 @@ impl<F: Files> Controller<F> {
             return self.fail(&error.to_string());
         }
         leading.state.advance(self.log.end_offset(), self.quorum.epoch());
+        if records.iter().any(|record| matches!(record, Record::Config(config) if config.name == UNCLEAN_ELECTION)) {
+            leading.unclean_at = now.instant;
+        }
         self.unclean_elections += records.iter().filter(|record| is_unclean_election(record)).count() as u64;
     }
 

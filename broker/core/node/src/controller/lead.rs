@@ -3,7 +3,7 @@
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::activate::decide_activate;
-use ottla_metadata::decide::elect::decide_balance_leaders;
+use ottla_metadata::decide::elect::{decide_balance_leaders, decide_elect_unclean};
 use ottla_metadata::decide::tokens::decide_sweep_tokens;
 use ottla_metadata::log::{Control, encode_epoch_start};
 use ottla_metadata::token_index::TokenIndex;
@@ -25,6 +25,7 @@ impl<F: Files> Controller<F> {
         self.flushing_rests_until = self.flushing_rests_until.filter(|until| now.instant < *until);
         self.fence_silent(config, now);
         self.balance_leaders(config, now);
+        self.elect_unclean(config, now);
         self.sweep_tokens(config, now);
     }
 
@@ -64,6 +65,24 @@ impl<F: Files> Controller<F> {
             let goes_on = decision.reply && is_written;
             let pause = if goes_on { Duration::ZERO } else { config.replication.leader_rebalance_interval };
             leading.balance_at = Some(now.instant + pause);
+        }
+    }
+
+    /// Holds the unclean elections that were not allowed when their partitions lost their leaders, and are now.
+    fn elect_unclean(&mut self, config: &BrokerConfig, now: Now) {
+        if self.leading.as_ref().is_none_or(|leading| now.instant < leading.unclean_at) {
+            return;
+        }
+        let Some(decision) = self.decide(config, |context, _| decide_elect_unclean(context)) else { return };
+        self.append_in_parts(&decision.records, now);
+        let is_written = self.refusal.take().is_none();
+        if is_written && !decision.records.is_empty() {
+            tracing::warn!(partitions = decision.records.len(), "held unclean elections; records may be lost");
+        }
+        if let Some(leading) = &mut self.leading {
+            let goes_on = decision.reply && is_written;
+            let pause = if goes_on { Duration::ZERO } else { config.replication.unclean_election_interval };
+            leading.unclean_at = now.instant + pause;
         }
     }
 
@@ -180,7 +199,9 @@ impl<F: Files> Controller<F> {
         let replication = &config.replication;
         let balance_at = replication.leader_rebalance.then(|| now.instant + replication.leader_rebalance_interval);
         let sweep_at = config.tokens.as_ref().map(|tokens| now.instant + tokens.sweep_interval);
-        self.leading = Some(Leading { state, sessions, balance_at, sweep_at, token_index: TokenIndex::default() });
+        let unclean_at = now.instant + replication.unclean_election_interval;
+        self.leading =
+            Some(Leading { state, sessions, balance_at, unclean_at, sweep_at, token_index: TokenIndex::default() });
         self.append_whole(&decision.records, now);
         if self.refusal.is_some() {
             // What an empty log begins with is missing; nothing can be decided on top of that.

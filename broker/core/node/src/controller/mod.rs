@@ -122,6 +122,8 @@ struct Leading {
     sessions: Sessions,
     /// When leaderships go back to the replicas that should have them.
     balance_at: Option<Instant>,
+    /// When partitions without a leader are checked for an unclean election.
+    unclean_at: Instant,
     /// When expired delegation tokens are removed next.
     sweep_at: Option<Instant>,
     token_index: TokenIndex,
@@ -283,7 +285,8 @@ impl<F: Files> Controller<F> {
         let sessions = sessions.map(|expiry| expiry.max(self.fencing_rests_until));
         let balance = self.leading.as_ref().and_then(|leading| leading.balance_at);
         let sweep = self.leading.as_ref().and_then(|leading| leading.sweep_at);
-        let others = [self.flushing_rests_until, sessions, balance, sweep];
+        let unclean = self.leading.as_ref().map(|leading| leading.unclean_at);
+        let others = [self.flushing_rests_until, sessions, balance, unclean, sweep];
         let election = self.quorum.next_timeout().filter(|_| self.failure.is_none());
         election.into_iter().chain(others.into_iter().flatten()).min()
     }
