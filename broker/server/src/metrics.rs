@@ -6,6 +6,7 @@
 //! Neither is the traffic between voters (`kafka_server_raftchannelmetrics_*`, `…_raftmetrics_fetch_records_rate`) while a
 //! quorum has one voter: a dashboard without data says so, a constant 0 would look like a quorum that has stopped.
 
+mod cleaner;
 mod quotas;
 mod telemetry;
 
@@ -113,6 +114,7 @@ impl Open {
         let measures = self.shell.node.measure();
         partitions(page, &measures);
         traffic(page, &measures);
+        cleaner::tell(page, &measures.cleaner);
         state(page, measures.stage);
         cluster(page, &measures);
         quorum(page, &measures, self.shell.node.identity().node_id.0);

@@ -27,6 +27,9 @@ use crate::shell::Clocks;
 /// How many threads serve the requests that were handed over to one disk. More would only wait for that disk, too.
 const SERVING_MAX: usize = 4;
 
+/// How many threads compact logs of one disk, if `log.cleaner.threads` asks for as many. Further passes take turns on them.
+const COMPACTING_MAX: usize = 8;
+
 /// How many threads may wait for disks in sum. Only as many are started as there is work for.
 pub const BLOCKING_MAX: usize = 256;
 
@@ -67,7 +70,7 @@ struct DiskThreads {
     present: AtomicUsize,
     /// How often one of them has come back.
     returns: AtomicU64,
-    lanes: [Arc<Lane>; 4],
+    lanes: [Arc<Lane>; Work::ALL.len()],
 }
 
 /// One kind of work on one disk.
@@ -98,7 +101,11 @@ impl Threads {
         let handle = Handle::current();
         let at_disks_max = handle.metrics().num_workers().saturating_sub(1);
         let lane = |work| {
-            let threads_max = if work == Work::Serve { SERVING_MAX } else { 1 };
+            let threads_max = match work {
+                Work::Serve => SERVING_MAX,
+                Work::Compact => COMPACTING_MAX,
+                Work::Arrange | Work::Sync | Work::Upkeep => 1,
+            };
             Arc::new(Lane { threads_max, state: Mutex::default() })
         };
         let disks = (0..=directories)

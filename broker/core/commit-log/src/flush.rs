@@ -19,7 +19,7 @@ use crate::log::Log;
 /// After so many new bytes a log is due to be written to disk although nobody waits for it. Linux delays whoever writes once
 /// the unwritten data exceed some 15 % of the memory of a pod, 300 MiB of 2 GiB: this leaves room for four logs that
 /// are written at full speed. With 16 MiB, every produced megabyte cost a tenth more processor time.
-const WRITE_BACK_BYTES: u64 = 64 << 20;
+pub(crate) const WRITE_BACK_BYTES: u64 = 64 << 20;
 
 /// What is to be synced.
 #[derive(Debug)]

@@ -44,7 +44,7 @@ pub const LIVES: &str = ".ottla_lives";
 pub const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 /// The high watermarks.
 pub const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
-/// Up to where Kafka's compaction has been in each partition.
+/// Up to where compaction has been in each partition.
 pub const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
 /// Log start offsets that lie within a segment.
 pub const LOG_STARTS: &str = "log-start-offset-checkpoint";
@@ -57,6 +57,11 @@ pub fn segment_file(base: Offset, suffix: &str) -> String {
 /// Its path within a partition's folder.
 pub fn segment_path(folder: &Path, base: Offset, suffix: &str) -> PathBuf {
     folder.join(segment_file(base, suffix))
+}
+
+/// The path of a segment's file with a second suffix: [`CLEANED`], [`SWAP`] or [`DELETED`].
+pub fn staged_path(folder: &Path, base: Offset, suffix: &str, stage: &str) -> PathBuf {
+    folder.join(segment_file(base, suffix) + stage)
 }
 
 /// What a file in a partition's folder is.

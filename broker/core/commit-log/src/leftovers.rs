@@ -6,7 +6,7 @@ use std::path::Path;
 use ottla_vocabulary::Offset;
 
 use crate::files::{FileError, Files};
-use crate::layout::{CLEANED, DELETED, LOG, PartitionFile, SWAP};
+use crate::layout::{CLEANED, LOG, PartitionFile, SWAP};
 use crate::walk::{SCAN_BYTES, Walk};
 
 /// What is in a partition's folder after tidying.
@@ -22,12 +22,13 @@ pub(crate) struct Contents {
 pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileError> {
     let names = names(files, folder)?;
     let half_cleaned = names.iter().filter(|name| name.ends_with(CLEANED)).filter_map(|name| offset_of(name)).min();
+    // First, because only the `.cleaned` files tell which swaps are incomplete, should this start be interrupted too.
+    finish_swaps(files, folder, &names, half_cleaned)?;
     for name in &names {
         if PartitionFile::of(name) == PartitionFile::Leftover {
             files.remove(&folder.join(name))?;
         }
     }
-    finish_swaps(files, folder, &names, half_cleaned)?;
     let mut contents = Contents::default();
     let mut indexes = Vec::new();
     for name in self::names(files, folder)? {
@@ -71,18 +72,21 @@ fn finish_swaps<F: Files>(
         swaps.push(name);
         if name.strip_suffix(SWAP).is_some_and(|name| name.ends_with(LOG)) {
             first = Some(first.map_or(base, |first: Offset| first.min(base)));
-            let next = next_offset(files, &folder.join(name), base)?;
+            // A segment that compaction emptied still replaces the one of its name, with all its indexes.
+            let next = next_offset(files, &folder.join(name), base)?.max(base.next());
             end = Some(end.map_or(next, |end: Offset| end.max(next)));
         }
     }
     if let (Some(first), Some(end)) = (first, end) {
         for name in names {
             let replaced = offset_of(name).is_some_and(|base| first <= base && base < end);
-            if replaced && !name.ends_with(SWAP) && !name.ends_with(DELETED) {
+            if replaced && !name.ends_with(SWAP) && PartitionFile::of(name) != PartitionFile::Leftover {
                 files.remove(&folder.join(name))?;
             }
         }
     }
+    // The records first: while they are a `.swap`, the next start would remove indexes that are in place already.
+    swaps.sort_by_key(|name| !name.contains(LOG));
     for name in swaps {
         let place = name.strip_suffix(SWAP).unwrap_or(name);
         files.rename(&folder.join(name), &folder.join(place))?;

@@ -3,10 +3,10 @@
 //!
 //! Given batches, offsets and times, it writes, finds, keeps and removes them; what goes out to a consumer leaves as a
 //! [`Span`] of a file. Deliberately elsewhere: what makes a batch valid (`records`), who may be told what (`node`), real
-//! files (`disk`), and compaction.
+//! files (`disk`), and which log is compacted when (`node`).
 //!
 //! Reading order: [`files`] the seam to a disk, [`layout`] names on disk, [`log`] the façade and what it is made of:
-//! [`append`], [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`truncate`], [`recover`]; [`log_directory`] for all
+//! [`append`], [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`compaction`], [`truncate`], [`recover`]; [`log_directory`] for all
 //! logs of a directory, with [`positions`] and [`deletion`]; below them [`offset_index`], [`time_index`],
 //! [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`], [`partition_metadata`],
 //! [`meta_properties`], [`clean_shutdown`], [`past_lives`].
@@ -14,6 +14,7 @@
 pub mod append;
 pub mod checkpoint;
 pub mod clean_shutdown;
+pub mod compaction;
 pub mod deletion;
 mod entry_file;
 pub mod epoch_history;
@@ -45,6 +46,7 @@ pub mod truncate;
 mod walk;
 
 pub use append::{AppendError, Appended, NewBatch};
+pub use compaction::{Compaction, CompactionBacklog, CompactionError, CompactionLimits, CompactionProgress};
 pub use deletion::{FolderRemoval, FolderRemovalOutcome};
 pub use epoch_history::{EpochHistory, EpochStart};
 pub use files::{Act, Descriptor, Entry, Facts, FileError, FileFault, Files, LogFile};
@@ -58,7 +60,7 @@ pub use read::{ReadError, ReadLimits, Span, SpanOf};
 pub use recover::{Checkpointed, Recovery};
 pub use relocation::{LogCopy, Replaced};
 pub use retain::{DeleteRecordsError, RetentionChoice, RetentionReason, SegmentRemoval, SegmentRemovalOutcome};
-pub use settings::LogSettings;
+pub use settings::{CompactionSettings, LogSettings};
 pub use time_index::TimestampOffset;
 pub use transaction_index::AbortedTransaction;
 pub use truncate::TruncateError;

@@ -1,7 +1,7 @@
 //! A partition's log: what it holds, where it begins and ends, and whether it may still be written.
 //!
 //! Each thing that can be done with it has a file of its own: [`crate::append`], [`crate::read`], [`crate::times`] to look
-//! up timestamps, [`crate::roll`], [`crate::flush`], [`crate::retain`], [`crate::truncate`], and [`crate::recover`], which
+//! up timestamps, [`crate::roll`], [`crate::flush`], [`crate::retain`], [`crate::compaction`], [`crate::truncate`], and [`crate::recover`], which
 //! opens one. What a log directory does for all its logs is [`crate::log_directory`].
 //!
 //! ```text
@@ -67,6 +67,14 @@ pub struct Log<F: Files> {
     pub(crate) reached: [Reached; 4],
     /// Why nothing may be written any more.
     pub(crate) failure: Arc<Failure>,
+    /// Up to where the log is compacted.
+    pub(crate) cleaned: Offset,
+    /// Replaced when a truncation reaches a sealed segment. A pass of compaction goes on only while it shares this with the log.
+    pub(crate) lineage: Arc<()>,
+    /// The base offset of `.cleaned` files that may lie in the folder.
+    pub(crate) unfinished_output: Option<Offset>,
+    /// Why a compacted segment was swapped in only halfway. Nothing is read until the next start has completed that.
+    pub(crate) torn_swap: Option<FileError>,
 }
 
 /// A file under its name for removal.
@@ -256,6 +264,11 @@ impl<F: Files> Log<F> {
     pub(crate) fn note_folder_unsynced(&mut self) {
         self.is_folder_unsynced = true;
         self.name_changes += 1;
+    }
+
+    /// Forgets where readers stopped, because batches have moved.
+    pub(crate) fn forget_reached(&mut self) {
+        self.reached = [Reached::NOWHERE; 4];
     }
 
     pub(crate) fn snapshot_path(&self, offset: Offset) -> PathBuf {

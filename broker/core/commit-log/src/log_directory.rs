@@ -149,7 +149,7 @@ impl<F: Files> LogDirectory<F> {
         let checkpointed = self.checkpoints.of(partition, self.clean_stop.is_some());
         let folder = self.path.join(partition.to_string());
         let (mut log, recovery) = Log::open(self.files.clone(), folder, settings, checkpointed, now)?;
-        if log.recovery_point() < checkpointed.recovery_point {
+        if log.recovery_point() < checkpointed.recovery_point || log.cleaned < checkpointed.cleaned {
             // The disk lost records that it had promised to keep. What is written in their place is not synced yet.
             self.lower_recovery_points([(partition, &mut log)])?;
         }

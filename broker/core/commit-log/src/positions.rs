@@ -1,5 +1,5 @@
-//! The offsets of a directory's logs that outlive the process: up to where each log is synced and committed, and where it
-//! begins. They are kept in Kafka's checkpoint files.
+//! The offsets of a directory's logs that outlive the process: up to where each log is synced, committed and compacted, and
+//! where it begins. They are kept in Kafka's checkpoint files.
 //!
 //! Writing those files takes as long as the disk does, so no lock of the caller's is needed for it:
 //! [`LogDirectory::begin_checkpoint`] is quick, and [`CheckpointWork::run`] writes. Meanwhile a recovery point may be
@@ -33,17 +33,21 @@ pub struct LogPositions {
     pub log_start: Offset,
     /// Whether the first segment's name, which is on disk, says so as well.
     pub is_start_on_disk: bool,
+    /// Up to where it is compacted.
+    pub cleaned: Offset,
 }
 
 /// Which checkpoint files to write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Checkpoint {
-    /// All three.
+    /// All of them.
     All,
     /// The high watermarks alone.
     HighWatermarks,
     /// The log starts alone.
     LogStarts,
+    /// The progress of compaction alone.
+    Cleaned,
 }
 
 /// A checkpoint to be written.
@@ -74,7 +78,6 @@ struct Written {
     recovery_points: Offsets,
     high_watermarks: Offsets,
     log_starts: Offsets,
-    /// How far Kafka's compaction went; nothing here compacts.
     cleaned: Offsets,
 }
 
@@ -86,6 +89,7 @@ impl<F: Files> Log<F> {
             high_watermark: self.high_watermark,
             log_start: self.log_start,
             is_start_on_disk: self.log_start <= self.segments[0].base() && !self.is_folder_unsynced,
+            cleaned: self.cleaned,
         }
     }
 }
@@ -121,8 +125,8 @@ impl<F: Files> LogDirectory<F> {
         F: 'l,
     {
         let logs: Vec<(&TopicPartition, &mut Log<F>)> = logs.into_iter().collect();
-        let lowered = logs.iter().map(|(partition, log)| ((*partition).clone(), log.recovery_point()));
-        self.checkpoints.lower_recovery_points(lowered)?;
+        let lowered = logs.iter().map(|(partition, log)| (*partition, log.positions()));
+        self.checkpoints.lower_recovery_points(&lowered.collect::<Vec<_>>())?;
         for (_, log) in logs {
             log.on_recovery_point_lowered();
         }
@@ -130,7 +134,7 @@ impl<F: Files> LogDirectory<F> {
     }
 }
 
-/// The recovery-point checkpoint of a log directory, for truncating its logs. It works without the lock of the directory, which
+/// The recovery-point checkpoint of a log directory, for truncating and compacting its logs. It works without the lock of the directory, which
 /// may be held while another log is opened.
 #[derive(Clone, Debug)]
 pub struct RecoveryPoints<F: Files>(Arc<Checkpoints<F>>);
@@ -164,12 +168,18 @@ impl<F: Files> RecoveryPoints<F> {
         now: Now,
     ) -> Result<(), FileError> {
         log.recovery_point = log.recovery_point.min(offset);
+        log.cleaned = log.cleaned.min(offset);
         self.lower(partition, log)?;
         log.truncate_fully_and_start_at(offset, now).map(drop).map_err(TruncateError::of_disk)
     }
 
+    /// Returns what the checkpoint files say of a partition. Waits while one of them is being written.
+    pub fn checkpointed(&self, partition: &TopicPartition) -> Checkpointed {
+        self.0.of(partition, false)
+    }
+
     fn lower(&self, partition: &TopicPartition, log: &mut Log<F>) -> Result<(), FileError> {
-        self.0.lower_recovery_points([(partition.clone(), log.recovery_point())].into_iter())?;
+        self.0.lower_recovery_points(&[(partition, log.positions())])?;
         log.on_recovery_point_lowered();
         Ok(())
     }
@@ -271,16 +281,19 @@ impl<F: Files> Checkpoints<F> {
         which: Checkpoint,
         given: &BTreeMap<&TopicPartition, LogPositions>,
     ) -> Result<(), FileError> {
-        let Written { recovery_points, high_watermarks, log_starts, .. } = written;
+        let Written { recovery_points, high_watermarks, log_starts, cleaned, .. } = written;
         if which == Checkpoint::All {
             self.tell(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
         }
-        if which != Checkpoint::LogStarts {
+        if matches!(which, Checkpoint::All | Checkpoint::HighWatermarks) {
             self.tell(HIGH_WATERMARKS, high_watermarks, given, |log| Some(log.high_watermark))?;
         }
-        if which != Checkpoint::HighWatermarks {
+        if matches!(which, Checkpoint::All | Checkpoint::LogStarts) {
             // Only where no segment's name says it.
             self.tell(LOG_STARTS, log_starts, given, |log| (!log.is_start_on_disk).then_some(log.log_start))?;
+        }
+        if matches!(which, Checkpoint::All | Checkpoint::Cleaned) {
+            self.tell(CLEANER_OFFSETS, cleaned, given, |log| (Offset::ZERO < log.cleaned).then_some(log.cleaned))?;
         }
         Ok(())
     }
@@ -290,12 +303,19 @@ impl<F: Files> Checkpoints<F> {
         &self.directory
     }
 
-    fn lower_recovery_points(&self, lowered: impl Iterator<Item = (TopicPartition, Offset)>) -> Result<(), FileError> {
+    /// Also lowers the progress of compaction: records that are written after a truncation are dirty.
+    fn lower_recovery_points(&self, lowered: &[(&TopicPartition, LogPositions)]) -> Result<(), FileError> {
         let mut written = self.written.lock();
         written.number = self.next_number();
-        let mut told = written.recovery_points.clone();
-        told.extend(lowered);
-        self.replace(RECOVERY_POINTS, &mut written.recovery_points, told)
+        let (mut recovery_points, mut cleaned) = (written.recovery_points.clone(), written.cleaned.clone());
+        for (partition, log) in lowered {
+            recovery_points.insert((*partition).clone(), log.recovery_point);
+            if let Some(cleaned) = cleaned.get_mut(*partition) {
+                *cleaned = log.cleaned.min(*cleaned);
+            }
+        }
+        self.replace(CLEANER_OFFSETS, &mut written.cleaned, cleaned)?;
+        self.replace(RECOVERY_POINTS, &mut written.recovery_points, recovery_points)
     }
 
     fn next_number(&self) -> u64 {

@@ -6,6 +6,7 @@
 
 use std::ops::Range;
 
+use ottla_records::{BatchError, RecordError};
 use ottla_vocabulary::Offset;
 
 use crate::files::{Act, Descriptor, FileError, FileFault, Files, LogFile};
@@ -67,6 +68,14 @@ pub enum ReadError {
     /// KAFKA_STORAGE_ERROR: the disk refused.
     #[error(transparent)]
     Storage(#[from] FileError),
+    /// INVALID_RECORD: a lookup by time met a compressed record that is larger than the topic allows by now.
+    #[error("max.decompressed.message.bytes is {bytes_max}, and a record has {bytes} bytes")]
+    RecordTooLarge {
+        /// The record's size.
+        bytes: i32,
+        /// The limit.
+        bytes_max: i32,
+    },
     /// CORRUPT_MESSAGE, and a replica is to be asked: what is in the file is not what was written.
     #[error("segment {base} of {folder} is corrupt {what}")]
     Corrupt {
@@ -205,9 +214,16 @@ impl<F: Files> Log<F> {
         index: usize,
         act: impl FnOnce(crate::segment::Place<'_, F>, &mut crate::segment::Segment<F>) -> Result<T, WalkError>,
     ) -> Result<T, ReadError> {
+        if let Some(error) = &self.torn_swap {
+            return Err(error.clone().into());
+        }
         let (place, segment) = self.segment(index);
         act(place, segment).map_err(|error| match error {
             WalkError::File(error) => ReadError::Storage(error),
+            WalkError::Batch {
+                error: BatchError::Record { error: RecordError::TooLarge { size, size_max }, .. },
+                ..
+            } => ReadError::RecordTooLarge { bytes: size, bytes_max: size_max },
             error @ (WalkError::Batch { .. } | WalkError::Misdirected { .. }) => ReadError::Corrupt {
                 folder: self.folder.display().to_string(),
                 base: self.segments[index].base(),

@@ -90,6 +90,10 @@ impl<F: Files> Log<F> {
             truncations: 0,
             reached: [Reached::NOWHERE; 4],
             failure: Arc::default(),
+            cleaned: Offset::ZERO,
+            lineage: Arc::default(),
+            unfinished_output: None,
+            torn_swap: None,
         };
         if log.segments.is_empty() {
             let segment = Segment::create(log.place(), log.log_start, now.wall)?;
@@ -106,6 +110,8 @@ impl<F: Files> Log<F> {
         }
         let recovery = log.load(checkpointed, now)?;
         log.sealed_bytes = log.count_sealed();
+        // A checkpoint beyond the end speaks of records that were lost, so all of the log counts as dirty.
+        log.cleaned = if checkpointed.cleaned <= log.log_end { checkpointed.cleaned } else { Offset::ZERO };
         log.trusted = log.trusted.max(log.recovery_point);
         if had_failed {
             log.files.remove(&sync_failed)?;

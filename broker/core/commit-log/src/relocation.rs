@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use ottla_vocabulary::{Now, TopicId, TopicPartition, Uuid};
+use ottla_vocabulary::{Now, Offset, TopicId, TopicPartition, Uuid};
 
 use crate::files::{FileError, Files};
 use crate::layout::{deleted_folder, future_folder};
@@ -66,7 +66,9 @@ impl<F: Files> LogCopy<F> {
         let (files, settings) = (copy.files.clone(), Arc::clone(&log.settings));
         let (growing, directory) = (copy.folder.clone(), checkpoints.directory().to_owned());
         let place = directory.join(partition.to_string());
-        let positions = LogPositions { recovery_point: copy.close(now)?, is_start_on_disk: false, ..log.positions() };
+        // The copy may have records that compaction has removed from the log since.
+        let (recovery_point, cleaned) = (copy.close(now)?, Offset::ZERO);
+        let positions = LogPositions { recovery_point, cleaned, is_start_on_disk: false, ..log.positions() };
         checkpoints.write_one(&partition, positions)?;
         files.rename(&growing, &place)?;
         let checkpointed = Checkpointed {

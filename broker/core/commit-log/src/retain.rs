@@ -86,13 +86,16 @@ impl<F: Files> Log<F> {
     pub fn decide_retention(&mut self, wall: Option<Timestamp>) -> Result<RetentionChoice, FileError> {
         let mut choice = RetentionChoice::default();
         let settings = self.settings.clone();
-        let mut left = self.bytes();
+        let (mut left, log_start) = (self.bytes(), self.log_start);
         for index in 0..self.segments.len() {
             let end = self.segments.get(index + 1).map_or(self.log_end, |next| next.base());
             let is_last = index + 1 == self.segments.len();
             let (place, segment) = self.segment(index);
             if is_last && segment.size() == 0 {
                 break; // the log goes on in it
+            }
+            if segment.size() == 0 && log_start < end {
+                continue; // compaction emptied it: it has no age, and goes with the next one
             }
             let age = match wall.filter(|_| settings.cleanup_deletes && settings.retention_ms >= 0) {
                 Some(wall) => Some(wall.0.saturating_sub(segment.latest_time(place)?.0)),

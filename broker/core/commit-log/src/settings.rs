@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// The settings of a log. The defaults are Kafka's.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct LogSettings {
     /// `segment.bytes`: a segment that would become larger is rolled.
     pub segment_bytes: u32,
@@ -25,6 +25,40 @@ pub struct LogSettings {
     pub file_delete_delay: Duration,
     /// `producer.id.expiration.ms`: a producer that was silent as long is forgotten.
     pub producer_expiration_ms: i64,
+    /// `max.decompressed.message.bytes`: the largest record of a compressed batch that compaction and lookups by time accept.
+    pub decompressed_record_bytes_max: i32,
+    /// The most memory that compaction takes for the records of one compressed batch.
+    pub decompressed_batch_bytes_max: u64,
+    /// Present if `cleanup.policy` contains `compact`.
+    pub compaction: Option<CompactionSettings>,
+}
+
+/// The settings of a compacted log. The defaults are Kafka's.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct CompactionSettings {
+    /// `min.cleanable.dirty.ratio`: a pass is due when more than this fraction is dirty.
+    pub dirty_ratio_min: f64,
+    /// `min.compaction.lag.ms`: a segment with a younger record is not compacted.
+    pub lag_min_ms: i64,
+    /// `max.compaction.lag.ms`: a pass is due when a dirty record is older.
+    pub lag_max_ms: i64,
+    /// `delete.retention.ms`: how long tombstones and markers outlive the pass that first could have removed them.
+    pub delete_retention_ms: i64,
+    /// For a log that is read whole when its leader changes: the active segment is rolled once it is larger than this and than the
+    /// rest of the log.
+    pub early_roll_bytes: Option<u64>,
+}
+
+impl Default for CompactionSettings {
+    fn default() -> CompactionSettings {
+        CompactionSettings {
+            dirty_ratio_min: 0.5,
+            lag_min_ms: 0,
+            lag_max_ms: i64::MAX,
+            delete_retention_ms: 24 * 3_600_000,
+            early_roll_bytes: None,
+        }
+    }
 }
 
 impl Default for LogSettings {
@@ -40,6 +74,9 @@ impl Default for LogSettings {
             retention_bytes: -1,
             file_delete_delay: Duration::from_secs(60),
             producer_expiration_ms: 24 * 3_600_000,
+            decompressed_record_bytes_max: i32::MAX - 8,
+            decompressed_batch_bytes_max: 256 << 20,
+            compaction: None,
         }
     }
 }

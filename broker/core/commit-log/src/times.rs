@@ -1,5 +1,7 @@
 //! Looking up records by time: ListOffsets.
 
+use std::cmp::Reverse;
+
 use ottla_records::{BatchError, BatchView, Decompressor, TimestampType};
 use ottla_vocabulary::{Offset, Timestamp};
 
@@ -40,24 +42,58 @@ impl<F: Files> Log<F> {
         Ok(None)
     }
 
-    /// The first record with the greatest timestamp of all; `None` when no record has one.
+    /// The first record with the greatest timestamp from the log's start on; `None` when no record has one.
     ///
     /// # Errors
     /// When the disk refuses, or a batch cannot be unpacked.
     pub fn offset_of_max_timestamp(&mut self) -> Result<Option<TimestampOffset>, ReadError> {
-        let mut latest: Option<(usize, TimestampOffset)> = None;
-        for index in 0..self.segments.len() {
+        let mut segments = Vec::new();
+        for index in self.segment_of(self.log_start)..self.segments.len() {
             let (place, segment) = self.segment(index);
-            let largest = segment.largest(place)?;
-            if largest.timestamp > latest.map_or(Timestamp::NONE, |(_, latest)| latest.timestamp) {
-                latest = Some((index, largest));
+            segments.push((index, segment.largest(place)?));
+        }
+        segments.sort_by_key(|(_, largest)| rank(largest));
+        let mut latest = None;
+        for (index, largest) in segments {
+            // No record of this segment or of the remaining ones can rank before the one that was found.
+            let bound = TimestampOffset { offset: self.segments[index].base(), ..largest };
+            if largest.timestamp <= Timestamp::NONE || latest.is_some_and(|latest| rank(&latest) < rank(&bound)) {
+                break;
+            }
+            latest = latest.into_iter().chain(self.latest_in(index, largest)?).min_by_key(rank);
+        }
+        Ok(latest.filter(|latest| Timestamp::NONE < latest.timestamp))
+    }
+
+    /// The first record with the greatest timestamp of a segment. The indexes lead to it, unless DeleteRecords or compaction has
+    /// removed the record that they know: then the headers of the segment are walked.
+    fn latest_in(&mut self, index: usize, largest: TimestampOffset) -> Result<Option<TimestampOffset>, ReadError> {
+        let start = self.log_start;
+        if let Some(batch) = self.in_segment(index, |place, segment| segment.find(place, largest.offset))?
+            && let Some(found) =
+                self.first_record(index, &batch, |one| largest.timestamp <= one.timestamp && start <= one.offset)?
+        {
+            return Ok(Some(found));
+        }
+        let Some(first) = self.in_segment(index, |place, segment| segment.find(place, start))? else { return Ok(None) };
+        let (place, segment) = self.segment(index);
+        let mut walk = segment.walk(place, first.end() as u32);
+        let mut later: Option<FoundBatch> = None;
+        while let Some(batch) = self.in_segment(index, |_, _| walk.next())? {
+            let is_later = later.is_none_or(|later| later.header.max_timestamp < batch.header.max_timestamp);
+            if is_later && 0 < batch.header.records_count {
+                later = Some(batch);
             }
         }
-        let Some((index, largest)) = latest else { return Ok(None) };
-        let batch = self.in_segment(index, |place, segment| segment.find(place, largest.offset))?;
-        let Some(batch) = batch else { return Ok(None) };
-        let log_start = self.log_start;
-        self.first_record(index, &batch, |found| found.timestamp >= largest.timestamp && found.offset >= log_start)
+        // The header of the first batch may speak of a record before the log's start.
+        let mut latest: Option<TimestampOffset> = None;
+        for batch in [first].into_iter().chain(later) {
+            self.first_record(index, &batch, |one| {
+                latest = latest.into_iter().chain((start <= one.offset).then_some(*one)).min_by_key(rank);
+                false
+            })?;
+        }
+        Ok(latest)
     }
 
     /// The first record of a batch that is wanted.
@@ -65,18 +101,24 @@ impl<F: Files> Log<F> {
         &mut self,
         index: usize,
         batch: &FoundBatch,
-        wanted: impl Fn(&TimestampOffset) -> bool,
+        mut wanted: impl FnMut(&TimestampOffset) -> bool,
     ) -> Result<Option<TimestampOffset>, ReadError> {
-        if batch.header.attributes.timestamp_type() == TimestampType::LogAppendTime {
+        let header = &batch.header;
+        if header.last_offset() < self.log_start {
+            return Ok(None);
+        }
+        let has_gaps = i64::from(header.records_count) <= i64::from(header.last_offset_delta);
+        if header.attributes.timestamp_type() == TimestampType::LogAppendTime && !has_gaps {
             // All its records have the batch's time, so nothing need be unpacked.
-            let offset = batch.header.base_offset.max(self.log_start);
+            let offset = header.base_offset.max(self.log_start);
             let found = TimestampOffset { timestamp: batch.header.max_timestamp, offset };
             return Ok(wanted(&found).then_some(found));
         }
+        let record_bytes_max = self.settings.decompressed_record_bytes_max;
         self.in_segment(index, |place, segment| {
             let mut bytes = vec![0; batch.header.batch_bytes()];
             let read = segment.log(place).read_at(batch.position.into(), &mut bytes)?;
-            first_in(&bytes[..read], wanted)
+            first_in(&bytes[..read], record_bytes_max, wanted)
                 .map_err(|error| WalkError::Batch { position: batch.position.into(), error })
         })
     }
@@ -86,10 +128,19 @@ impl<F: Files> Log<F> {
 /// than the setting; without a bound a small batch that unpacks to endless zeroes would hold its log for as long.
 const UNPACKED_BYTES_MAX: u64 = 2 << 30;
 
-fn first_in(bytes: &[u8], wanted: impl Fn(&TimestampOffset) -> bool) -> Result<Option<TimestampOffset>, BatchError> {
+/// Orders records by falling timestamp, then by rising offset.
+fn rank(record: &TimestampOffset) -> (Reverse<Timestamp>, Offset) {
+    (Reverse(record.timestamp), record.offset)
+}
+
+fn first_in(
+    bytes: &[u8],
+    record_bytes_max: i32,
+    mut wanted: impl FnMut(&TimestampOffset) -> bool,
+) -> Result<Option<TimestampOffset>, BatchError> {
     let view = BatchView::parse(bytes)?;
     let wanted = |offset, timestamp| wanted(&TimestampOffset { timestamp, offset });
-    let found = view.find_record(&mut Decompressor::new(), i32::MAX, UNPACKED_BYTES_MAX, wanted)?;
+    let found = view.find_record(&mut Decompressor::new(), record_bytes_max, UNPACKED_BYTES_MAX, wanted)?;
     Ok(found.map(|(offset, timestamp)| TimestampOffset { timestamp, offset }))
 }
 

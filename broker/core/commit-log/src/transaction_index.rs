@@ -34,12 +34,15 @@ pub struct AbortedTransaction {
 /// # Errors
 /// When the disk refuses; then the file may end with a torn entry, which the next append at the same length replaces.
 pub fn append(file: &impl LogFile, length: u64, aborted: &AbortedTransaction) -> Result<(), FileError> {
-    let mut bytes = [0; ENTRY_BYTES];
-    bytes[..2].copy_from_slice(&VERSION.to_be_bytes());
-    bytes[2..10].copy_from_slice(&aborted.producer.0.to_be_bytes());
-    bytes[10..18].copy_from_slice(&aborted.first_offset.0.to_be_bytes());
-    bytes[18..26].copy_from_slice(&aborted.last_offset.0.to_be_bytes());
-    bytes[26..].copy_from_slice(&aborted.last_stable_offset.0.to_be_bytes());
+    file.write_at(whole(length), &[IoSlice::new(&render(aborted))])
+}
+
+/// Appends several entries in one write.
+///
+/// # Errors
+/// As [`append`].
+pub fn append_all(file: &impl LogFile, length: u64, aborted: &[AbortedTransaction]) -> Result<(), FileError> {
+    let bytes: Vec<u8> = aborted.iter().flat_map(render).collect();
     file.write_at(whole(length), &[IoSlice::new(&bytes)])
 }
 
@@ -114,6 +117,16 @@ pub fn truncate_to(file: &impl LogFile, offset: Offset) -> Result<(), FileError>
         Walk::Stop
     })?;
     cut.map_or(Ok(()), |position| file.truncate(position))
+}
+
+fn render(aborted: &AbortedTransaction) -> [u8; ENTRY_BYTES] {
+    let mut bytes = [0; ENTRY_BYTES];
+    bytes[..2].copy_from_slice(&VERSION.to_be_bytes());
+    bytes[2..10].copy_from_slice(&aborted.producer.0.to_be_bytes());
+    bytes[10..18].copy_from_slice(&aborted.first_offset.0.to_be_bytes());
+    bytes[18..26].copy_from_slice(&aborted.last_offset.0.to_be_bytes());
+    bytes[26..].copy_from_slice(&aborted.last_stable_offset.0.to_be_bytes());
+    bytes
 }
 
 fn parse(entry: &[u8; ENTRY_BYTES]) -> Option<AbortedTransaction> {

@@ -5,10 +5,12 @@
 //! believe what is written later without looking: so it must be lowered first
 //! ([`crate::LogDirectory::lower_recovery_points`]), and a log that has not heard of it refuses.
 
+use std::sync::Arc;
+
 use ottla_vocabulary::{Now, Offset};
 
 use crate::files::{FileError, Files};
-use crate::log::{Log, Reached};
+use crate::log::Log;
 use crate::producer_state::ProducerState;
 use crate::recover;
 use crate::segment::Segment;
@@ -89,6 +91,10 @@ impl<F: Files> Log<F> {
     pub fn lower_recovery_point(&mut self, offset: Offset) -> Result<(), FileError> {
         let end = if offset < self.log_start { offset } else { self.decide_cut(offset)?.end };
         self.recovery_point = self.recovery_point.min(end);
+        if end < self.active().1.base() {
+            self.lineage = Arc::default();
+        }
+        self.cleaned = self.cleaned.min(end);
         self.truncations += 1; // a flush that is under way must not raise it again
         Ok(())
     }
@@ -149,6 +155,7 @@ impl<F: Files> Log<F> {
     }
 
     pub(crate) fn try_start_anew(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
+        self.lineage = Arc::default();
         self.drop_segments_after(0)?;
         for path in self.segments[0].paths(&self.folder) {
             self.files.remove(&path)?;
@@ -170,6 +177,7 @@ impl<F: Files> Log<F> {
         if self.segments.len() <= keep + 1 {
             return Ok(()); // a sync of the folder would be all that is done, and every start asks this of every log
         }
+        self.lineage = Arc::default();
         while self.segments.len() > keep + 1 {
             let last = self.segments.len() - 1;
             let [log, offset_index, time_index, transactions] = self.segments[last].paths(&self.folder);
@@ -187,7 +195,8 @@ impl<F: Files> Log<F> {
 
     fn after_cut(&mut self) {
         self.truncations += 1;
-        self.reached = [Reached::NOWHERE; 4];
+        self.forget_reached();
+        self.cleaned = self.cleaned.min(self.log_end);
         self.high_watermark = self.high_watermark.min(self.log_end);
         self.recovery_point = self.recovery_point.min(self.log_end);
         self.note_folder_unsynced();

@@ -2,16 +2,20 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
+use ottla_commit_log::{Checkpoint, Files};
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId};
-use ottla_waiting::{Soon, before};
+use ottla_waiting::{Soon, Work, before};
 use ottla_wire::ErrorCode;
 
+use crate::partition::Partition;
 use crate::replicas::Replicas;
 
+/// How often a checkpoint is attempted. One is skipped when another log of the directory is truncated or created at that moment.
+const CHECKPOINT_ATTEMPTS: usize = 3;
+
 impl<F: Files> Replicas<F> {
-    /// Moves the start of a partition's log up to an offset, or for −1 to the high watermark. Ends with the new start once the replicas in
-    /// sync have followed: before that, another leader could bring the records back.
+    /// Moves the start of a partition's log up to an offset, or for −1 to the high watermark. Ends with the new start once it is on disk here
+    /// and the replicas in sync have followed: before that, a restart or another leader could bring the records back.
     pub fn delete_records(
         self: &Arc<Self>,
         topic: TopicId,
@@ -24,17 +28,32 @@ impl<F: Files> Replicas<F> {
             Err(code) => return Soon::Now(Err(code)),
         };
         let deleted = partition.soon(&self.disks, move |partition| partition.delete_records(up_to));
-        let is_deleted = |start: &Offset| *start <= partition.standing().start_in_sync;
-        if let Soon::Now(deleted) = &deleted
-            && deleted.as_ref().map_or(true, is_deleted)
-        {
-            return Soon::Now(*deleted);
+        if let Soon::Now(Err(code)) = deleted {
+            return Soon::Now(Err(code));
         }
-        let deadline = self.disks.sleep(timeout);
+        let (this, deadline) = (Arc::clone(self), self.disks.sleep(timeout));
         Soon::Later(Box::pin(async move {
             let start = deleted.get().await?;
-            let everywhere = before(deadline, partition.is_deleted(start)).await;
-            everywhere.unwrap_or(Err(ErrorCode::RequestTimedOut)).map(|()| start)
+            let lasts = async {
+                let (disks, of) = (this.disks.clone(), Arc::clone(&partition));
+                disks.if_wanted(partition.disk(), Work::Upkeep, move || this.checkpoint_start(&of, start)).await?;
+                partition.is_deleted(start).await
+            };
+            before(deadline, lasts).await.unwrap_or(Err(ErrorCode::RequestTimedOut)).map(|()| start)
         }))
+    }
+
+    /// Makes a log's start survive a loss of power. One write covers all partitions of the directory that wait for it.
+    fn checkpoint_start(&self, partition: &Partition<F>, start: Offset) -> Result<(), ErrorCode> {
+        for _ in 0..CHECKPOINT_ATTEMPTS {
+            let positions = partition.with_log(|log| log.positions()).ok_or(ErrorCode::NotLeaderOrFollower)?;
+            let directory = partition.directory();
+            if positions.is_start_on_disk || start <= directory.checkpointed(&partition.name).log_start {
+                return Ok(());
+            }
+            self.checkpoint(directory.place, Checkpoint::LogStarts);
+        }
+        // A full disk takes no checkpoint, and deleting records is how it gets room again. The periodic checkpoint follows, as in Kafka.
+        partition.directory().health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))
     }
 }

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use ottla_commit_log::{Files, LogDirectory, RecoveryPoints};
+use ottla_commit_log::{Checkpointed, Files, LogDirectory, RecoveryPoints};
 use ottla_config::BrokerConfig;
-use ottla_vocabulary::Uuid;
+use ottla_vocabulary::{TopicPartition, Uuid};
 use ottla_waiting::{Disk, Lock};
 
 use crate::directories::FoundDirectory;
@@ -45,6 +45,11 @@ impl<F: Files> Directory<F> {
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             files: Lock::new(ranks::DIRECTORY, files),
         }
+    }
+
+    /// Returns what the checkpoint files say of a partition. May take as long as the disk does.
+    pub(crate) fn checkpointed(&self, partition: &TopicPartition) -> Checkpointed {
+        self.recovery_points.as_ref().map(|files| files.checkpointed(partition)).unwrap_or_default()
     }
 
     /// Returns whether no new replicas are wanted here.

@@ -9,7 +9,7 @@
 //! [`format()`] before that; [`replicas`] and [`partition`] the logs, with [`produce`] and [`fetch_sessions`] on the
 //! data path, `copy` and `in_sync` between brokers; [`coordinator`] the groups; [`broker`] with `follow` and `reconfigure` this broker and the metadata that
 //! it knows, `producer_ids` what it gives out, `assign` where its replicas lie; [`controller`] with `metadata_log` and `snapshot` who decides; `upkeep`
-//! the work that nobody waits for, `directory_health` and `offline` the disks that fail and `backlog` what waits for slow ones;
+//! the work that nobody waits for, [`cleaner`] compaction, `directory_health` and `offline` the disks that fail and `backlog` what waits for slow ones;
 //! [`client_usage`] what clients have used of their quotas, [`telemetry`] the metrics that they push;
 //! [`measure`] what can be seen from outside; `due` the times and `ranks` the order of locks, which the parts share.
 
@@ -17,6 +17,7 @@ mod assign;
 pub mod backlog;
 pub mod boot;
 pub mod broker;
+pub mod cleaner;
 pub mod client_usage;
 pub mod controller;
 pub mod coordinator;

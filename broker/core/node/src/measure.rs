@@ -9,6 +9,7 @@ use ottla_waiting::{BoxFuture, Work, all, before};
 use ottla_wire::ErrorCode;
 
 use crate::broker::Stage;
+use crate::cleaner::CleanerMeasures;
 use crate::counts::Traffic;
 use crate::node::Node;
 use crate::partition::{Partition, Phase};
@@ -38,6 +39,8 @@ pub struct Measures {
     pub quorum: QuorumMeasures,
     /// The cluster.
     pub cluster: ClusterMeasures,
+    /// Compaction.
+    pub cleaner: CleanerMeasures,
 }
 
 /// One partition that lies here.
@@ -165,6 +168,7 @@ impl<F: Files> Node<F> {
             sessions: self.fetch_sessions.measure(),
             quorum: self.measure_quorum(),
             cluster: self.measure_cluster(),
+            cleaner: self.measure_cleaner(),
         }
     }
 
@@ -183,6 +187,12 @@ impl<F: Files> Node<F> {
     pub fn failure(&self) -> Option<String> {
         let of_controller = self.controller.term.look(|term| term.failure.clone());
         of_controller.or_else(|| self.broker.life.look(|life| life.ending.clone().or_else(|| life.failure.clone())))
+    }
+
+    fn measure_cleaner(&self) -> CleanerMeasures {
+        let directories = self.replicas.directories.iter().filter(|directory| directory.keeps_partitions);
+        let paths = directories.map(|directory| (directory.place, directory.path.display().to_string()));
+        self.replicas.cleaner.with(|schedule| schedule.measure(paths, self.replicas.disks.runtime().now().instant))
     }
 
     fn measure_cluster(&self) -> ClusterMeasures {

@@ -6,6 +6,7 @@
 //! (checking and unpacking a batch) is done before the lock is taken. Every way in compares the leader epoch that the
 //! client knows with the partition's.
 
+mod compact;
 mod followers;
 mod read;
 mod relocate;

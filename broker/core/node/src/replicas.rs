@@ -22,6 +22,7 @@ use ottla_waiting::{BoxFuture, Disks, Lock, Soon, Work, all, before};
 use ottla_wire::ErrorCode;
 use parking_lot::{Mutex, RwLock};
 
+use crate::cleaner::Schedule;
 use crate::counts::TrafficCounts;
 use crate::directories::{FoundDirectory, SILENCE_MAX};
 use crate::directory::Directory;
@@ -75,6 +76,7 @@ pub struct Replicas<F: Files> {
     preferred: Lock<BTreeMap<TopicPartition, usize>>,
     pub(crate) throttles: Throttles,
     pub(crate) wall_clock: WallClock,
+    pub(crate) cleaner: Lock<Schedule<F>>,
 }
 
 impl<F: Files> Replicas<F> {
@@ -114,6 +116,7 @@ impl<F: Files> Replicas<F> {
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
             throttles: Throttles::default(),
             wall_clock: WallClock::new(),
+            cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         }
     }
 

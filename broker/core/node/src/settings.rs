@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::LogSettings;
+use ottla_commit_log::{CompactionSettings, LogSettings};
 use ottla_config::{BrokerConfig, CompressionType, TimestampType, TopicConfig};
 use ottla_metadata::Image;
 use ottla_metadata::image::Resource;
@@ -61,10 +61,10 @@ pub(crate) fn of_topic(config: &BrokerConfig, image: &Image, name: &TopicName) -
     let overrides = image.configs.properties(&Resource::topic(name.as_str()));
     // What is wrong in a record was said when it was altered, or comes from another version; it is passed over.
     let (topic, _warnings) = config.topic_defaults.with_overrides(&overrides);
-    of_config(config, &topic)
+    of_config(config, &topic, name)
 }
 
-fn of_config(config: &BrokerConfig, topic: &TopicConfig) -> TopicSettings {
+fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> TopicSettings {
     let max_message_bytes = i32::try_from(topic.message_bytes_max).unwrap_or(i32::MAX);
     let rules = ProduceRules {
         max_message_bytes,
@@ -81,9 +81,17 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig) -> TopicSettings {
         ..ProduceRules::default()
     };
     let millis = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+    let compaction = topic.cleanup_compacts.then(|| CompactionSettings {
+        dirty_ratio_min: topic.cleanable_dirty_ratio_min,
+        lag_min_ms: topic.compaction_lag_min_ms,
+        lag_max_ms: topic.compaction_lag_max_ms,
+        delete_retention_ms: topic.delete_retention_ms,
+        // Clients wait while a coordinator loads its log, so that does not get to fill a segment of 100 MiB.
+        early_roll_bytes: name.is_internal().then_some(config.offsets.load_buffer_bytes.into()),
+    });
     let log = LogSettings {
         segment_bytes: topic.segment_bytes,
-        segment_ms: topic.segment_ms,
+        segment_ms: compaction.map_or(topic.segment_ms, |compaction| compaction.lag_max_ms.min(topic.segment_ms)),
         // Spreading rolls over time matters where thousands of logs are rolled in one moment; a share of half is fixed.
         segment_jitter_ms: topic.segment_jitter_ms / 2,
         index_bytes_max: topic.segment_index_bytes,
@@ -93,6 +101,12 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig) -> TopicSettings {
         retention_bytes: topic.retention_bytes,
         file_delete_delay: Duration::from_millis(u64::try_from(topic.file_delete_delay_ms).unwrap_or(0)),
         producer_expiration_ms: millis(config.producers.id_expiration),
+        decompressed_record_bytes_max: rules.max_decompressed_message_bytes,
+        // A batch in the log may be older than a lower max.message.bytes.
+        decompressed_batch_bytes_max: rules
+            .decompressed_batch_bytes_max
+            .max(LogSettings::default().decompressed_batch_bytes_max),
+        compaction,
     };
     TopicSettings {
         rules,

@@ -1,4 +1,5 @@
-//! What a node does for its logs apart from requests: retention, syncing by time, checkpoints, removal of what was deleted.
+//! What a node does for its logs apart from requests: retention, syncing by time, checkpoints, removal of what was deleted,
+//! and the survey for the [`crate::cleaner`].
 //!
 //! Each log directory has a task and threads of its own, so a slow disk delays only its own upkeep.
 
@@ -24,6 +25,8 @@ struct Schedule {
     log_starts: Instant,
     producers: Instant,
     retention: Instant,
+    /// When the last survey for the cleaner began: its interval can be changed at any time.
+    surveyed: Instant,
 }
 
 /// What is due of it.
@@ -32,6 +35,7 @@ struct Tasks {
     checkpoints: Vec<Checkpoint>,
     producers: bool,
     retention: bool,
+    survey: bool,
 }
 
 impl Schedule {
@@ -42,6 +46,7 @@ impl Schedule {
             log_starts: now + config.log.start_offset_interval,
             producers: now + config.producers.id_expiration_check_interval,
             retention: now + config.log.initial_task_delay,
+            surveyed: now,
         }
     }
 
@@ -63,7 +68,12 @@ impl Schedule {
         ];
         // The first says everything that the others do.
         let due = due.into_iter().filter(|(is_due, which)| *is_due && (!all || *which == Checkpoint::All));
+        let survey = config.log.cleaner && config.log.cleaner_backoff <= now.since(self.surveyed);
+        if survey {
+            self.surveyed = now;
+        }
         Tasks {
+            survey,
             checkpoints: due.map(|(_, which)| which).collect(),
             producers: is_due(&mut self.producers, config.producers.id_expiration_check_interval),
             retention: is_due(&mut self.retention, config.log.retention_check_interval),
@@ -83,14 +93,20 @@ pub(crate) async fn keep_up<F: Files>(replicas: Arc<Replicas<F>>, config: Arc<Ar
         let tasks = due.take(&config.load(), now.instant);
         let syncing = Arc::clone(&replicas);
         disks.later(disk, Work::Sync, move || syncing.sync_late(place, now.instant)).await;
-        let working = Arc::clone(&replicas);
-        disks.later(disk, Work::Upkeep, move || working.upkeep(place, tasks, expires, now)).await;
+        let (working, config, survey) = (Arc::clone(&replicas), Arc::clone(&config), tasks.survey);
+        let work = move || {
+            working.upkeep(place, tasks, expires, now);
+            if survey {
+                working.survey(&config, place);
+            }
+        };
+        disks.later(disk, Work::Upkeep, work).await;
     }
 }
 
 impl<F: Files> Replicas<F> {
     /// Those whose directory has not failed: of the others nothing is to be hoped, and it was said once.
-    fn writable(&self, place: usize) -> Vec<Arc<Partition<F>>> {
+    pub(crate) fn writable(&self, place: usize) -> Vec<Arc<Partition<F>>> {
         match self.directories[place].health.failure() {
             None => self.of_directory(place),
             Some(_) => Vec::new(),
@@ -137,8 +153,9 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Writes down how far each log is on disk, so that a start after a crash looks only at what came later.
-    fn checkpoint(&self, place: usize, which: Checkpoint) {
+    /// Writes down how far each log is on disk, so that a start after a crash looks only at what came later. Runs on the
+    /// upkeep thread only, so no checkpoint overtakes another.
+    pub(crate) fn checkpoint(&self, place: usize, which: Checkpoint) {
         let directory = &self.directories[place];
         if directory.health.failure().is_some() {
             return;

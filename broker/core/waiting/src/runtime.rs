@@ -38,11 +38,13 @@ pub enum Work {
     Sync,
     /// Removing old files, checkpoints, and everything else that nobody waits for. One after the other.
     Upkeep,
+    /// The steps of compaction. Several at a time, of different logs.
+    Compact,
 }
 
 impl Work {
     /// All kinds.
-    pub const ALL: [Work; 4] = [Work::Serve, Work::Arrange, Work::Sync, Work::Upkeep];
+    pub const ALL: [Work; 5] = [Work::Serve, Work::Arrange, Work::Sync, Work::Upkeep, Work::Compact];
 }
 
 /// The program that runs a core.

@@ -435,6 +435,8 @@ async fn readiness_and_the_dashboards_names_are_told() {
         "kafka_controller_controllerstats_uncleanleaderelections_total",
         "kafka_log_logmanager_offlinelogdirectorycount 0",
         "kafka_log_log_size",
+        "kafka_log_logcleanermanager_max_dirty_percent",
+        "kafka_log_logcleanermanager_uncleanable_partitions_count",
         "kafka_server_brokertopicmetrics_bytesin_total",
         "kafka_server_brokertopicmetrics_bytesout_total",
         "kafka_server_brokertopicmetrics_messagesin_total",

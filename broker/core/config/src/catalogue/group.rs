@@ -114,7 +114,7 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .high()
         .by("offsets")
-        .doc("How many bytes are read at a time when a coordinator loads its part of the offsets topic."),
+        .doc("How many bytes are read at a time when a coordinator loads its part of the offsets topic. The active segment of an internal topic is rolled for compaction once it is larger than this and than the rest of its log."),
     long("offsets.retention.check.interval.ms", "600000")
         .at_least(1)
         .high()

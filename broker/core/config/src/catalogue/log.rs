@@ -13,7 +13,7 @@ pub(super) const BROKER: &[Key] = &[
     int("compression.lz4.level", "9")
         .between(1, 17)
         .cluster_wide()
-        .by("produce validation")
+        .no_effect("lz4 is always compressed in its fast mode, as at Kafka's default level")
         .doc("The level at which the broker compresses with lz4 where compression.type asks for it."),
     string("compression.type", "producer")
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
@@ -37,51 +37,51 @@ pub(super) const BROKER: &[Key] = &[
     long("log.cleaner.backoff.ms", "15000")
         .at_least(0)
         .cluster_wide()
-        .not_yet("compaction")
-        .doc("How long a cleaner waits when no log has enough to clean."),
+        .by("compaction")
+        .doc("How often the cleaner looks for logs to compact; at most once a second."),
     long("log.cleaner.dedupe.buffer.size", "134217728")
         .cluster_wide()
-        .not_yet("compaction")
-        .doc("The memory that all cleaners together use for their maps of keys."),
-    long("log.cleaner.delete.retention.ms", "86400000").at_least(0).cluster_wide().not_yet("compaction").doc(
+        .by("compaction")
+        .doc("The most memory that all passes of compaction together use for their maps of keys, about 19 bytes a key."),
+    long("log.cleaner.delete.retention.ms", "86400000").at_least(0).cluster_wide().by("compaction").doc(
         "How long a tombstone, and the mark of a finished transaction, stays in a compacted topic that sets \
          nothing itself. A reader that starts from the beginning must be done within this time.",
     ),
-    boolean("log.cleaner.enable", true).not_yet("compaction").doc(
+    boolean("log.cleaner.enable", true).by("compaction").doc(
         "Whether compacted topics are compacted. Kafka no longer advises to turn it off, as the offsets topic \
          is one of them.",
     ),
     double("log.cleaner.io.buffer.load.factor", "0.9")
         .cluster_wide()
-        .not_yet("compaction")
+        .by("compaction")
         .doc("How full a cleaner's map of keys may get, as a fraction. More keys a pass cost more collisions."),
     int("log.cleaner.io.buffer.size", "524288")
         .at_least(0)
         .cluster_wide()
-        .not_yet("compaction")
+        .by("compaction")
         .doc("The memory that all cleaners together use for reading and writing."),
     double("log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308")
         .cluster_wide()
-        .not_yet("compaction")
+        .by("compaction")
         .doc("The most bytes a second, read and written, that cleaning may use on average."),
-    long("log.cleaner.max.compaction.lag.ms", MAX_LONG).at_least(1).cluster_wide().not_yet("compaction").doc(
+    long("log.cleaner.max.compaction.lag.ms", MAX_LONG).at_least(1).cluster_wide().by("compaction").doc(
         "How long a record of a compacted topic can at most escape compaction, in topics that set nothing \
          themselves.",
     ),
     double("log.cleaner.min.cleanable.ratio", "0.5")
         .between(0, 1)
         .cluster_wide()
-        .not_yet("compaction")
+        .by("compaction")
         .doc("The fraction of a log that must be dirty before it is compacted, in topics that set nothing themselves."),
     long("log.cleaner.min.compaction.lag.ms", "0")
         .at_least(0)
         .cluster_wide()
-        .not_yet("compaction")
+        .by("compaction")
         .doc("How long a record is at least left alone by compaction, in topics that set nothing themselves."),
     int("log.cleaner.threads", "1")
         .at_least(0)
         .cluster_wide()
-        .not_yet("compaction")
+        .by("compaction")
         .doc("How many logs are compacted at one time."),
     list("log.cleanup.policy", "delete")
         .bounds(Bounds::Distinct { entries: &["compact", "delete"], empty: true, null: false })
@@ -221,7 +221,7 @@ pub(super) const BROKER: &[Key] = &[
         .between(1, 2_147_483_639)
         .cluster_wide()
         .by("produce validation")
-        .doc("The most bytes that one compressed batch may unpack to when the broker must look inside."),
+        .doc("The most bytes that one record of a compressed batch may decompress to: on produce, in compaction, and in lookups by time."),
     int("message.max.bytes", "1048588")
         .at_least(0)
         .high()

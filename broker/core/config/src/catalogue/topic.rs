@@ -24,7 +24,7 @@ pub(super) const TOPIC: &[Key] = &[
         .between(1, 17)
         .cluster_wide()
         .falls_back_to(&["compression.lz4.level"])
-        .by("produce validation")
+        .no_effect("lz4 is always compressed in its fast mode, as at Kafka's default level")
         .doc("The level at which the broker compresses with lz4 where compression.type asks for it."),
     string("compression.type", "producer")
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
@@ -42,7 +42,7 @@ pub(super) const TOPIC: &[Key] = &[
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.cleaner.delete.retention.ms"])
-        .not_yet("compaction")
+        .by("compaction")
         .doc("How long a tombstone, and the mark of a finished transaction, stays in a compacted topic."),
     boolean("errors.deadletterqueue.group.enable", false)
         .cluster_wide()
@@ -103,14 +103,14 @@ pub(super) const TOPIC: &[Key] = &[
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["log.cleaner.max.compaction.lag.ms"])
-        .not_yet("compaction")
+        .by("compaction")
         .doc("How long a record can at most escape compaction."),
     int("max.decompressed.message.bytes", "2147483639")
         .between(1, 2_147_483_639)
         .cluster_wide()
         .falls_back_to(&["max.decompressed.message.bytes"])
         .by("produce validation")
-        .doc("The most bytes that one compressed batch may unpack to when the broker must look inside."),
+        .doc("The most bytes that one record of a compressed batch may decompress to: on produce, in compaction, and in lookups by time."),
     int("max.message.bytes", "1048588")
         .at_least(0)
         .cluster_wide()
@@ -145,13 +145,13 @@ pub(super) const TOPIC: &[Key] = &[
         .between(0, 1)
         .cluster_wide()
         .falls_back_to(&["log.cleaner.min.cleanable.ratio"])
-        .not_yet("compaction")
+        .by("compaction")
         .doc("The fraction of a log that must be dirty before it is compacted."),
     long("min.compaction.lag.ms", "0")
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.cleaner.min.compaction.lag.ms"])
-        .not_yet("compaction")
+        .by("compaction")
         .doc("How long a record is at least left alone by compaction."),
     int("min.insync.replicas", "1")
         .at_least(1)

@@ -395,6 +395,7 @@ fn read<F: Files>(
 fn read_code(error: &ReadError, name: &TopicPartition) -> ErrorCode {
     match error {
         ReadError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+        ReadError::RecordTooLarge { .. } => ErrorCode::InvalidRecord,
         ReadError::Storage(error) => {
             tracing::error!(partition = %name, "{error}");
             ErrorCode::KafkaStorageError

@@ -1,0 +1,272 @@
+//! Compaction: of the records with the same key, only the last one stays. Offsets and order never change.
+//!
+//! One pass has two phases. It first reads the dirty part of the log and notes the last record of each key (`offset_map`). It
+//! then filters all segments up to there (`filter`), oldest first, writes each group of small ones into one new segment (`output`),
+//! and swaps that in (`swap`). [`backlog`] decides whether a pass is due and how far it may go.
+//!
+//! The caller alternates between [`Log::advance_compaction`], which is quick and needs the log, and [`Compaction::work`], which reads
+//! and writes a few megabytes without it. Files are opened, created and renamed only with the log at hand, so a pass never touches a
+//! folder that was deleted, moved or truncated meanwhile: it ends with [`CompactionError::Interrupted`]. A log has one pass at a time.
+
+pub mod backlog;
+mod filter;
+mod group;
+mod offset_map;
+mod output;
+mod source;
+mod swap;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use ottla_vocabulary::{Offset, Timestamp, TopicPartition};
+
+pub use self::backlog::CompactionBacklog;
+use self::filter::{Filter, LastBatches};
+use self::group::Group;
+use self::offset_map::OffsetMap;
+use self::output::Output;
+use self::source::{Source, Unpacker};
+use crate::files::{FileError, Files};
+use crate::flush::{FlushOutcome, FlushWork};
+use crate::log::Log;
+use crate::positions::RecoveryPoints;
+use crate::read::ReadError;
+
+/// How many buffers [`Compaction::work`] reads before it returns: 4 MiB by default, a few milliseconds.
+const READS_PER_STEP: usize = 16;
+
+/// The memory of one pass.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct CompactionLimits {
+    /// The most bytes of the map of keys. A pass that fills it leaves the rest of the dirty part to the next one.
+    pub map_bytes: u64,
+    /// How full the map may get, as a fraction.
+    pub load_factor: f64,
+    /// The size of the buffer for reading, and of that for writing. A larger batch is read whole.
+    pub buffer_bytes: usize,
+}
+
+/// What a pass has done so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct CompactionProgress {
+    /// Bytes read to build the map of keys.
+    pub mapped_bytes: u64,
+    /// Bytes read to filter them.
+    pub read_bytes: u64,
+    /// Bytes written to new segments.
+    pub written_bytes: u64,
+    /// The fraction of the map's capacity that is used.
+    pub map_utilization: f64,
+}
+
+/// Why a pass ended early. Segments that it had swapped in by then stay.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CompactionError {
+    /// The log was truncated, moved, shortened by retention or reconfigured. Another pass may begin at once.
+    #[error("the log changed during compaction")]
+    Interrupted,
+    /// The disk refused.
+    #[error(transparent)]
+    Storage(#[from] FileError),
+    /// A batch is corrupt, or exceeds a limit.
+    #[error("cannot compact at offset {offset}: {reason}")]
+    Batch {
+        /// Where the batch begins, or should.
+        offset: Offset,
+        /// What is wrong with it.
+        reason: String,
+    },
+}
+
+/// A pass of compaction that is under way.
+pub struct Compaction<F: Files> {
+    files: F,
+    /// The lineage of the log when the pass began.
+    lineage: Arc<()>,
+    buffer_bytes: usize,
+    buffer: Vec<u8>,
+    filter: Filter,
+    is_mapping: bool,
+    /// Where the next segment or group begins.
+    next: Offset,
+    source: Option<Source<F>>,
+    group: Option<Group<F>>,
+    /// The sync that makes the last swap durable, and the files that the swap made obsolete.
+    swapped: Option<(Option<FlushWork<F>>, Vec<PathBuf>)>,
+    flushed: Option<FlushOutcome>,
+    progress: CompactionProgress,
+}
+
+impl<F: Files> RecoveryPoints<F> {
+    /// Begins a pass if one is due. Without the wall clock's time, no tombstone or marker expires or gets its horizon.
+    ///
+    /// The pass ends at the checkpointed recovery point at the latest. Beyond it, recovery would take the gaps that compaction leaves
+    /// between segments for lost records, and a loss of power could take a record whose predecessor was removed for it.
+    ///
+    /// # Errors
+    /// When the disk does not tell a segment's timestamps.
+    pub fn begin_compaction(
+        &self,
+        partition: &TopicPartition,
+        log: &mut Log<F>,
+        limits: CompactionLimits,
+        wall: Option<Timestamp>,
+    ) -> Result<Option<Compaction<F>>, FileError> {
+        let backlog = log.backlog_before(self.checkpointed(partition).recovery_point, wall)?;
+        let Some(settings) = log.settings.compaction.filter(|_| backlog.is_due) else { return Ok(None) };
+        let (map, unpacker) = (OffsetMap::new(limits.map_bytes, limits.load_factor), Unpacker::new(&log.settings));
+        Ok(Some(Compaction {
+            files: log.files.clone(),
+            lineage: Arc::clone(&log.lineage),
+            buffer_bytes: limits.buffer_bytes,
+            buffer: Vec::new(),
+            filter: Filter::new(map, unpacker, backlog.first_dirty..backlog.end, wall, settings.delete_retention_ms),
+            is_mapping: true,
+            next: backlog.first_dirty,
+            source: None,
+            group: None,
+            swapped: None,
+            flushed: None,
+            progress: CompactionProgress::default(),
+        }))
+    }
+}
+
+impl<F: Files> Compaction<F> {
+    /// Returns what the pass has done so far.
+    pub fn progress(&self) -> CompactionProgress {
+        CompactionProgress { map_utilization: self.filter.map_utilization(), ..self.progress }
+    }
+
+    /// Does the next piece of reading, writing or syncing.
+    ///
+    /// # Errors
+    /// When the disk refuses or a batch is corrupt. [`Log::abandon_compaction`] must follow.
+    pub fn work(&mut self) -> Result<(), CompactionError> {
+        if let Some((flush, obsolete)) = self.swapped.take() {
+            self.flushed = flush.map(FlushWork::run);
+            // Readers have their own descriptors, so the space is freed at once: the next group needs it.
+            return Ok(obsolete.iter().try_for_each(|path| self.files.remove(path))?);
+        }
+        for _ in 0..READS_PER_STEP {
+            let Some(source) = &mut self.source else { break };
+            if self.group.as_ref().is_some_and(Group::needs_output) {
+                break;
+            }
+            let bytes = source.read(&mut self.buffer, self.buffer_bytes)?;
+            match &mut self.group {
+                Some(group) => group.take(source, bytes, &mut self.filter, &mut self.progress)?,
+                None => self.progress.mapped_bytes += self.filter.map(source, bytes)?,
+            }
+            if source.is_at_end() || (self.is_mapping && self.filter.is_map_full()) {
+                self.source = None;
+            }
+        }
+        match &mut self.group {
+            Some(group) if self.source.is_none() && group.unread.is_empty() => Ok(group.seal()?),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl<F: Files> Log<F> {
+    /// Prepares the next piece of a pass, and swaps in what it has finished. Returns whether [`Compaction::work`] has more to do.
+    ///
+    /// # Errors
+    /// When the log changed under the pass or the disk refuses. [`Log::abandon_compaction`] must follow.
+    pub fn advance_compaction(&mut self, pass: &mut Compaction<F>) -> Result<bool, CompactionError> {
+        self.check_lineage(pass)?;
+        self.check_writable()?;
+        if let Some(outcome) = pass.flushed.take() {
+            self.finish_flush(outcome)?;
+        }
+        if pass.is_mapping && self.advance_mapping(pass)? {
+            return Ok(true);
+        }
+        if let Some(group) = pass.group.take_if(|group| group.is_sealed)
+            && let Some(output) = group.output
+        {
+            let obsolete = self.swap_in(&output, group.offsets)?;
+            pass.swapped = Some((self.begin_flush_of_rolled()?, obsolete));
+            return Ok(true);
+        }
+        if pass.group.is_none() {
+            pass.group = self.next_group(pass.next, pass.filter.mapped_end());
+        }
+        let Some(group) = &mut pass.group else {
+            self.cleaned = self.cleaned.max(pass.filter.mapped_end());
+            return Ok(false);
+        };
+        pass.next = group.offsets.end;
+        if group.needs_output() {
+            self.discard_output()?;
+            self.unfinished_output = Some(group.offsets.start);
+            group.output = Some(Output::create(self.place(), group.offsets.start, pass.buffer_bytes)?);
+        }
+        if pass.source.is_none()
+            && let Some(base) = group.unread.pop_front()
+        {
+            let index = self.index_of_segment(base)?;
+            let source = self.open_source(index, 0)?;
+            pass.filter.enter_segment(base, LastBatches::of(&self.producers, base..source.end));
+            pass.source = Some(source);
+        }
+        Ok(true)
+    }
+
+    /// Removes the files of a pass that failed. Returns the cause: an error that came of the log's changing is none of the disk.
+    pub fn abandon_compaction(&mut self, pass: &Compaction<F>, error: CompactionError) -> CompactionError {
+        // Files that cannot be removed now are removed by the next pass, or the next start.
+        let _refused = self.discard_output();
+        self.check_lineage(pass).err().unwrap_or(error)
+    }
+
+    fn check_lineage(&self, pass: &Compaction<F>) -> Result<(), CompactionError> {
+        let is_same = Arc::ptr_eq(&self.lineage, &pass.lineage) && self.settings.compaction.is_some();
+        if is_same { Ok(()) } else { Err(CompactionError::Interrupted) }
+    }
+
+    /// Opens the next dirty segment. Returns false once the map is complete.
+    fn advance_mapping(&mut self, pass: &mut Compaction<F>) -> Result<bool, CompactionError> {
+        if pass.source.is_some() {
+            return Ok(true);
+        }
+        let index = self.segment_of(pass.next);
+        if pass.filter.is_map_full() || pass.filter.limit() <= pass.next.max(self.segments[index].base()) {
+            (pass.is_mapping, pass.next) = (false, Offset::ZERO);
+            return Ok(false);
+        }
+        let first = self.in_segment(index, |place, segment| segment.find(place, pass.next));
+        let first = first.map_err(|error| CompactionError::of_read(error, pass.next))?;
+        let source = self.open_source(index, first.map_or(self.segments[index].size(), |batch| batch.position))?;
+        pass.filter.begin_mapping(self.segments[index].base());
+        pass.next = source.end;
+        pass.source = Some(source);
+        Ok(true)
+    }
+
+    /// Finds a segment of the pass, unless retention has removed it.
+    fn index_of_segment(&self, base: Offset) -> Result<usize, CompactionError> {
+        self.segments.binary_search_by_key(&base, |segment| segment.base()).map_err(|_| CompactionError::Interrupted)
+    }
+}
+
+impl CompactionError {
+    fn batch(offset: Offset, reason: impl std::fmt::Display) -> CompactionError {
+        CompactionError::Batch { offset, reason: reason.to_string() }
+    }
+
+    fn of_read(error: ReadError, offset: Offset) -> CompactionError {
+        match error {
+            ReadError::Storage(error) => CompactionError::Storage(error),
+            other => CompactionError::batch(offset, other),
+        }
+    }
+}
+
+impl<F: Files> std::fmt::Debug for Compaction<F> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Compaction").field("next", &self.next).field("progress", &self.progress).finish_non_exhaustive()
+    }
+}

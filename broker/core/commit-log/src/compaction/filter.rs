@@ -1,0 +1,298 @@
+//! The rules of compaction: what becomes of each batch.
+//!
+//! - A record stays if it is the last committed one of its key. Records without a key and aborted records go.
+//! - The first pass that keeps a tombstone stores a delete horizon in its batch (KIP-534). The first pass after the horizon removes it.
+//! - A transaction's marker goes the same way, beginning with the first pass that meets no batch of the transaction.
+//! - A batch keeps its first and last offset. One without records goes, unless it is the last of a live producer, which holds that
+//!   producer's sequence and epoch, or the last before the uncompacted part, by which readers and followers get to the log's end.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use ottla_records::{
+    BatchBuilder, BatchHeader, BatchOptions, BatchView, Codec, Compression, HEADER_BYTES, PREFIX_BYTES, Records,
+    TimestampType,
+};
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
+
+use super::CompactionError;
+use super::offset_map::{Fingerprint, OffsetMap};
+use super::source::{Source, Unpacker};
+use crate::files::Files;
+use crate::producer_state::ProducerState;
+use crate::walk::marker_of;
+
+/// What becomes of a batch.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Fate {
+    /// It is copied as it is.
+    Keep,
+    /// It is a marker that is copied with its entry in the transaction index.
+    KeepIndexed,
+    Drop,
+    /// This batch takes its place.
+    Replace(Vec<u8>),
+}
+
+/// The batches of a segment that hold the state of a live producer.
+#[derive(Default)]
+pub(super) struct LastBatches {
+    /// The last offsets of batches with records.
+    data: BTreeSet<Offset>,
+    /// Producers without records in their epoch, which only markers tell.
+    markers: BTreeSet<(ProducerId, ProducerEpoch)>,
+}
+
+/// The state of a pass that the rules need.
+pub(super) struct Filter {
+    map: OffsetMap,
+    unpacker: Unpacker,
+    /// The offsets whose records are in the map.
+    mapped: Range<Offset>,
+    /// Where the part of the log ends that may be compacted.
+    limit: Offset,
+    /// The place in the map of each segment's first mapped batch.
+    places: BTreeMap<Offset, u32>,
+    /// The place in the map of the next mapped batch that is filtered.
+    pub(super) place: u32,
+    wall: Option<Timestamp>,
+    delete_retention_ms: i64,
+    /// Producers with a batch since their last marker.
+    in_transaction: BTreeSet<ProducerId>,
+    last_batches: LastBatches,
+    /// For each record of the batch at hand. Kept for their memory.
+    keys: Vec<Option<Fingerprint>>,
+    stays: Vec<bool>,
+    tombstones: Vec<usize>,
+}
+
+impl LastBatches {
+    pub(super) fn of(producers: &ProducerState, offsets: Range<Offset>) -> LastBatches {
+        let mut last = LastBatches::default();
+        for (producer, entry) in producers.producers() {
+            match entry.last_batch() {
+                Some(batch) => last.data.extend(Some(batch.last_offset).filter(|offset| offsets.contains(offset))),
+                None => last.markers.extend([(producer, entry.epoch)]),
+            }
+        }
+        last
+    }
+
+    fn contain(&self, header: &BatchHeader) -> bool {
+        match header.attributes.is_control() {
+            true => self.markers.contains(&(header.producer_id, header.producer_epoch)),
+            false => self.data.contains(&header.last_offset()),
+        }
+    }
+}
+
+/// The first phase: mapping the dirty part.
+impl Filter {
+    pub(super) fn new(
+        map: OffsetMap,
+        unpacker: Unpacker,
+        dirty: Range<Offset>,
+        wall: Option<Timestamp>,
+        delete_retention_ms: i64,
+    ) -> Filter {
+        Filter {
+            map,
+            unpacker,
+            mapped: dirty.start..dirty.start,
+            limit: dirty.end,
+            places: BTreeMap::new(),
+            place: 0,
+            wall,
+            delete_retention_ms,
+            in_transaction: BTreeSet::new(),
+            last_batches: LastBatches::default(),
+            keys: Vec::new(),
+            stays: Vec::new(),
+            tombstones: Vec::new(),
+        }
+    }
+
+    pub(super) fn limit(&self) -> Offset {
+        self.limit
+    }
+
+    pub(super) fn mapped_end(&self) -> Offset {
+        self.mapped.end
+    }
+
+    pub(super) fn is_map_full(&self) -> bool {
+        self.map.is_full()
+    }
+
+    pub(super) fn map_utilization(&self) -> f64 {
+        self.map.utilization()
+    }
+
+    pub(super) fn begin_mapping(&mut self, segment: Offset) {
+        self.places.insert(segment, self.map.next_place());
+    }
+
+    /// Adds the batches of a buffer to the map until that is full. Returns their bytes.
+    pub(super) fn map<F: Files>(&mut self, source: &mut Source<F>, mut bytes: &[u8]) -> Result<u64, CompactionError> {
+        let from = source.position;
+        while !self.map.is_full()
+            && let Some(batch) = source.take(&mut bytes)?
+        {
+            let header = batch.header();
+            if !header.attributes.is_control() && source.aborted(header).is_none() {
+                let mut has_tombstones = false;
+                self.keys.clear();
+                self.unpacker.visit(&batch, |record| {
+                    self.keys.push(record.key.map(|key| self.map.fingerprint(key)));
+                    has_tombstones |= record.value.is_none();
+                })?;
+                self.map.add_batch(&self.keys, has_tombstones);
+            }
+            self.mapped.end = header.next_offset();
+        }
+        if source.is_at_end() {
+            self.mapped.end = source.end;
+        }
+        Ok(u64::from(source.position - from))
+    }
+}
+
+/// The second phase: filtering.
+impl Filter {
+    pub(super) fn enter_segment(&mut self, segment: Offset, last_batches: LastBatches) {
+        self.place = self.places.get(&segment).copied().unwrap_or_default();
+        self.last_batches = last_batches;
+    }
+
+    /// Decides about the next batch. A batch that changes may be given again, once [`Filter::place`] is restored.
+    pub(super) fn decide(&mut self, batch: &BatchView<'_>, is_aborted: bool) -> Result<Fate, CompactionError> {
+        let header = batch.header();
+        if self.mapped.end <= header.base_offset {
+            // Older values of these keys remain, so a tombstone here must not begin to expire.
+            return Ok(if header.attributes.is_control() { Fate::KeepIndexed } else { Fate::Keep });
+        }
+        if header.attributes.is_control() {
+            return self.decide_control(batch);
+        }
+        if header.attributes.is_transactional() {
+            self.in_transaction.insert(header.producer_id);
+        }
+        if is_aborted { Ok(self.emptied(header)) } else { self.decide_data(batch) }
+    }
+
+    fn decide_control(&mut self, batch: &BatchView<'_>) -> Result<Fate, CompactionError> {
+        let header = batch.header();
+        if header.records_count == 0 {
+            return Ok(self.emptied(header));
+        }
+        if marker_of(batch).is_none() {
+            return Ok(Fate::Keep);
+        }
+        if self.in_transaction.remove(&header.producer_id) {
+            return Ok(Fate::KeepIndexed);
+        }
+        if self.has_expired(header) {
+            return Ok(self.emptied(header));
+        }
+        match self.new_horizon(header) {
+            Some(horizon) => rebuild(header, self.unpacker.visit(batch, |_| ())?, &[true], Some(horizon)),
+            None => Ok(Fate::Keep),
+        }
+    }
+
+    fn decide_data(&mut self, batch: &BatchView<'_>) -> Result<Fate, CompactionError> {
+        let header = batch.header();
+        let is_mapped = self.mapped.start <= header.last_offset();
+        self.stays.clear();
+        if is_mapped {
+            let count = u32::try_from(header.records_count).unwrap_or(0);
+            let has_tombstones = self.map.read_batch(&mut self.place, count, &mut self.stays);
+            if !self.stays.contains(&true) {
+                return Ok(self.emptied(header));
+            }
+            if !has_tombstones && !self.stays.contains(&false) {
+                return Ok(Fate::Keep);
+            }
+        }
+        let (has_expired, new_horizon) = (self.has_expired(header), self.new_horizon(header));
+        let mut index = 0;
+        self.keys.clear();
+        self.tombstones.clear();
+        let records = self.unpacker.visit(batch, |record| {
+            if !is_mapped {
+                self.keys.push(record.key.map(|key| self.map.fingerprint(key)));
+            }
+            self.tombstones.extend(record.value.is_none().then_some(index));
+            index += 1;
+        })?;
+        self.map.look_up(&self.keys, &mut self.stays);
+        if has_expired {
+            self.tombstones.iter().for_each(|index| self.stays[*index] = false);
+        }
+        if !self.stays.contains(&true) {
+            return Ok(self.emptied(header));
+        }
+        let new_horizon = new_horizon.filter(|_| self.tombstones.iter().any(|index| self.stays[*index]));
+        if new_horizon.is_none() && !self.stays.contains(&false) {
+            return Ok(Fate::Keep);
+        }
+        rebuild(header, records, &self.stays, new_horizon.or(header.delete_horizon()))
+    }
+
+    fn has_expired(&self, header: &BatchHeader) -> bool {
+        header.delete_horizon().zip(self.wall).is_some_and(|(horizon, wall)| horizon <= wall)
+    }
+
+    /// Returns the horizon for a batch that has none yet.
+    fn new_horizon(&self, header: &BatchHeader) -> Option<Timestamp> {
+        let wall = self.wall.filter(|_| header.delete_horizon().is_none())?;
+        Some(Timestamp(wall.0.saturating_add(self.delete_retention_ms)))
+    }
+
+    /// Decides about a batch of which no record stays.
+    fn emptied(&self, header: &BatchHeader) -> Fate {
+        if header.next_offset() != self.limit && !self.last_batches.contain(header) {
+            return Fate::Drop;
+        }
+        if header.records_count == 0 {
+            return Fate::Keep;
+        }
+        let mut empty = BatchHeader {
+            batch_length: (HEADER_BYTES - PREFIX_BYTES) as i32,
+            attributes: header.attributes.with_codec(Codec::None).with_delete_horizon(false),
+            base_timestamp: Timestamp::NONE,
+            records_count: 0,
+            ..*header
+        };
+        empty.seal(&[]);
+        Fate::Replace(empty.to_bytes().to_vec())
+    }
+}
+
+/// Builds a batch of the records that stay, which were checked before. Like Kafka, it uses the batch's codec at the default level.
+fn rebuild(
+    header: &BatchHeader,
+    records: Records<'_>,
+    stays: &[bool],
+    delete_horizon: Option<Timestamp>,
+) -> Result<Fate, CompactionError> {
+    let (attributes, offset) = (header.attributes, header.base_offset);
+    let codec = attributes.codec().map_err(|error| CompactionError::batch(offset, error))?;
+    let mut builder = BatchBuilder::new(BatchOptions {
+        base_offset: offset,
+        partition_leader_epoch: header.partition_leader_epoch,
+        compression: Compression::new(codec),
+        append_time: (attributes.timestamp_type() == TimestampType::LogAppendTime).then_some(header.max_timestamp),
+        producer_id: header.producer_id,
+        producer_epoch: header.producer_epoch,
+        base_sequence: header.base_sequence,
+        is_transactional: attributes.is_transactional(),
+        is_control: attributes.is_control(),
+        delete_horizon,
+    });
+    for (record, _) in records.flatten().zip(stays).filter(|(_, stays)| **stays) {
+        builder.push_record(&record).map_err(|error| CompactionError::batch(offset, error))?;
+    }
+    let rebuilt = builder.finish_at(header.last_offset_delta);
+    rebuilt.map(Fate::Replace).map_err(|error| CompactionError::batch(offset, error))
+}

@@ -1,0 +1,92 @@
+//! Replacing a group of segments by the one that compaction made of them, in Kafka's three steps:
+//!
+//! 1. The new files, which are synced, are renamed from `.cleaned` to `.swap`. While one `.cleaned` is left, a start discards them all.
+//! 2. The old files are renamed to `.deleted`. From here on, a start completes the swap ([`crate::leftovers`]).
+//! 3. The new files lose their suffix.
+//!
+//! Like Kafka, this relies on the file system to keep the order of renames within a folder.
+
+use std::ops::Range;
+use std::path::PathBuf;
+
+use ottla_vocabulary::Offset;
+
+use super::CompactionError;
+use super::output::Output;
+use crate::files::{FileError, Files};
+use crate::layout::{
+    CLEANED, DELETED, LOG, OFFSET_INDEX, PRODUCER_SNAPSHOT, SWAP, TIME_INDEX, TRANSACTION_INDEX, segment_path,
+    staged_path,
+};
+use crate::log::Log;
+use crate::segment::Segment;
+
+/// The files of a segment. The records come first: a start that finds `.log.swap` removes every file of its offsets that has no suffix.
+const FILES: [&str; 4] = [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
+
+impl<F: Files> Log<F> {
+    /// Puts a sealed output in the place of the segments with these offsets. Returns the old files, which are to be removed.
+    pub(super) fn swap_in(
+        &mut self,
+        output: &Output<F>,
+        offsets: Range<Offset>,
+    ) -> Result<Vec<PathBuf>, CompactionError> {
+        let replaced = self.index_of_segment(offsets.start)?..self.index_of_segment(offsets.end)?;
+        let (place, last) = self.segment(replaced.end - 1);
+        let touched = last.latest_time(place)?;
+        let suffixes = if output.has_aborted { &FILES[..] } else { &FILES[..3] };
+        self.commit_output(offsets.start, suffixes).map_err(|error| self.noted(error))?;
+        self.unfinished_output = None;
+        self.note_folder_unsynced();
+        let obsolete = self.exchange_files(replaced.clone(), suffixes).inspect_err(|error| {
+            // Some records are without their transaction index now, so a read could show aborted ones.
+            self.fail(error);
+            self.torn_swap = Some(error.clone());
+        })?;
+        self.segments.splice(replaced, [Segment::found(offsets.start, output.size, touched)]);
+        self.snapshots.retain(|offset| *offset <= offsets.start || offsets.end <= *offset);
+        self.sealed_bytes = self.count_sealed();
+        self.forget_reached();
+        Ok(obsolete)
+    }
+
+    /// Removes the files of an output that was not swapped in. A `.cleaned` file that stayed would make a start discard a later swap.
+    pub(super) fn discard_output(&mut self) -> Result<(), FileError> {
+        let Some(base) = self.unfinished_output else { return Ok(()) };
+        self.check_writable()?;
+        for stage in [SWAP, CLEANED] {
+            for suffix in FILES {
+                self.files.remove(&staged_path(&self.folder, base, suffix, stage))?;
+            }
+        }
+        self.unfinished_output = None;
+        Ok(())
+    }
+
+    fn commit_output(&self, base: Offset, suffixes: &[&str]) -> Result<(), FileError> {
+        let path = |suffix, stage| staged_path(&self.folder, base, suffix, stage);
+        if !suffixes.contains(&TRANSACTION_INDEX) {
+            self.files.remove(&path(TRANSACTION_INDEX, CLEANED))?;
+        }
+        suffixes.iter().rev().try_for_each(|suffix| self.files.rename(&path(suffix, CLEANED), &path(suffix, SWAP)))
+    }
+
+    fn exchange_files(&self, replaced: Range<usize>, suffixes: &[&str]) -> Result<Vec<PathBuf>, FileError> {
+        let (folder, first) = (&self.folder, self.segments[replaced.start].base());
+        let mut obsolete = Vec::new();
+        for base in self.segments[replaced].iter().map(Segment::base) {
+            for suffix in FILES.into_iter().chain((base != first).then_some(PRODUCER_SNAPSHOT)) {
+                let deleted = staged_path(folder, base, suffix, DELETED);
+                match self.files.rename(&segment_path(folder, base, suffix), &deleted) {
+                    Ok(()) => obsolete.push(deleted),
+                    Err(error) if error.is_not_found() => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        for suffix in suffixes {
+            self.files.rename(&staged_path(folder, first, suffix, SWAP), &segment_path(folder, first, suffix))?;
+        }
+        Ok(obsolete)
+    }
+}

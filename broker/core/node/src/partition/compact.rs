@@ -1,0 +1,54 @@
+//! Compacting a partition's log, whoever leads it. The log is locked only between the steps of a pass.
+
+use ottla_commit_log::{Compaction, CompactionBacklog, CompactionError, CompactionLimits, FileError, Files};
+use ottla_vocabulary::{Now, Timestamp};
+
+use super::Partition;
+
+impl<F: Files> Partition<F> {
+    /// Returns the log's backlog, after rolling its active segment if compaction should get to that.
+    pub(crate) fn compaction_backlog(&self, wall: Option<Timestamp>, now: Now) -> Result<CompactionBacklog, FileError> {
+        let (backlog, _woken) = self.log.with(|slot| {
+            let Some(kept) = slot else { return (Ok(CompactionBacklog::default()), None) };
+            let rolled = kept.log.decide_compaction_roll(wall).and_then(|is_due| Ok(is_due && kept.log.roll(now)?));
+            kept.rolled |= rolled == Ok(true);
+            // The log may have failed by it.
+            let woken = rolled.is_err().then(|| self.show(kept).1);
+            (rolled.and_then(|_| kept.log.compaction_backlog(wall)), woken)
+        });
+        backlog
+    }
+
+    /// Begins a pass if one is due.
+    pub(crate) fn begin_compaction(
+        &self,
+        limits: CompactionLimits,
+        wall: Option<Timestamp>,
+    ) -> Result<Option<Compaction<F>>, FileError> {
+        let begun = self.with_log(|log| {
+            let directory = self.directory();
+            let Some(recovery_points) = &directory.recovery_points else { return Ok(None) };
+            recovery_points.begin_compaction(&self.name, log, limits, wall)
+        });
+        begun.unwrap_or(Ok(None))
+    }
+
+    /// Does the next step of a pass. Returns whether there is another.
+    pub(crate) fn compact(&self, pass: &mut Compaction<F>) -> Result<bool, CompactionError> {
+        let mut step = || {
+            if self.directory().health.failure().is_some() {
+                return Err(CompactionError::Interrupted);
+            }
+            let has_more = self.with_log(|log| log.advance_compaction(pass)).ok_or(CompactionError::Interrupted)??;
+            if has_more {
+                pass.work()?;
+            }
+            Ok(has_more)
+        };
+        let stepped = step().map_err(|error| {
+            self.with_log(|log| log.abandon_compaction(pass, error)).unwrap_or(CompactionError::Interrupted)
+        });
+        self.refresh();
+        stepped
+    }
+}
