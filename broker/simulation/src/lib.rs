@@ -5,11 +5,12 @@
 //! [`scenario`] what a seed's world is like, [`run`](crate::run::run) a run of it, [`world`] its steps and faults;
 //! [`workload`] what clients do, by [`question`] and `asking`; [`model`] what they know, which `check` holds every answer
 //! against and `restart` every new process; `laws` which errors have a cause; [`trace`] the story of it all. Several nodes
-//! and the network between them are in [`cluster`].
+//! and the network between them are in [`cluster`], and the laws of a compacted log in [`compacted`].
 
 mod asking;
 mod check;
 pub mod cluster;
+pub mod compacted;
 pub mod disk;
 mod laws;
 pub mod model;

@@ -81,7 +81,7 @@ fn check_promises(log: &Log<SimulatedDisk>, found: &[ModelBatch], model: &Model,
 }
 
 /// Each offset and each time is found by the indexes where it is.
-fn check_lookups(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], what: &str) {
+pub(crate) fn check_lookups(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], what: &str) {
     let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: 1, at_least_one: true };
     for batch in found {
         let offset = batch.header.last_offset();
@@ -109,11 +109,8 @@ fn check_lookups(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], what: &str)
     }
     let later = Timestamp(times.last().map_or(0, |last| last.0 + 1));
     assert_eq!(log.offset_for_time(later).unwrap(), None, "{what}");
-    let latest = log.offset_of_max_timestamp().unwrap();
-    if log.log_start() == Offset(0) {
-        let greatest = times.last().copied();
-        assert_eq!(latest.map(|found| found.timestamp), greatest, "{what}");
-    }
+    let latest = records.iter().find(|record| Some(&record.timestamp) == times.last()).copied();
+    assert_eq!(log.offset_of_max_timestamp().unwrap(), latest, "{what}");
 }
 
 /// Leader epochs, producers and aborted transactions are those of the batches.

@@ -2,11 +2,12 @@
 //!
 //! [`script`] makes random acts from a seed and does them to a log and to [`model`], which only remembers what must be
 //! there; [`check`] compares the two. `OTTLA_CRASH_SEEDS=0..10000` makes the run a long one, `7..8` does one
-//! seed alone.
+//! seed alone. [`compaction`] has scripts and a model of its own.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test fails by the one and tells its seed by the other")]
 
 mod check;
+mod compaction;
 mod model;
 mod script;
 

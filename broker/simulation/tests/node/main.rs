@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by it")]
 
+mod cleaner;
 mod descriptors;
 mod power;
 mod room;

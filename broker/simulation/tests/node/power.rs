@@ -1,10 +1,11 @@
 //! What a loss of power must leave: records that were synced, and those whose `flush.ms` is over.
 
 use ottla_simulation::SimulatedDisk;
+use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::{
-    ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse, OffsetCommitRequest, OffsetCommitResponse,
-    OffsetFetchRequest, OffsetFetchResponse,
+    DeleteRecordsRequest, ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse, OffsetCommitRequest,
+    OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
 
 use crate::world::{World, batch, produced, read};
@@ -57,17 +58,36 @@ impl World {
 }
 
 #[test]
-fn a_committed_offset_survives_once_it_is_on_disk() {
+fn compaction_keeps_the_offsets_topic_short_and_loses_no_offset() {
     let world = World::open(SimulatedDisk::new(1));
     world.create("flights", &[]).take().expect("it is made at once");
     world.find_coordinator("idle");
     world.commit("idle", 7);
     world.pass(310_000); // the recovery point has passed it
-    (0..20).for_each(|offset| world.commit("busy", offset));
+    (0..100).for_each(|offset| world.commit("busy", offset));
+    assert!(5 < world.kilobytes("__consumer_offsets"));
+    world.pass(32_000);
+    assert_eq!(world.kilobytes("__consumer_offsets"), 0, "far below a full segment, it is rolled and compacted");
     for seed in SEEDS {
         let after = World::open(world.disk.after_power_loss(seed));
         after.find_coordinator("idle");
         assert_eq!(after.committed("idle"), Some(7), "seed {seed}");
+        assert_eq!(after.committed("busy"), Some(99), "seed {seed}");
+    }
+}
+
+#[test]
+fn records_whose_deletion_was_acknowledged_do_not_come_back() {
+    let world = World::open(SimulatedDisk::new(1));
+    world.create("flights", &[("flush.messages", "1")]).take().expect("it is made at once");
+    (0..3)
+        .for_each(|sequence| assert_eq!(produced(&world.produce("flights", &batch(sequence, b"x"))), ErrorCode::None));
+    let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: 2 }].into();
+    let topics = vec![DeleteRecordsTopic { name: "flights".into(), partitions }].into();
+    world.send(&DeleteRecordsRequest { topics, timeout_ms: 1000 }, 2).take().expect("it is answered at once");
+    for seed in SEEDS {
+        let after = World::open(world.disk.after_power_loss(seed));
+        assert_eq!(after.apis.node().measure().partitions[0].log_start.0, 2, "seed {seed}");
     }
 }
 
