@@ -19,12 +19,15 @@ pub struct Arguments {
     #[arg(long)]
     brief: bool,
     /// Only this scenario (load, idle, waiting, stalled, replicated, tls, acls, acl-changes), and nothing is written; may be given
-    /// several times. Those that take minutes run only like this: partitions, recovery, kills, restarts.
+    /// several times. Those that take minutes run only like this: partitions, recovery, kills, restarts, compaction.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
     /// How many leaders the scenario `kills` kills. Each takes some seconds.
     #[arg(long, default_value_t = 200)]
     kills: usize,
+    /// The size of the log of the scenario `compaction`, in MiB. It has a million keys for each GiB.
+    #[arg(long, default_value_t = 10_240)]
+    compacted_mib: u64,
     /// Only this server: kafka or ottla.
     #[arg(long, requires = "scenarios")]
     only: Option<String>,
@@ -47,6 +50,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     bench.arg("--rounds").arg(arguments.rounds.to_string()).env("OTTLA_BROKER", broker).current_dir(place::checkout());
     bench.args(arguments.brief.then_some("--brief"));
     bench.args(["--kills", &arguments.kills.to_string()]);
+    bench.args(["--compacted-mib", &arguments.compacted_mib.to_string()]);
     bench.args(arguments.only.iter().flat_map(|server| ["--only", server]));
     bench.args(arguments.scenarios.iter().flat_map(|scenario| ["--scenario", scenario]));
     if !arguments.brief && arguments.scenarios.is_empty() {

@@ -1,7 +1,7 @@
 //! `cargo xtask bench`: Apache Kafka and Ottla side by side on this machine, alternating, several rounds, and their figures
 //! as the table of `docs/performance.md`.
 //!
-//! Reading order: [`scenario`], [`crowd`], [`stalled`], [`replicated`], [`large`], [`tls`] and [`acls`] what is measured,
+//! Reading order: [`scenario`], [`crowd`], [`stalled`], [`replicated`], [`large`], [`compaction`], [`tls`] and [`acls`] what is measured,
 //! [`server`] against whom, [`load`] and
 //! [`mod@batch`] with which requests, [`connection`] over what, [`statistics`] and [`report`] how it is told.
 
@@ -11,6 +11,7 @@
 
 mod acls;
 mod batch;
+mod compaction;
 mod connection;
 mod crowd;
 mod large;
@@ -59,6 +60,9 @@ struct Arguments {
     /// How many leaders the scenario `kills` kills.
     #[arg(long, default_value_t = 200)]
     kills: usize,
+    /// The size of the log of the scenario `compaction`, in MiB.
+    #[arg(long, default_value_t = 10_240)]
+    compacted_mib: u64,
     /// The size of an image, as NAME=BYTES.
     #[arg(long = "image", value_parser = image)]
     images: Vec<(String, u64)>,
@@ -73,9 +77,15 @@ struct Arguments {
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
     let extent = if arguments.brief {
-        Extent { produced_bytes: 20 << 20, seconds: 1, partitions: 1000, kills: 3 }
+        Extent { produced_bytes: 20 << 20, seconds: 1, partitions: 1000, kills: 3, compacted_bytes: 100 << 20 }
     } else {
-        Extent { produced_bytes: 400 << 20, seconds: 6, partitions: 1000, kills: arguments.kills }
+        Extent {
+            produced_bytes: 400 << 20,
+            seconds: 6,
+            partitions: 1000,
+            kills: arguments.kills,
+            compacted_bytes: arguments.compacted_mib << 20,
+        }
     };
     let scenarios = match &arguments.scenarios[..] {
         [] => Scenario::USUAL,

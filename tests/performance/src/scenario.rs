@@ -10,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::acls;
 use crate::batch;
+use crate::compaction;
 use crate::connection::Connection;
 use crate::crowd;
 use crate::large;
@@ -54,6 +55,8 @@ pub struct Extent {
     pub partitions: i32,
     /// How many leaders are killed one after the other.
     pub kills: usize,
+    /// The size of the log that is compacted.
+    pub compacted_bytes: u64,
 }
 
 pub const MIB: f64 = 1024.0 * 1024.0;
@@ -86,6 +89,8 @@ pub enum Scenario {
     Kills,
     /// 20 restarts of leaders, and as many deaths of active controllers.
     Restarts,
+    /// Compaction of a large log.
+    Compaction,
 }
 
 impl Scenario {
@@ -119,6 +124,7 @@ impl Scenario {
             Scenario::Recovery => large::recovery(whose, extent, report),
             Scenario::Kills => large::kills(whose, extent, report),
             Scenario::Restarts => large::restarts(whose, extent, report),
+            Scenario::Compaction => compaction::measure(whose, folder, extent, report),
         }
     }
 }
