@@ -30,6 +30,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         &["vocabulary", "wire", "records", "config", "replicated", "authorization", "sasl", "quotas", "telemetry"],
     ),
     ("groups", &["vocabulary", "wire", "records", "config", "replicated"]),
+    ("transactions", &["vocabulary", "wire", "replicated"]),
     (
         "node",
         &[
@@ -41,6 +42,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "config",
             "metadata",
             "groups",
+            "transactions",
             "commit-log",
             "quorum",
             "replicated",
@@ -60,6 +62,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "authorization",
             "metadata",
             "groups",
+            "transactions",
             "commit-log",
             "quorum",
             "waiting",

@@ -1,0 +1,57 @@
+//! The requests that change the state of a transactional id, and what their decisions are given.
+
+use ottla_vocabulary::{ProducerId, Timestamp, TopicPartition};
+use ottla_wire::ErrorCode;
+
+use crate::transaction::{Outcome, Producer, Transaction, TransactionVersion};
+
+/// A request about one transactional id.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Request {
+    /// InitProducerId: fence earlier producers, and abort their transaction.
+    Init {
+        /// How long the producer's transactions may be open.
+        timeout_ms: i32,
+        /// The id and epoch of a producer that recovers from an error (KIP-360).
+        resumes: Option<Producer>,
+    },
+    /// AddPartitionsToTxn or AddOffsetsToTxn: begin a transaction, or extend it.
+    Add {
+        /// The producer that asks.
+        producer: Producer,
+        /// The partitions that it will write to.
+        partitions: Vec<TopicPartition>,
+        /// The protocol that it speaks.
+        version: TransactionVersion,
+    },
+    /// EndTxn: commit or abort.
+    End {
+        /// The producer that asks.
+        producer: Producer,
+        /// How the transaction ends.
+        outcome: Outcome,
+        /// The protocol that it speaks.
+        version: TransactionVersion,
+    },
+}
+
+/// The id and epoch with which the producer goes on, or Kafka's error.
+pub type Reply = Result<Producer, ErrorCode>;
+
+/// The next state of a transactional id, if it changes, and the reply.
+pub(crate) type Decision = ottla_replicated::Decision<Transaction, Reply>;
+
+/// What a decision needs besides the request and the state.
+pub(crate) struct Circumstances<'a> {
+    pub(crate) now: Timestamp,
+    /// The cluster's `transaction.version`.
+    pub(crate) version: TransactionVersion,
+    pub(crate) producer_ids: &'a mut dyn FnMut() -> Option<ProducerId>,
+}
+
+impl Circumstances<'_> {
+    /// Takes an unused producer id. While the broker has none, the client is told to retry.
+    pub(crate) fn new_producer_id(&mut self) -> Result<ProducerId, ErrorCode> {
+        (self.producer_ids)().ok_or(ErrorCode::CoordinatorLoadInProgress)
+    }
+}

@@ -1,0 +1,284 @@
+//! The coordinator of one partition of `__transaction_state`: takes requests and the time, and acts through its [`Host`].
+//!
+//! A request that meets a transaction whose markers are being written waits here until that is complete. Kafka refuses it with
+//! CONCURRENT_TRANSACTIONS instead, and the client's backoff then limits the rate of small transactions.
+
+use std::collections::BTreeMap;
+
+use ottla_replicated::Machine;
+use ottla_vocabulary::{Duration, Instant, Now, Offset, ProducerId, Timestamp, TopicPartition};
+use ottla_wire::ErrorCode;
+
+use crate::add::decide_add;
+use crate::end::{decide_complete, decide_end, decide_end_with_bump, decide_fence};
+use crate::init::decide_init;
+use crate::record::Record;
+use crate::request::{Circumstances, Decision, Reply, Request};
+use crate::settings::Settings;
+use crate::table::{Table, bytes_of};
+use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersion, TransactionalId};
+
+/// How many requests may wait for one transaction. A producer causes one for each broker that it writes to.
+const WAITING_MAX: usize = 256;
+/// An id is not expired early before it has been idle for this long: its producer is probably about to use it.
+const IDLE_MIN: Duration = Duration::from_secs(60);
+/// The size at which a batch of tombstones is closed, well below the default `max.message.bytes`.
+const TOMBSTONES_BYTES_MAX: usize = 64 << 10;
+
+/// The surroundings of a shard during one step. `To` is the address of a reply.
+pub trait Host<To> {
+    /// Returns the time.
+    fn now(&self) -> Now;
+
+    /// Returns the cluster's `transaction.version`.
+    fn version(&self) -> TransactionVersion;
+
+    /// Takes an unused producer id, if the broker has one at hand.
+    fn producer_id(&mut self) -> Option<ProducerId>;
+
+    /// Appends records as one batch, and returns the offset of the first.
+    ///
+    /// # Errors
+    /// Kafka's code for the client, when the records are not in the log.
+    fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode>;
+
+    /// Replies as soon as everything that was appended so far is committed.
+    fn reply(&mut self, to: To, reply: Reply);
+
+    /// Writes markers as soon as everything that was appended so far is committed, and then calls [`Shard::on_markers_written`].
+    fn write_markers(&mut self, ending: Ending);
+}
+
+/// A transaction whose markers must be written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ending {
+    /// Its transactional id.
+    pub id: TransactionalId,
+    /// The id and epoch of the markers.
+    pub producer: Producer,
+    /// The kind of the markers.
+    pub outcome: Outcome,
+    /// The protocol by which it ends.
+    pub version: TransactionVersion,
+    /// The partitions that need a marker.
+    pub partitions: Vec<TopicPartition>,
+}
+
+/// The coordinator of one partition.
+#[derive(Debug)]
+pub struct Shard<To> {
+    settings: Settings,
+    table: Table,
+    waiting: BTreeMap<TransactionalId, Vec<Waiting<To>>>,
+    /// No waiting request has an earlier deadline. It is left alone when one ends, which spares the host a timer per transaction.
+    waiting_due: Option<Instant>,
+    timeouts_due: Instant,
+    expiration_due: Instant,
+}
+
+#[derive(Debug)]
+struct Waiting<To> {
+    request: Request,
+    to: To,
+    until: Instant,
+}
+
+impl<To> Shard<To> {
+    /// Returns an empty shard. Replay the partition into it, then call [`Shard::on_loaded`].
+    pub fn new(settings: Settings) -> Shard<To> {
+        Shard {
+            settings,
+            table: Table::default(),
+            waiting: BTreeMap::new(),
+            waiting_due: None,
+            timeouts_due: Instant::default(),
+            expiration_due: Instant::default(),
+        }
+    }
+
+    /// Applies a record of the partition.
+    pub fn replay(&mut self, offset: Offset, record: &Record) {
+        let Ok(()) = self.table.replay(offset, record);
+    }
+
+    /// Returns the state.
+    pub fn table(&self) -> &Table {
+        &self.table
+    }
+
+    /// Starts the timers, and resumes the transactions that the previous coordinator had prepared.
+    pub fn on_loaded(&mut self, host: &mut impl Host<To>) {
+        let now = host.now().instant;
+        self.timeouts_due = now + self.settings.timeout_check_interval;
+        self.expiration_due = now + self.settings.id_expiration_check_interval;
+        self.table.iter().filter_map(|(id, transaction)| ending(id, transaction)).for_each(|one| host.write_markers(one));
+    }
+
+    /// Handles a request. The reply goes to `to`, now or later.
+    pub fn on_request(&mut self, host: &mut impl Host<To>, id: &TransactionalId, request: Request, to: To) {
+        let until = host.now().instant + self.settings.marker_wait;
+        self.serve(host, id, Waiting { request, to, until });
+    }
+
+    /// Completes a prepared transaction, and serves the requests that waited for it.
+    ///
+    /// # Errors
+    /// When the record cannot be appended. The call must be repeated.
+    pub fn on_markers_written(&mut self, host: &mut impl Host<To>, id: &TransactionalId) -> Result<(), ErrorCode> {
+        if let Some(complete) = self.table.get(id).and_then(|current| decide_complete(current, host.now().wall)) {
+            self.write(host, id, complete)?;
+        }
+        let mut waiting = self.waiting.remove(id).unwrap_or_default();
+        // A retry of EndTxn goes first: after a request that begins the next transaction, it could end that one.
+        waiting.sort_by_key(|waiting| !matches!(waiting.request, Request::End { .. }));
+        waiting.into_iter().for_each(|waiting| self.serve(host, id, waiting));
+        Ok(())
+    }
+
+    /// Returns when [`Shard::on_time`] must be called next.
+    pub fn next_due(&self) -> Instant {
+        let periodic = self.timeouts_due.min(self.expiration_due);
+        self.waiting_due.map_or(periodic, |due| due.min(periodic))
+    }
+
+    /// Gives up waiting requests, aborts transactions that timed out, and expires ids. What fails is done the next time.
+    pub fn on_time(&mut self, host: &mut impl Host<To>) {
+        let now = host.now();
+        self.waiting.retain(|_, waiting| {
+            let late = waiting.extract_if(.., |waiting| waiting.until <= now.instant);
+            late.for_each(|late| host.reply(late.to, Err(ErrorCode::ConcurrentTransactions)));
+            !waiting.is_empty()
+        });
+        self.waiting_due = self.waiting.values().flatten().map(|waiting| waiting.until).min();
+        if self.timeouts_due <= now.instant {
+            self.timeouts_due = now.instant + self.settings.timeout_check_interval;
+            self.abort_timed_out(host);
+        }
+        if self.expiration_due <= now.instant {
+            self.expiration_due = now.instant + self.settings.id_expiration_check_interval;
+            let expired = self.table.idle_since(ago(now, self.settings.id_expiration)).cloned().collect();
+            if let Err(code) = self.forget(host, expired) {
+                tracing::warn!("cannot expire transactional ids: {}", code.name());
+            }
+        }
+    }
+
+    fn serve(&mut self, host: &mut impl Host<To>, id: &TransactionalId, asked: Waiting<To>) {
+        let reply = self.perform(host, id, &asked.request);
+        let may_wait = host.now().instant < asked.until && self.waiting.get(id).map_or(0, Vec::len) < WAITING_MAX;
+        if reply == Err(ErrorCode::ConcurrentTransactions) && may_wait {
+            self.waiting_due = Some(self.waiting_due.map_or(asked.until, |due| due.min(asked.until)));
+            self.waiting.entry(id.clone()).or_default().push(asked);
+        } else {
+            host.reply(asked.to, reply);
+        }
+    }
+
+    fn perform(&mut self, host: &mut impl Host<To>, id: &TransactionalId, request: &Request) -> Reply {
+        let Decision { records, reply } = with_circumstances(host, |known| self.decide(id, request, known))?;
+        for next in records {
+            self.make_room(host, id, &next)?;
+            self.write(host, id, next)?;
+        }
+        reply
+    }
+
+    fn decide(
+        &self,
+        id: &TransactionalId,
+        request: &Request,
+        circumstances: &mut Circumstances<'_>,
+    ) -> Result<Decision, ErrorCode> {
+        let (current, now) = (self.table.get(id), circumstances.now);
+        let known = current.ok_or(ErrorCode::InvalidProducerIdMapping);
+        match *request {
+            Request::Init { timeout_ms, resumes } => decide_init(current, timeout_ms, resumes, circumstances),
+            Request::Add { producer, ref partitions, version } => decide_add(known?, producer, partitions, version, now),
+            Request::End { producer, outcome, version } if version.bumps_epoch() => {
+                decide_end_with_bump(known?, producer, outcome, circumstances)
+            }
+            Request::End { producer, outcome, .. } => decide_end(known?, producer, outcome, now),
+        }
+    }
+
+    /// Keeps the table within its memory. A new id displaces idle ones. Transactions of known ids may take as much again, so a
+    /// flood of new ids does not stop the producers that are there.
+    fn make_room(&mut self, host: &mut impl Host<To>, id: &TransactionalId, next: &Transaction) -> Result<(), ErrorCode> {
+        let (limit, growth) = match self.table.get(id) {
+            None => (self.settings.bytes_max, bytes_of(id, 0)),
+            Some(current) if next.partitions.len() <= current.partitions.len() => return Ok(()),
+            Some(current) => {
+                let growth = bytes_of(id, next.partitions.len()) - bytes_of(id, current.partitions.len());
+                (self.settings.bytes_max.saturating_mul(2), growth)
+            }
+        };
+        let mut excess = (self.table.counts().bytes + growth).saturating_sub(limit);
+        let mut displaced = Vec::new();
+        let mut idle = self.table.idle_since(ago(host.now(), IDLE_MIN)).filter(|other| *other != id);
+        while 0 < excess {
+            let oldest = idle.next().ok_or(ErrorCode::CoordinatorNotAvailable)?;
+            excess = excess.saturating_sub(bytes_of(oldest, 0));
+            displaced.push(oldest.clone());
+        }
+        drop(idle);
+        self.forget(host, displaced)
+    }
+
+    fn abort_timed_out(&mut self, host: &mut impl Host<To>) {
+        let timed_out: Vec<TransactionalId> = self.table.timed_out(host.now().wall).cloned().collect();
+        for id in timed_out {
+            let Some(current) = self.table.get(&id) else { continue };
+            let fenced = with_circumstances(host, |known| decide_fence(current, known));
+            match fenced.and_then(|fenced| self.write(host, &id, fenced)) {
+                Ok(()) => tracing::info!(transactional_id = ?id.as_str(), "aborting a transaction that timed out"),
+                Err(code) => tracing::debug!(transactional_id = ?id.as_str(), "cannot abort yet: {}", code.name()),
+            }
+        }
+    }
+
+    /// Appends and replays the next state of an id.
+    fn write(&mut self, host: &mut impl Host<To>, id: &TransactionalId, next: Transaction) -> Result<(), ErrorCode> {
+        let ending = ending(id, &next);
+        self.append(host, &[Record { id: id.clone(), transaction: Some(next) }])?;
+        if let Some(ending) = ending {
+            host.write_markers(ending);
+        }
+        Ok(())
+    }
+
+    /// Appends and replays tombstones.
+    fn forget(&mut self, host: &mut impl Host<To>, ids: Vec<TransactionalId>) -> Result<(), ErrorCode> {
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        for id in ids {
+            bytes += bytes_of(&id, 0);
+            batch.push(Record { id, transaction: None });
+            if TOMBSTONES_BYTES_MAX <= bytes {
+                self.append(host, &std::mem::take(&mut batch))?;
+                bytes = 0;
+            }
+        }
+        if batch.is_empty() { Ok(()) } else { self.append(host, &batch) }
+    }
+
+    fn append(&mut self, host: &mut impl Host<To>, records: &[Record]) -> Result<(), ErrorCode> {
+        let first = host.append(records)?;
+        (first.0..).zip(records).for_each(|(offset, record)| self.replay(Offset(offset), record));
+        Ok(())
+    }
+}
+
+fn with_circumstances<To, T>(host: &mut impl Host<To>, decide: impl FnOnce(&mut Circumstances<'_>) -> T) -> T {
+    let (now, version) = (host.now().wall, host.version());
+    decide(&mut Circumstances { now, version, producer_ids: &mut || host.producer_id() })
+}
+
+/// Returns the markers that a prepared transaction needs.
+fn ending(id: &TransactionalId, transaction: &Transaction) -> Option<Ending> {
+    let State::Prepare(outcome) = transaction.state else { return None };
+    let partitions = transaction.partitions.iter().cloned().collect();
+    Some(Ending { id: id.clone(), producer: transaction.producer, outcome, version: transaction.version, partitions })
+}
+
+fn ago(now: Now, time: Duration) -> Timestamp {
+    Timestamp(now.wall.0.saturating_sub(i64::try_from(time.as_millis()).unwrap_or(i64::MAX)))
+}
