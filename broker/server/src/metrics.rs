@@ -9,6 +9,7 @@
 mod cleaner;
 mod quotas;
 mod telemetry;
+mod transactions;
 
 use std::fmt::{Display, Write};
 use std::sync::atomic::Ordering;
@@ -115,6 +116,7 @@ impl Open {
         partitions(page, &measures);
         traffic(page, &measures);
         cleaner::tell(page, &measures.cleaner);
+        transactions::tell(page, &measures);
         state(page, measures.stage);
         cluster(page, &measures);
         quorum(page, &measures, self.shell.node.identity().node_id.0);

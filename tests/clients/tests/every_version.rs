@@ -92,6 +92,9 @@ responses! {
     OfRenewDelegationToken: RenewDelegationTokenResponse,
     OfExpireDelegationToken: ExpireDelegationTokenResponse,
     OfDescribeDelegationToken: DescribeDelegationTokenResponse,
+    OfAddPartitionsToTxn: AddPartitionsToTxnResponse, OfAddOffsetsToTxn: AddOffsetsToTxnResponse, OfEndTxn: EndTxnResponse,
+    OfWriteTxnMarkers: WriteTxnMarkersResponse, OfTxnOffsetCommit: TxnOffsetCommitResponse,
+    OfDescribeTransactions: DescribeTransactionsResponse, OfListTransactions: ListTransactionsResponse,
     OfApiVersions: ApiVersionsResponse, OfAddRaftVoter: AddRaftVoterResponse, OfRemoveRaftVoter: RemoveRaftVoterResponse,
 }
 
@@ -318,6 +321,7 @@ fn every_advertised_version_is_answered() {
     }
     peer.every::<_, OfListGroups>(|_| ListGroupsRequest::default());
     peer.every::<_, OfInitProducerId>(|_| InitProducerIdRequest { transactional_id: None, ..Default::default() });
+    transactions(&mut peer);
     peer.every::<_, OfDescribeQuorum>(|_| {
         let partition = describe_quorum_request::PartitionData { partition_index: 0 };
         let topic_name = "__cluster_metadata".into();
@@ -396,6 +400,22 @@ fn every_advertised_version_is_answered() {
         let errors: Vec<&str> = log.lines().filter(|line| line.contains("ERROR")).collect();
         assert_eq!(errors, Vec::<&str>::new());
     }
+}
+
+/// The requests of a producer that no coordinator knows.
+fn transactions(peer: &mut Peer) {
+    peer.every::<_, OfAddPartitionsToTxn>(|version| match version {
+        0..4 => AddPartitionsToTxnRequest { v3_and_below_transactional_id: "missing".into(), ..Default::default() },
+        _ => AddPartitionsToTxnRequest { transactions: vec![Default::default()].into(), ..Default::default() },
+    });
+    peer.every::<_, OfAddOffsetsToTxn>(|_| AddOffsetsToTxnRequest::default());
+    peer.every::<_, OfTxnOffsetCommit>(|_| TxnOffsetCommitRequest::default());
+    peer.every::<_, OfEndTxn>(|_| EndTxnRequest { transactional_id: "missing".into(), ..Default::default() });
+    peer.every::<_, OfWriteTxnMarkers>(|_| WriteTxnMarkersRequest::default());
+    peer.every::<_, OfDescribeTransactions>(|_| DescribeTransactionsRequest {
+        transactional_ids: vec!["missing".into()].into(),
+    });
+    peer.every::<_, OfListTransactions>(|_| ListTransactionsRequest::default());
 }
 
 /// An API that is advertised and not asked here is not known to be answered.

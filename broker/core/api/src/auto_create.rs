@@ -12,6 +12,7 @@ use ottla_node::Node;
 use ottla_node::controller::{Controller, Replied};
 use ottla_node::coordinator::OFFSETS_TOPIC;
 use ottla_node::peers::PeerAnswer;
+use ottla_node::transactions::TRANSACTIONS_TOPIC;
 use ottla_quotas::Kind;
 use ottla_vocabulary::{Now, TopicName};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -22,9 +23,6 @@ use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode, Message};
 use crate::answer::Failure;
 use crate::apis::Apis;
 use crate::context::Context;
-
-/// The topic in which the state of transactions is kept.
-const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// How long another controller may take for it.
 const TIMEOUT_MS: i32 = 30_000;

@@ -1,13 +1,13 @@
-//! FindCoordinator: which broker keeps a group. Needs Describe on the group or transactional id. The topic that groups are
-//! kept in is created when the first client asks.
+//! FindCoordinator: which broker keeps a group or a transactional id. Needs Describe on it. The topic that it is kept in is
+//! created when the first client asks.
 //!
-//! Nobody keeps transactional ids or the partitions of share groups yet. Who asks for the former is told so by an error that
-//! clients do not try again.
+//! Nobody keeps the partitions of share groups yet.
 
 use std::borrow::Cow;
 
 use ottla_commit_log::Files;
 use ottla_node::coordinator::OFFSETS_TOPIC;
+use ottla_node::transactions::TRANSACTIONS_TOPIC;
 use ottla_vocabulary::TopicName;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -25,16 +25,6 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 /// Not served yet.
 const SHARE: i8 = 2;
-
-/// Why a transactional id has no coordinator. Producers show this text to their user.
-const NO_TRANSACTIONS: &str = "This broker does not serve transactions yet: leave transactional.id unset.";
-
-/// The error that ends a producer at once, where others have it ask again until its time is over. Java's ends by any that
-/// cannot be tried again and shows our text unless it is one of authorization; librdkafka, which speaks older versions,
-/// ends only by those.
-fn no_transactions(version: i16) -> ErrorCode {
-    if MANY <= version { ErrorCode::InvalidRequest } else { ErrorCode::TransactionalIdAuthorizationFailed }
-}
 
 /// From this version on one request asks for many.
 const MANY: i16 = 4;
@@ -93,22 +83,19 @@ fn find<'a>(
         })),
         ..Coordinator::default()
     };
-    match key_type {
+    let topic = match key_type {
         GROUP if !context.allows(Operation::Describe, Resource::Group(key)) => {
             return refuse(ErrorCode::GroupAuthorizationFailed);
         }
-        GROUP => {}
+        GROUP => OFFSETS_TOPIC,
         TRANSACTION if !context.allows(Operation::Describe, Resource::TransactionalId(key)) => {
             return refuse(ErrorCode::TransactionalIdAuthorizationFailed);
         }
-        TRANSACTION => {
-            let refused = refuse(no_transactions(context.version()));
-            return Coordinator { error_message: Some(Cow::Borrowed(NO_TRANSACTIONS)), ..refused };
-        }
+        TRANSACTION => TRANSACTIONS_TOPIC,
         _ => return refuse(ErrorCode::InvalidRequest),
-    }
-    let Some(found) = context.view.image.topics.by_text(OFFSETS_TOPIC) else {
-        if let (true, Ok(name)) = (missing.is_empty(), TopicName::new(OFFSETS_TOPIC)) {
+    };
+    let Some(found) = context.view.image.topics.by_text(topic) else {
+        if let (true, Ok(name)) = (missing.is_empty(), TopicName::new(topic)) {
             missing.push(auto_create::topic(context.view.config, &name));
         }
         return refuse(ErrorCode::CoordinatorNotAvailable);

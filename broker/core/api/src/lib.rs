@@ -49,7 +49,6 @@ mod envelope;
 mod fetch;
 mod find_coordinator;
 mod group;
-mod init_producer_id;
 mod list_offsets;
 mod list_partition_reassignments;
 mod metadata;
@@ -61,6 +60,7 @@ mod registration;
 pub mod sasl;
 mod scram_credentials;
 mod telemetry;
+mod transaction;
 mod unregister;
 mod update_features;
 

@@ -1,17 +1,18 @@
 //! Produce: append one batch to each of several partitions.
 //!
-//! Needs Write on each topic. The batches stay in the request's frame until they are written to their files. With acks 0
+//! Needs Write on each topic, and for transactional batches on the transactional id.
+//! The batches stay in the request's frame until they are written to their files. With acks 0
 //! nothing is answered: a failure closes the connection.
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::partition::{Acks, NotWritten, Written};
+use ottla_node::partition::{Acks, Admission, NotWritten, Written};
 use ottla_node::produce::ProduceOptions;
 use ottla_records::BatchView;
-use ottla_vocabulary::{NodeId, PartitionIndex, TopicId};
-use ottla_waiting::Soon;
+use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
+use ottla_waiting::{BoxFuture, Soon};
 use ottla_wire::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -64,7 +65,8 @@ pub(crate) fn handle<'a, F: Files>(
     let transactional_id = request.transactional_id.as_deref();
     let may_transact =
         || transactional_id.is_some_and(|id| context.allows(Operation::Write, Resource::TransactionalId(id)));
-    let refusal = if has_transactional_batch(request) && !may_transact() {
+    let is_transactional = has_transactional_batch(request);
+    let refusal = if is_transactional && !may_transact() {
         Some(ErrorCode::TransactionalIdAuthorizationFailed)
     } else if acks.is_none() {
         Some(ErrorCode::InvalidRequiredAcks)
@@ -74,15 +76,24 @@ pub(crate) fn handle<'a, F: Files>(
     let topics = batches(context, request, refusal, budget)?;
     context.ensure_decided()?;
     let timeout = millis(request.timeout_ms);
-    let options = ProduceOptions { version: context.version(), acks: acks.unwrap_or(Acks::All), timeout };
-    let written = topics.into_iter().map(|topic| {
-        topic.map(|id, index, batch| match batch {
-            Ok(batch) => apis.node.replicas.produce(id, index, batch, options, context.now),
-            Err(code) => Soon::Now(Err(code.into())),
-        })
-    });
+    let options = ProduceOptions {
+        version: context.version(),
+        acks: acks.unwrap_or(Acks::All),
+        timeout,
+        admission: Admission::Unchecked,
+    };
+    let written = match transactional_id.filter(|_| is_transactional) {
+        Some(id) => Err(in_transaction(apis, id, topics, options, context.now)),
+        None => {
+            let produce = |id, index, batch: Job<&[u8]>| match batch {
+                Ok(batch) => apis.node.replicas.produce(id, index, batch, options, context.now),
+                Err(code) => Soon::Now(Err(code.into())),
+            };
+            all_results(topics.into_iter().map(|topic| topic.map(produce)).collect())
+        }
+    };
     let throttle_ms = context.head.throttle_ms;
-    match all_results(written.collect()) {
+    match written {
         Ok(written) if options.acks == Acks::None => Ok(Soon::Now(unanswered(&written, throttle_ms))),
         Ok(written) => answer(context, written).map(now::<F>),
         Err(written) if options.acks == Acks::None => {
@@ -96,6 +107,31 @@ pub(crate) fn handle<'a, F: Files>(
             }))
         }
     }
+}
+
+/// Writes the batches of a request that has transactional ones.
+fn in_transaction<F: Files>(
+    apis: &Apis<F>,
+    transactional_id: &str,
+    topics: Vec<TopicWork<'_, Job<&[u8]>>>,
+    options: ProduceOptions,
+    now: Now,
+) -> BoxFuture<Vec<TopicWork<'static, Outcome>>> {
+    let mut batches = Vec::new();
+    let topics = topics.into_iter().map(|topic| {
+        let topic = topic.map(|id, index, batch| batch.map(|batch| batches.push((id, index, batch))));
+        TopicWork { name: Cow::Owned(topic.name.into_owned()), id: topic.id, partitions: topic.partitions }
+    });
+    let topics: Vec<TopicWork<'static, Job<()>>> = topics.collect();
+    let written = apis.node.transactions.produce(transactional_id, &batches, options, now);
+    Box::pin(async move {
+        let mut written = written.await.into_iter();
+        let mut outcome = |_, _, job: Job<()>| match job {
+            Ok(()) => written.next().expect("every batch has an outcome"),
+            Err(code) => Err(code.into()),
+        };
+        topics.into_iter().map(|topic| topic.map(&mut outcome)).collect()
+    })
 }
 
 /// Returns the batch of each partition, or the reason why it may not be written. `refusal` applies to all of them.
@@ -125,13 +161,7 @@ fn batches<'a>(
             let work = known.and_then(|found| {
                 topics::has_partition(found, index)?;
                 topics::is_writable(context, found)?;
-                let records = records?;
-                // Nobody would ever end the transaction, and what is behind its beginning could not be read as committed.
-                // Kafka says this of a transactional id that its coordinator does not know, and here none is known.
-                if is_transactional(records) {
-                    return Err(ErrorCode::InvalidProducerIdMapping);
-                }
-                Ok(records)
+                records
             });
             PartitionWork { index, work }
         });
@@ -237,11 +267,11 @@ fn partition_response(version: i16, partition: PartitionWork<Outcome>) -> Partit
     }
 }
 
-/// Clients from before version 8 know CORRUPT_MESSAGE and not INVALID_RECORD; from before version 11 nothing of
-/// TRANSACTION_ABORTABLE.
+/// Translates codes that older clients do not know.
 fn told_code(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
         ErrorCode::InvalidRecord if version < 8 => ErrorCode::CorruptMessage,
+        ErrorCode::TransactionAbortable if version < 11 => ErrorCode::InvalidTxnState,
         code => code,
     }
 }

@@ -22,9 +22,8 @@ use crate::{
     acls, alter_partition, alter_partition_reassignments, alter_replica_log_dirs, api_versions, configs,
     create_partitions, create_topics, delegation_tokens, delete_records, delete_topics, describe_cluster,
     describe_log_dirs, describe_producers, describe_quorum, describe_topic_partitions, elect_leaders, envelope, fetch,
-    find_coordinator, group, init_producer_id, list_offsets, list_partition_reassignments, metadata,
-    offset_for_leader_epoch, produce, quorum, quotas, registration, sasl, scram_credentials, telemetry, unregister,
-    update_features,
+    find_coordinator, group, list_offsets, list_partition_reassignments, metadata, offset_for_leader_epoch, produce,
+    quorum, quotas, registration, sasl, scram_credentials, telemetry, transaction, unregister, update_features,
 };
 
 /// A request's body, and the memory that reading it may take.
@@ -140,7 +139,16 @@ fn ask<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<
         ApiKey::DescribeProducers => describe_producers::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::AlterReplicaLogDirs => alter_replica_log_dirs::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DescribeLogDirs => describe_log_dirs::handle(apis, context, &read(context, reader)?, budget),
-        ApiKey::InitProducerId => init_producer_id::handle(apis, context, &read(context, reader)?),
+        ApiKey::InitProducerId => transaction::init_producer_id::handle(apis, context, &read(context, reader)?),
+        ApiKey::AddPartitionsToTxn => {
+            transaction::add_partitions::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::AddOffsetsToTxn => transaction::add_offsets::handle(apis, context, &read(context, reader)?),
+        ApiKey::EndTxn => transaction::end::handle(apis, context, &read(context, reader)?),
+        ApiKey::WriteTxnMarkers => transaction::write_markers::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::TxnOffsetCommit => group::txn_offset_commit::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DescribeTransactions => transaction::describe::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ListTransactions => transaction::list::handle(apis, context, &read(context, reader)?, budget),
         _ => apis.hand_over(context, body),
     }
 }

@@ -226,6 +226,16 @@ impl ProducerState {
         self.producers.iter().map(|(producer, entry)| (*producer, entry))
     }
 
+    /// Returns the state of a producer.
+    pub fn get(&self, producer: ProducerId) -> Option<&ProducerEntry> {
+        self.producers.get(&producer)
+    }
+
+    /// Returns the producer of the oldest open transaction.
+    pub fn oldest_open(&self) -> Option<&ProducerEntry> {
+        self.open.values().next().and_then(|producer| self.get(*producer))
+    }
+
     /// What is to be done with a batch that is about to be appended. `marker` is given of a control batch.
     ///
     /// # Errors

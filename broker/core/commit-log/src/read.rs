@@ -11,7 +11,7 @@ use ottla_vocabulary::Offset;
 
 use crate::files::{Act, Descriptor, FileError, FileFault, Files, LogFile};
 use crate::log::{Log, Reached};
-use crate::transaction_index::{self, AbortedTransaction, Walk};
+use crate::transaction_index::{AbortedTransaction, Walk};
 use crate::walk::WalkError;
 
 /// A stretch of a segment's file.
@@ -19,6 +19,8 @@ use crate::walk::WalkError;
 pub struct Span<D> {
     /// The open file. It stays readable when the segment is removed meanwhile.
     pub file: D,
+    /// The base offset of the segment.
+    pub(crate) segment: Offset,
     /// Where the first batch begins.
     pub position: u64,
     /// How many bytes: whole batches.
@@ -127,7 +129,7 @@ impl<F: Files> Log<F> {
         if end == size && index + 1 == self.segments.len() {
             self.note_reached(Reached { offset: self.log_end, base, position: size });
         }
-        Ok(Some(Span { file, position: first.into(), length: end - first }))
+        Ok(Some(Span { file, segment: base, position: first.into(), length: end - first }))
     }
 
     /// The aborted transactions that a reader of committed records must know to leave out what they wrote between
@@ -141,17 +143,34 @@ impl<F: Files> Log<F> {
         upper_bound: Offset,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
         let mut found = Vec::new();
-        for segment in &self.segments[self.segment_of(from)..] {
-            let [_, _, _, path] = segment.paths(&self.folder);
-            if self.files.facts(&path)?.is_none() {
-                continue;
-            }
-            let walked = transaction_index::collect(&self.files.file(&path), from, upper_bound, &mut found)?;
-            if walked == Walk::Stop {
+        for index in self.segment_of(from)..self.segments.len() {
+            let (place, segment) = self.segment(index);
+            if segment.collect_aborted(place, from..upper_bound, &mut found)? == Walk::Stop {
                 break;
             }
         }
         Ok(found)
+    }
+
+    /// Returns the aborted transactions that have records in a span which [`Log::read`] has just returned for `from`. A reader that
+    /// is far behind is not told of all those up to `upper_bound`.
+    ///
+    /// # Errors
+    /// When the disk refuses.
+    pub fn aborted_transactions_in(
+        &mut self,
+        span: &SpanOf<F>,
+        from: Offset,
+        upper_bound: Offset,
+    ) -> Result<Vec<AbortedTransaction>, ReadError> {
+        let (index, end) = (self.segment_of(span.segment), span.position as u32 + span.length);
+        let after = match self.in_segment(index, |place, segment| segment.batch_at(place, end)) {
+            Ok(Some(next)) => next.header.base_offset,
+            Ok(None) => self.segments.get(index + 1).map_or(self.log_end, |next| next.base()),
+            // A damaged batch after the span does not keep the span from being read.
+            Err(_) => upper_bound,
+        };
+        self.aborted_transactions(from, after.min(upper_bound))
     }
 
     /// Returns up to where a segment can be read from its batch at these positions on. What a disk has refused to read once is refused at

@@ -15,7 +15,7 @@ use crate::layout::{LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, segment_pa
 use crate::offset_index::{OffsetIndex, OffsetPosition};
 use crate::settings::LogSettings;
 use crate::time_index::{TimeIndex, TimestampOffset};
-use crate::transaction_index::{self, AbortedTransaction};
+use crate::transaction_index::{self, AbortedTransaction, Extent};
 use crate::walk::{FoundBatch, LOOKUP_BYTES, SCAN_BYTES, Walk, WalkError};
 
 /// Where a partition's files are.
@@ -47,6 +47,8 @@ pub(crate) struct Segment<F: Files> {
     largest: Option<TimestampOffset>,
     log: Option<F::File>,
     indexes: Option<Box<Indexes<F::File>>>,
+    /// The extent of its transaction index. `None`: not looked up.
+    aborted: Option<Extent>,
     /// Whether it was used since [`Segment::rest`].
     used: bool,
     /// Whether its indexes were found to be wrong and made again: once is enough, what is wrong then are the batches.
@@ -105,6 +107,7 @@ impl<F: Files> Segment<F> {
             largest,
             log,
             indexes,
+            aborted: None,
             used: true,
             was_rebuilt: false,
             is_half_indexed: false,
@@ -401,6 +404,7 @@ impl<F: Files> Segment<F> {
             self.first_timestamp = None;
             self.touched = now;
         }
+        self.aborted = None;
         let transactions = segment_path(place.folder, self.base, TRANSACTION_INDEX);
         let indexes = self.load_indexes(place)?;
         indexes.offset.truncate_to(offset, &indexes.offset_file)?;
@@ -423,13 +427,32 @@ impl<F: Files> Segment<F> {
     }
 
     /// Stores that a transaction was aborted by a marker in this segment.
-    pub(crate) fn note_aborted(&self, place: Place<'_, F>, aborted: &AbortedTransaction) -> Result<(), FileError> {
+    pub(crate) fn note_aborted(&mut self, place: Place<'_, F>, aborted: &AbortedTransaction) -> Result<(), FileError> {
+        self.aborted = None;
         let path = segment_path(place.folder, self.base, TRANSACTION_INDEX);
         let (file, length) = match place.files.facts(&path)? {
             Some(facts) => (place.files.file(&path), facts.length),
             None => (place.files.create(&path)?, 0),
         };
         transaction_index::append(&file, length, aborted)
+    }
+
+    /// Adds the transactions that a marker in this segment aborted and that have records among these offsets.
+    pub(crate) fn collect_aborted(
+        &mut self,
+        place: Place<'_, F>,
+        offsets: std::ops::Range<Offset>,
+        found: &mut Vec<AbortedTransaction>,
+    ) -> Result<transaction_index::Walk, FileError> {
+        let path = || segment_path(place.folder, self.base, TRANSACTION_INDEX);
+        let extent = match self.aborted {
+            Some(extent) => extent,
+            None => *self.aborted.insert(Extent::read(place.files, &path())?),
+        };
+        if !extent.reaches(offsets.start) {
+            return Ok(transaction_index::Walk::On);
+        }
+        extent.collect(&place.files.file(&path()), offsets, found)
     }
 
     /// Writes out the indexes as Kafka expects them of a segment that is not written any more: there, trimmed, and with

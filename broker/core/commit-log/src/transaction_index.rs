@@ -5,10 +5,12 @@
 //! records to leave out.
 
 use std::io::IoSlice;
+use std::ops::Range;
+use std::path::Path;
 
 use ottla_vocabulary::{Offset, ProducerId};
 
-use crate::files::{FileError, LogFile};
+use crate::files::{FileError, Files, LogFile};
 
 const ENTRY_BYTES: usize = 34;
 const VERSION: i16 = 0;
@@ -55,9 +57,16 @@ pub fn whole(length: u64) -> u64 {
 ///
 /// # Errors
 /// When the disk refuses.
-pub fn walk(file: &impl LogFile, mut visit: impl FnMut(u64, AbortedTransaction) -> Walk) -> Result<Walk, FileError> {
+pub fn walk(file: &impl LogFile, visit: impl FnMut(u64, AbortedTransaction) -> Walk) -> Result<Walk, FileError> {
+    walk_from(file, 0, visit)
+}
+
+fn walk_from(
+    file: &impl LogFile,
+    mut position: u64,
+    mut visit: impl FnMut(u64, AbortedTransaction) -> Walk,
+) -> Result<Walk, FileError> {
     let mut buffer = [0; READ_AT_ONCE * ENTRY_BYTES];
-    let mut position = 0;
     loop {
         let read = file.read_at(position, &mut buffer)?;
         let (entries, _) = buffer[..read].as_chunks::<ENTRY_BYTES>();
@@ -84,23 +93,55 @@ pub enum Walk {
     Stop,
 }
 
-/// Adds the aborted transactions that a reader of `from..upper_bound` must know, and tells by [`Walk::Stop`] when no
-/// later segment can have another.
-///
-/// # Errors
-/// When the disk refuses.
-pub fn collect(
-    file: &impl LogFile,
-    from: Offset,
-    upper_bound: Offset,
-    found: &mut Vec<AbortedTransaction>,
-) -> Result<Walk, FileError> {
-    walk(file, |_, aborted| {
-        if aborted.last_offset >= from && aborted.first_offset < upper_bound {
-            found.push(aborted);
+/// The extent of an index. A segment remembers it, so that a fetch opens only the files in which it may find something.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Extent {
+    entries: u64,
+    /// The marker of the last entry.
+    last_marker: Offset,
+}
+
+impl Extent {
+    /// Reads the extent of an index, which need not exist.
+    pub(crate) fn read(files: &impl Files, path: &Path) -> Result<Extent, FileError> {
+        let entries = files.facts(path)?.map_or(0, |facts| facts.length / ENTRY_BYTES as u64);
+        let last_marker = entries.checked_sub(1).map_or(Ok(Offset::NONE), |last| marker_of(&files.file(path), last))?;
+        Ok(Extent { entries, last_marker })
+    }
+
+    /// Returns whether a marker is at this or a later offset.
+    pub(crate) fn reaches(self, offset: Offset) -> bool {
+        0 < self.entries && offset <= self.last_marker
+    }
+
+    /// Adds the aborted transactions that a reader of these offsets must know, and tells by [`Walk::Stop`] when no later segment can
+    /// have another.
+    pub(crate) fn collect(
+        self,
+        file: &impl LogFile,
+        offsets: Range<Offset>,
+        found: &mut Vec<AbortedTransaction>,
+    ) -> Result<Walk, FileError> {
+        // Bisects until one read covers the entries among which the first relevant one is.
+        let (mut low, mut high) = (0, self.entries);
+        while (READ_AT_ONCE as u64) < high - low {
+            let middle = low + (high - low) / 2;
+            if marker_of(file, middle)? < offsets.start { low = middle } else { high = middle }
         }
-        if aborted.last_stable_offset >= upper_bound { Walk::Stop } else { Walk::On }
-    })
+        walk_from(file, low * ENTRY_BYTES as u64, |_, aborted| {
+            if offsets.start <= aborted.last_offset && aborted.first_offset < offsets.end {
+                found.push(aborted);
+            }
+            if offsets.end <= aborted.last_stable_offset { Walk::Stop } else { Walk::On }
+        })
+    }
+}
+
+/// Returns the offset of an entry's marker. An entry that cannot be read counts as later than all others.
+fn marker_of(file: &impl LogFile, entry: u64) -> Result<Offset, FileError> {
+    let mut bytes = [0; ENTRY_BYTES];
+    let read = file.read_at(entry * ENTRY_BYTES as u64, &mut bytes)?;
+    Ok(parse(&bytes).filter(|_| read == ENTRY_BYTES).map_or(Offset(i64::MAX), |aborted| aborted.last_offset))
 }
 
 /// Removes the entries whose markers are at this or later offsets.

@@ -8,8 +8,8 @@ use std::path::Path;
 use ottla_config::catalogue::broker_key;
 use ottla_config::key::Honoured;
 
-/// Parts that are not built and whose keys are read all the same: a core that has no peer yet, a topic that nobody uses.
-const READ_ALREADY: &[&str] = &["a quorum of several voters", "transactions"];
+/// Parts that are not built and whose keys are read all the same: a core that has no peer yet.
+const READ_ALREADY: &[&str] = &["a quorum of several voters"];
 
 #[test]
 fn every_honoured_key_with_a_field_is_read() {

@@ -26,8 +26,8 @@ use crate::metadata_log::MetadataLog;
 use crate::network::Network;
 use crate::node::{Identity, Node, Volumes};
 use crate::peers::Peers;
-use crate::producer_ids::ProducerIds;
 use crate::replicas::Replicas;
+use crate::transactions::Transactions;
 use crate::upkeep::keep_up;
 
 /// Why a node does not start, or cannot go on.
@@ -299,12 +299,12 @@ fn assemble<F: Files>(
     });
     Ok(Arc::new(Node {
         usage: ClientUsage::new(&broker.config.load()),
-        broker: Arc::new(broker),
+        transactions: Transactions::of(Arc::clone(&broker)),
+        broker,
         controller,
         replicas,
         groups,
         fetch_sessions: Arc::new(FetchSessions::new(slots, first_session)),
-        producer_ids: ProducerIds::new(),
         volumes,
         requests: AtomicU64::new(0),
     }))

@@ -28,9 +28,11 @@ use crate::coordinator::Coordinators;
 use crate::copy::Copying;
 use crate::node::Identity;
 use crate::peers::{PeerAnswer, Peers, Unanswered};
+use crate::producer_ids::ProducerIds;
 use crate::ranks;
 use crate::replicas::Replicas;
 use crate::telemetry::Telemetry;
+use crate::transactions::TransactionParts;
 
 /// After a refusal the registration is tried again this much later.
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(200);
@@ -97,6 +99,8 @@ pub(crate) struct Broker<F: Files> {
     pub(crate) replicas: Arc<Replicas<F>>,
     pub(crate) groups: Arc<Coordinators<F>>,
     pub(crate) telemetry: Telemetry,
+    pub(crate) transactions: TransactionParts<F>,
+    pub(crate) producer_ids: ProducerIds,
     pub(crate) copying: Copying,
     pub(crate) assignments: Assignments,
     /// Over which the broker registers and says that it lives. The controller misses it when that connection breaks, so nobody
@@ -118,7 +122,7 @@ pub(crate) struct Parts<F: Files> {
 }
 
 impl<F: Files> Broker<F> {
-    pub(crate) fn new(parts: Parts<F>) -> Broker<F> {
+    pub(crate) fn new(parts: Parts<F>) -> Arc<Broker<F>> {
         let Parts { identity, config, image, incarnation, past_lives, controller, replicas, groups } = parts;
         let is_joining = config.load().quorum.auto_join;
         let life = Life {
@@ -131,7 +135,9 @@ impl<F: Files> Broker<F> {
             hanging: BTreeSet::new(),
             is_joining,
         };
-        Broker {
+        Arc::new_cyclic(|this| Broker {
+            transactions: TransactionParts::new(this.clone(), &config.load(), &controller.peers, &replicas.disks),
+            producer_ids: ProducerIds::new(),
             identity,
             config,
             image,
@@ -147,7 +153,7 @@ impl<F: Files> Broker<F> {
             disks: replicas.disks.clone(),
             replicas,
             groups,
-        }
+        })
     }
 
     pub(crate) fn stage(&self) -> Stage {

@@ -115,7 +115,8 @@ impl<F: Files> Broker<F> {
         wanted.collect()
     }
 
-    fn address_of(&self, broker: NodeId) -> Option<Address> {
+    /// Returns where another broker is reached.
+    pub(crate) fn address_of(&self, broker: NodeId) -> Option<Address> {
         let (image, config) = (self.image.load(), self.config.load());
         let listener = &config.listeners.inter_broker;
         let endpoints = &image.cluster.broker(broker)?.endpoints;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use ottla_commit_log::{Files, SpanOf};
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_metadata::{Delta, Image, Metadata};
-use ottla_vocabulary::{Duration, Offset, TopicName};
+use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicName};
 use ottla_waiting::Work;
 
 use crate::boot::BootError;
@@ -18,6 +18,7 @@ use crate::coordinator::OFFSETS_TOPIC;
 use crate::metadata_log::{METADATA_TOPIC, replay_span};
 use crate::partition::Partition;
 use crate::reconfigure::{Dynamic, InForce, in_force};
+use crate::transactions::TRANSACTIONS_TOPIC;
 
 /// How much of the metadata log one fetch brings.
 const FETCH_BYTES: u32 = 1 << 20;
@@ -109,9 +110,7 @@ impl<F: Files> Broker<F> {
         let config = self.config.load_full();
         for topic in &delta.deleted {
             for index in topic.partitions.keys() {
-                if topic.name.as_str() == OFFSETS_TOPIC {
-                    self.groups.resign(*index);
-                }
+                self.resign(&topic.name, *index);
                 self.replicas.delete(topic.id, *index);
             }
             self.replicas.absorb_counts(&topic.name);
@@ -128,8 +127,7 @@ impl<F: Files> Broker<F> {
                     self.coordinate(&partition);
                 }
                 // Its replica here may have been the leader until now.
-                None if topic.name.as_str() == OFFSETS_TOPIC => self.groups.resign(index),
-                None => {}
+                None => self.resign(&topic.name, index),
             }
         }
         self.check_all_assigned(before, &image);
@@ -176,16 +174,22 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Coordinates the groups of a partition of `__consumer_offsets` while it is led here.
+    /// Runs the coordinator of a partition of an internal topic while it is led here.
     fn coordinate(&self, partition: &Arc<Partition<F>>) {
-        if partition.name.topic.as_str() != OFFSETS_TOPIC {
-            return;
+        match partition.name.topic.as_str() {
+            _ if !partition.standing().role.is_leader => self.resign(&partition.name.topic, partition.index()),
+            OFFSETS_TOPIC => self.groups.lead(partition),
+            TRANSACTIONS_TOPIC => self.transactions.coordinators.lead(partition),
+            _ => {}
         }
-        let role = partition.standing().role;
-        if role.is_leader {
-            self.groups.lead(partition);
-        } else {
-            self.groups.resign(partition.index());
+    }
+
+    /// Stops the coordinator of a partition, if it has one.
+    fn resign(&self, topic: &TopicName, index: PartitionIndex) {
+        match topic.as_str() {
+            OFFSETS_TOPIC => self.groups.resign(index),
+            TRANSACTIONS_TOPIC => self.transactions.coordinators.resign(index),
+            _ => {}
         }
     }
 }

@@ -7,7 +7,7 @@
 //!
 //! Reading order: [`node`](crate::Node) the parts; [`boot`] how a node begins and ends, with `directories`, and
 //! [`format()`] before that; [`replicas`] and [`partition`] the logs, with [`produce`] and [`fetch_sessions`] on the
-//! data path, `copy` and `in_sync` between brokers; [`coordinator`] the groups; [`broker`] with `follow` and `reconfigure` this broker and the metadata that
+//! data path, `copy` and `in_sync` between brokers; [`coordinator`] the groups, and [`transactions`]; [`broker`] with `follow` and `reconfigure` this broker and the metadata that
 //! it knows, `producer_ids` what it gives out, `assign` where its replicas lie; [`controller`] with `metadata_log` and `snapshot` who decides; `upkeep`
 //! the work that nobody waits for, [`cleaner`] compaction, `directory_health` and `offline` the disks that fail and `backlog` what waits for slow ones;
 //! [`client_usage`] what clients have used of their quotas, [`telemetry`] the metrics that they push;
@@ -54,6 +54,7 @@ mod snapshot;
 mod snapshot_file;
 pub mod telemetry;
 mod throttle;
+pub mod transactions;
 mod upkeep;
 mod wall_clock;
 

@@ -13,6 +13,10 @@ use crate::cleaner::CleanerMeasures;
 use crate::counts::Traffic;
 use crate::node::Node;
 use crate::partition::{Partition, Phase};
+use crate::transactions::TransactionMeasures;
+
+/// By how much a transaction must exceed `transaction.max.timeout.ms` to count as late (KIP-664).
+const LATE_TRANSACTION_MARGIN: Duration = Duration::from_secs(300);
 
 /// A node at one moment.
 #[derive(Clone, Debug)]
@@ -35,6 +39,10 @@ pub struct Measures {
     pub waiting_produces: usize,
     /// Fetch sessions, their partitions, and how many gave way.
     pub sessions: (usize, usize, u64),
+    /// The transactions that are coordinated here.
+    pub transactions: TransactionMeasures,
+    /// Partitions with a transaction that has been open for longer than any may be.
+    pub late_transactions: usize,
     /// The metadata quorum.
     pub quorum: QuorumMeasures,
     /// The cluster.
@@ -66,6 +74,10 @@ pub struct PartitionMeasures {
     pub log_end: Offset,
     /// The high watermark.
     pub high_watermark: Offset,
+    /// The last stable offset.
+    pub last_stable: Offset,
+    /// The number of producers whose state is kept.
+    pub producers: usize,
     /// The leader epoch in which this node leads or follows.
     pub leader_epoch: LeaderEpoch,
     /// Whether it can no longer be written.
@@ -166,6 +178,8 @@ impl<F: Files> Node<F> {
             waiting_fetches: self.fetch_sessions.waiting(),
             waiting_produces: self.replicas.waiting_produces.load(Ordering::Relaxed),
             sessions: self.fetch_sessions.measure(),
+            transactions: self.transactions.measure(),
+            late_transactions: self.count_late_transactions(),
             quorum: self.measure_quorum(),
             cluster: self.measure_cluster(),
             cleaner: self.measure_cleaner(),
@@ -193,6 +207,13 @@ impl<F: Files> Node<F> {
         let directories = self.replicas.directories.iter().filter(|directory| directory.keeps_partitions);
         let paths = directories.map(|directory| (directory.place, directory.path.display().to_string()));
         self.replicas.cleaner.with(|schedule| schedule.measure(paths, self.replicas.disks.runtime().now().instant))
+    }
+
+    fn count_late_transactions(&self) -> usize {
+        let (now, allowed) =
+            (self.runtime().now().wall, self.config().transactions.timeout_max + LATE_TRANSACTION_MARGIN);
+        let oldest = self.replicas.all().into_iter().filter_map(|partition| partition.standing().oldest_transaction);
+        oldest.filter(|written| 0 < written.0 && (allowed.as_millis() as i64) < now.0 - written.0).count()
     }
 
     fn measure_cluster(&self) -> ClusterMeasures {
@@ -283,6 +304,8 @@ fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMeas
         bytes: standing.bytes,
         log_start: standing.log_start,
         log_end: standing.log_end,
+        last_stable: standing.last_stable,
+        producers: standing.producers,
         high_watermark: seen.mark,
         leader_epoch: role.epoch,
         has_failed: standing.has_failed

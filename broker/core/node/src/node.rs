@@ -20,9 +20,9 @@ use crate::controller::{Controller, ControllerThread, Replied, Saw};
 use crate::coordinator::Coordinators;
 use crate::fetch_sessions::FetchSessions;
 use crate::peers::{PeerAnswer, Unanswered};
-use crate::producer_ids::ProducerIds;
 use crate::replicas::Replicas;
 use crate::telemetry::Telemetry;
+use crate::transactions::Transactions;
 
 /// A node over some [`Files`].
 pub struct Node<F: Files> {
@@ -33,9 +33,10 @@ pub struct Node<F: Files> {
     pub replicas: Arc<Replicas<F>>,
     /// The coordinators of groups.
     pub groups: Arc<Coordinators<F>>,
+    /// The coordinators of transactions, and the writes that depend on them.
+    pub transactions: Transactions<F>,
     /// The fetch sessions of clients.
     pub fetch_sessions: Arc<FetchSessions<F>>,
-    pub(crate) producer_ids: ProducerIds,
     /// What clients have used of their quotas.
     pub usage: ClientUsage,
     pub(crate) volumes: Option<Volumes>,

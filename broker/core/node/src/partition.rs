@@ -12,6 +12,7 @@ mod read;
 mod relocate;
 mod replicate;
 mod sync;
+mod transactions;
 mod write;
 
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use std::sync::atomic::AtomicBool;
 
 use arc_swap::{ArcSwap, Guard};
 use ottla_commit_log::{Files, Log};
-use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicPartition};
+use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
 use ottla_waiting::{Disk, Disks, Lock, Seen, Soon, Watched, Woken, Work};
 use ottla_wire::ErrorCode;
 
@@ -29,6 +30,9 @@ pub(crate) use self::read::{Fetched, Watch};
 pub use self::read::{Isolation, ListedOffset, OffsetSpec, PartitionRequest, Place, Read, Scope, TopicKey};
 pub(crate) use self::relocate::{Lacking, NotRelocated, end_of, follow};
 pub(crate) use self::replicate::{Copied, Wanted};
+pub(crate) use self::transactions::FirstBatch;
+use self::transactions::Guards;
+pub use self::transactions::{Admission, Guard as TransactionGuard, Marker};
 pub(crate) use self::write::Appended;
 pub use self::write::{Acks, NotWritten, Written};
 use crate::counts::TrafficCounts;
@@ -66,6 +70,7 @@ struct Kept<F: Files> {
     /// Since when there are records that are not synced.
     unsynced_since: Option<Instant>,
     rolled: bool,
+    guards: Guards,
 }
 
 /// What is known of a partition without its log.
@@ -85,6 +90,10 @@ pub(crate) struct Standing {
     /// Up to where this node has what it leads: appended, and synced where that must be.
     pub(crate) accepted: Offset,
     pub(crate) bytes: u64,
+    /// The number of producers whose state is kept.
+    pub(crate) producers: usize,
+    /// When the producer of the oldest open transaction last wrote.
+    pub(crate) oldest_transaction: Option<Timestamp>,
     /// Records must be synced before anybody is told that they are here.
     pub(crate) must_sync: bool,
     /// The log can no longer be written.
@@ -207,6 +216,8 @@ impl<F: Files> Partition<F> {
             led_from: (LeaderEpoch::NONE, Offset::ZERO),
             accepted: Offset::ZERO,
             bytes: 0,
+            producers: 0,
+            oldest_transaction: None,
             must_sync: false,
             has_failed: false,
         };
@@ -251,7 +262,13 @@ impl<F: Files> Partition<F> {
     pub(crate) fn open(&self, log: Log<F>) {
         let found_end = log.log_end();
         let mut is_due = self.log.with(|slot| {
-            let kept = slot.insert(Kept { log, found_end: Offset::ZERO, unsynced_since: None, rolled: false });
+            let kept = slot.insert(Kept {
+                log,
+                found_end: Offset::ZERO,
+                unsynced_since: None,
+                rolled: false,
+                guards: Guards::default(),
+            });
             self.show(kept).0
         });
         while is_due {
@@ -379,6 +396,8 @@ impl<F: Files> Partition<F> {
             standing.led_from = (before.role.epoch, begun.map_or(log.log_end(), |latest| latest.start));
             standing.accepted = accepted;
             standing.bytes = log.bytes();
+            standing.producers = log.producers().producers().len();
+            standing.oldest_transaction = log.producers().oldest_open().map(|entry| entry.last_timestamp);
             standing.must_sync = is_due;
             standing.has_failed = log.failure().is_some();
         };

@@ -14,7 +14,7 @@ use crate::network::{Address, Link, Lost, Network};
 use crate::ranks;
 
 /// Maximum number of idle connections kept for one node: enough for a waiting fetch, a heartbeat and another request.
-const IDLE_MAX: usize = 3;
+pub(crate) const IDLE_MAX: usize = 3;
 
 /// Why another node gave no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

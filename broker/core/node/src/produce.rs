@@ -10,7 +10,7 @@ use ottla_waiting::{Soon, Work, before};
 use ottla_wire::ErrorCode;
 
 use crate::backlog::Waiting;
-use crate::partition::{Acks, Appended, NotWritten, Partition, Written};
+use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
 use crate::replicas::Replicas;
 
 /// How a producer wants its batches written.
@@ -22,6 +22,8 @@ pub struct ProduceOptions {
     pub acks: Acks,
     /// How long that may take.
     pub timeout: Duration,
+    /// The condition for a transactional batch, which [`crate::transactions`] sets.
+    pub admission: Admission,
 }
 
 /// Counts a produce request while it waits.

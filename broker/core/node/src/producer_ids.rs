@@ -8,7 +8,7 @@ use ottla_vocabulary::{Offset, ProducerId};
 use ottla_waiting::{Soon, Watched};
 use ottla_wire::{AllocateProducerIdsRequest, AllocateProducerIdsResponse, ErrorCode};
 
-use crate::broker::accepted;
+use crate::broker::{Broker, accepted};
 use crate::controller::Controller;
 use crate::node::Node;
 use crate::peers::PeerAnswer;
@@ -41,53 +41,67 @@ impl Block {
     }
 }
 
-/// How a wait for a block ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Waited {
-    Id(ProducerId),
-    /// Others took the whole block.
-    NoneLeft,
-    Failed,
-}
-
 impl<F: Files> Node<F> {
     /// A producer id that nobody has, at once while the block lasts.
-    pub fn new_producer_id(self: &Arc<Self>) -> Soon<Result<ProducerId, ErrorCode>> {
-        if let Some(id) = self.producer_ids.take() {
+    pub fn new_producer_id(&self) -> Soon<Result<ProducerId, ErrorCode>> {
+        if let Some(id) = self.broker.producer_ids.take() {
             return Soon::Now(Ok(id));
         }
-        let this = Arc::clone(self);
-        Soon::Later(Box::pin(async move { this.wait_for_producer_id().await }))
+        let broker = Arc::clone(&self.broker);
+        Soon::Later(Box::pin(async move {
+            loop {
+                broker.wait_for_producer_ids().await?;
+                if let Some(id) = broker.producer_ids.take() {
+                    return Ok(id);
+                }
+            }
+        }))
+    }
+}
+
+impl<F: Files> Broker<F> {
+    /// Takes an id without waiting. If the block is used up, asks for the next.
+    pub(crate) fn take_producer_id(self: &Arc<Self>) -> Option<ProducerId> {
+        let id = self.producer_ids.take();
+        if id.is_none() {
+            self.ask_for_producer_ids();
+        }
+        id
     }
 
-    /// Waits for an id of the next block. Without one the client is told to try again, as while a coordinator loads.
-    async fn wait_for_producer_id(self: &Arc<Self>) -> Result<ProducerId, ErrorCode> {
-        loop {
-            if self.producer_ids.must_ask() {
-                let this = Arc::clone(self);
-                // Others wait for the block too, so it must come even if this client goes.
-                self.runtime().spawn(Box::pin(async move {
-                    let block = this.allocate_producer_ids().await;
-                    this.producer_ids.on_block(block.ok());
-                }));
-            }
-            match self.producer_ids.wait().await {
-                Waited::Id(id) => return Ok(id),
-                Waited::NoneLeft => {}
-                Waited::Failed => return Err(ErrorCode::CoordinatorLoadInProgress),
-            }
+    /// Waits until a block has come, which others may use up at once. Without one the client is told to try again, as while a
+    /// coordinator loads.
+    pub(crate) async fn wait_for_producer_ids(self: &Arc<Self>) -> Result<(), ErrorCode> {
+        let failures = self.producer_ids.block.look(|block| block.failures);
+        self.ask_for_producer_ids();
+        let is_decided = |block: &mut Block, _| match block.left {
+            0 if block.failures != failures => Some(Err(ErrorCode::CoordinatorLoadInProgress)),
+            0 if block.is_asked => None,
+            _ => Some(Ok(())),
+        };
+        self.producer_ids.block.until(Offset::ZERO, is_decided).await
+    }
+
+    fn ask_for_producer_ids(self: &Arc<Self>) {
+        if self.producer_ids.must_ask() {
+            let this = Arc::clone(self);
+            // Others wait for the block too, so it must come even if this client goes.
+            self.disks.runtime().spawn(Box::pin(async move {
+                let block = this.allocate_producer_ids().await;
+                this.producer_ids.on_block(block.ok());
+            }));
         }
     }
 
     async fn allocate_producer_ids(&self) -> Result<(i64, i32), ErrorCode> {
-        let epoch = self.broker.life.look(|life| life.epoch).ok_or(ErrorCode::BrokerIdNotRegistered)?;
-        let request = AllocateProducerIdsRequest { broker_id: self.identity().node_id.0, broker_epoch: epoch.0 };
+        let epoch = self.life.look(|life| life.epoch).ok_or(ErrorCode::BrokerIdNotRegistered)?;
+        let request = AllocateProducerIdsRequest { broker_id: self.identity.node_id.0, broker_epoch: epoch.0 };
         let read = |answer: &PeerAnswer| {
             let response: AllocateProducerIdsResponse = answer.read()?;
             let first = ProducerId(response.producer_id_start);
             Ok(accepted(response.error_code).map(|()| ProducerIdBlock { first, count: response.producer_id_len }))
         };
-        let block = self.broker.ask_active(request, Controller::allocate, read).await?;
+        let block = self.ask_active(request, Controller::allocate, read).await?;
         Ok((block.first.0, block.count))
     }
 }
@@ -104,7 +118,7 @@ impl ProducerIds {
 
     /// Whether a block must be asked for; it counts as asked for.
     fn must_ask(&self) -> bool {
-        self.block.update(|block| !std::mem::replace(&mut block.is_asked, true))
+        self.block.update(|block| block.left == 0 && !std::mem::replace(&mut block.is_asked, true))
     }
 
     /// A block came, with its first id and its length, or none.
@@ -117,16 +131,5 @@ impl ProducerIds {
             }
         });
         drop(woken);
-    }
-
-    /// Waits for the block that was asked for.
-    async fn wait(&self) -> Waited {
-        let failures = self.block.look(|block| block.failures);
-        let is_decided = |block: &mut Block, _| match block.take() {
-            Some(id) => Some(Waited::Id(id)),
-            None if block.failures != failures => Some(Waited::Failed),
-            None => (!block.is_asked).then_some(Waited::NoneLeft),
-        };
-        self.block.until(Offset::ZERO, is_decided).await
     }
 }

@@ -123,7 +123,7 @@ impl<F: Files> Replicas<F> {
     fn upkeep(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
         if tasks.producers {
             for partition in self.of_directory(place) {
-                partition.with_log(|log| log.expire_producers(now.wall));
+                partition.expire_producers(now);
             }
         }
         if tasks.retention {

@@ -65,7 +65,8 @@ impl Record {
 
 fn write_value(transaction: &Transaction, cluster: TransactionVersion) -> Result<Vec<u8>, WireError> {
     let topics = by_topic(&transaction.partitions).into_iter();
-    let topics = topics.map(|(topic, ids)| PartitionsSchema { topic: topic.as_str().into(), partition_ids: ids.into() });
+    let topics =
+        topics.map(|(topic, ids)| PartitionsSchema { topic: topic.as_str().into(), partition_ids: ids.into() });
     let status = State::ALL.iter().position(|state| *state == transaction.state).expect("all states are listed");
     let mut value = TransactionLogValue {
         producer_id: transaction.producer.id.0,

@@ -111,7 +111,10 @@ impl<To> Shard<To> {
         let now = host.now().instant;
         self.timeouts_due = now + self.settings.timeout_check_interval;
         self.expiration_due = now + self.settings.id_expiration_check_interval;
-        self.table.iter().filter_map(|(id, transaction)| ending(id, transaction)).for_each(|one| host.write_markers(one));
+        self.table
+            .iter()
+            .filter_map(|(id, transaction)| ending(id, transaction))
+            .for_each(|one| host.write_markers(one));
     }
 
     /// Handles a request. The reply goes to `to`, now or later.
@@ -193,7 +196,9 @@ impl<To> Shard<To> {
         let known = current.ok_or(ErrorCode::InvalidProducerIdMapping);
         match *request {
             Request::Init { timeout_ms, resumes } => decide_init(current, timeout_ms, resumes, circumstances),
-            Request::Add { producer, ref partitions, version } => decide_add(known?, producer, partitions, version, now),
+            Request::Add { producer, ref partitions, version } => {
+                decide_add(known?, producer, partitions, version, now)
+            }
             Request::End { producer, outcome, version } if version.bumps_epoch() => {
                 decide_end_with_bump(known?, producer, outcome, circumstances)
             }
@@ -203,7 +208,12 @@ impl<To> Shard<To> {
 
     /// Keeps the table within its memory. A new id displaces idle ones. Transactions of known ids may take as much again, so a
     /// flood of new ids does not stop the producers that are there.
-    fn make_room(&mut self, host: &mut impl Host<To>, id: &TransactionalId, next: &Transaction) -> Result<(), ErrorCode> {
+    fn make_room(
+        &mut self,
+        host: &mut impl Host<To>,
+        id: &TransactionalId,
+        next: &Transaction,
+    ) -> Result<(), ErrorCode> {
         let (limit, growth) = match self.table.get(id) {
             None => (self.settings.bytes_max, bytes_of(id, 0)),
             Some(current) if next.partitions.len() <= current.partitions.len() => return Ok(()),

@@ -56,9 +56,13 @@ impl Table {
         Counts { ids, ongoing, prepared: ids - ongoing - self.idle.len(), bytes: self.bytes }
     }
 
-    /// Returns the ids whose transactions have been open for too long.
+    /// Returns the ids whose transactions have been open for too long. One that began far in the future, by another broker's
+    /// clock, counts too: it would hold up consumers until this clock has caught up.
     pub(crate) fn timed_out(&self, now: Timestamp) -> impl Iterator<Item = &TransactionalId> {
-        self.ongoing.iter().take_while(move |(deadline, _)| *deadline < now).map(|(_, id)| id)
+        let is_late = move |(deadline, id): &&(Timestamp, TransactionalId)| {
+            *deadline < now || 2 * i64::from(self.by_id[id].timeout_ms) < deadline.0.saturating_sub(now.0)
+        };
+        self.ongoing.iter().filter(is_late).map(|(_, id)| id)
     }
 
     /// Returns the ids that have had no transaction since a time, the oldest first.
@@ -67,7 +71,10 @@ impl Table {
     }
 
     /// Returns the index that lists a transaction, and its time there.
-    fn index_of(&mut self, transaction: &Transaction) -> Option<(&mut BTreeSet<(Timestamp, TransactionalId)>, Timestamp)> {
+    fn index_of(
+        &mut self,
+        transaction: &Transaction,
+    ) -> Option<(&mut BTreeSet<(Timestamp, TransactionalId)>, Timestamp)> {
         let deadline = Timestamp(transaction.started.0.saturating_add(transaction.timeout_ms.into()));
         match transaction.state {
             State::Ongoing => Some((&mut self.ongoing, deadline)),

@@ -79,6 +79,7 @@ fn obey(shard: &mut Shard<String>, node: &mut Node, command: &str) {
             return node.happened.extend(failure.map(|code| format!("{code:?}")));
         }
         "wait" => return wait(shard, node, Duration::from_millis(words[1].parse().unwrap())),
+        "clock-back" => return node.now.wall.0 -= words[1].parse::<i64>().unwrap(),
         "restart" => return *shard = node.restart(),
         "transaction.version" => return node.version = TransactionVersion(words[1].parse().unwrap()),
         "producer-ids" => return node.producer_ids = words[1].parse().unwrap(),
@@ -184,7 +185,12 @@ impl Host<String> for Node {
 
     fn write_markers(&mut self, ending: Ending) {
         let Ending { producer, outcome, version, partitions, .. } = ending;
-        self.happened.push(format!("markers {outcome:?} {} version={}{}", show(producer), version.0, list(&partitions)));
+        self.happened.push(format!(
+            "markers {outcome:?} {} version={}{}",
+            show(producer),
+            version.0,
+            list(&partitions)
+        ));
     }
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod offset_commit;
 pub(crate) mod offset_delete;
 pub(crate) mod offset_fetch;
 pub(crate) mod sync;
+pub(crate) mod txn_offset_commit;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -94,7 +95,7 @@ fn named(
 }
 
 /// Whether the peer may do this to a group.
-fn may(context: &Context<'_>, operation: Operation, group: &str) -> Result<(), ErrorCode> {
+pub(crate) fn may(context: &Context<'_>, operation: Operation, group: &str) -> Result<(), ErrorCode> {
     if context.allows(operation, Resource::Group(group)) { Ok(()) } else { Err(ErrorCode::GroupAuthorizationFailed) }
 }
 

@@ -7,7 +7,7 @@ use ottla_groups::request::{Commit, Identity, OffsetCommit, Partition};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, TopicId, Uuid};
 use ottla_wire::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
-use ottla_wire::{Budget, ErrorCode, OffsetCommitRequest, OffsetCommitResponse};
+use ottla_wire::{Budget, ErrorCode, OffsetCommitRequest, OffsetCommitResponse, WireError};
 
 use super::{GroupReply, may};
 use crate::answer::{Answered, Failure, now};
@@ -24,11 +24,61 @@ const GROUP_NOT_FOUND: i16 = 9;
 
 /// A topic of the request, with what is known of each partition without the coordinator.
 #[derive(Clone, Debug)]
-struct Topic {
+pub(super) struct Topic {
     name: String,
     id: Uuid,
     /// Refused here, or to be told by the shard in the order in which they were asked.
     partitions: Vec<(PartitionIndex, Option<ErrorCode>)>,
+}
+
+/// The offsets of an OffsetCommit or a TxnOffsetCommit, while they are read and checked.
+pub(super) struct Offsets {
+    /// The reason why all are refused, if any.
+    allowed: Result<(), ErrorCode>,
+    /// Whether topics are named by their ids.
+    by_id: bool,
+    topics: Vec<Topic>,
+    accepted: Vec<(Partition, Commit)>,
+}
+
+impl Offsets {
+    pub(super) fn new(allowed: Result<(), ErrorCode>, by_id: bool) -> Offsets {
+        Offsets { allowed, by_id, topics: Vec::new(), accepted: Vec::new() }
+    }
+
+    /// Adds the offsets of one topic.
+    pub(super) fn add(
+        &mut self,
+        context: &Context<'_>,
+        name: &str,
+        id: TopicId,
+        commits: impl ExactSizeIterator<Item = (PartitionIndex, Commit)>,
+        budget: &mut Budget,
+    ) -> Result<(), WireError> {
+        let found = self.allowed.and_then(|()| match self.by_id {
+            true => of_id(context, Operation::Read, id),
+            false => of_name(context, Operation::Read, name),
+        });
+        budget.charge::<Topic>(1)?;
+        budget.charge::<(PartitionIndex, Option<ErrorCode>, Partition, Commit)>(commits.len())?;
+        let mut partitions = Vec::with_capacity(commits.len());
+        for (index, commit) in commits {
+            let known = found.and_then(|topic| has_partition(topic, index).map(|()| topic));
+            partitions.push((index, known.err()));
+            if let Ok(topic) = known {
+                // Only clients that know the topic's id can have meant this very topic.
+                let topic_id = if self.by_id { topic.id } else { TopicId::default() };
+                self.accepted.push((Partition { topic: topic.name.clone(), topic_id, partition: index }, commit));
+            }
+        }
+        self.topics.push(Topic { name: name.to_owned(), id: id.0, partitions });
+        Ok(())
+    }
+
+    /// Returns the topics for the answer, and the offsets for the coordinator.
+    pub(super) fn finish(self) -> (Vec<Topic>, Vec<(Partition, Commit)>) {
+        (self.topics, self.accepted)
+    }
 }
 
 pub(crate) fn handle<F: Files>(
@@ -37,34 +87,20 @@ pub(crate) fn handle<F: Files>(
     request: &OffsetCommitRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    let allowed = may(context, Operation::Read, &request.group_id);
-    let (mut topics, mut offsets) = (Vec::new(), Vec::new());
+    let mut read = Offsets::new(may(context, Operation::Read, &request.group_id), BY_ID <= context.version());
     for topic in &request.topics {
-        let found = allowed.and_then(|()| match BY_ID <= context.version() {
-            true => of_id(context, Operation::Read, TopicId(topic.topic_id)),
-            false => of_name(context, Operation::Read, &topic.name),
+        let commits = topic.partitions.iter().map(|partition| {
+            let commit = Commit {
+                offset: Offset(partition.committed_offset),
+                leader_epoch: LeaderEpoch(partition.committed_leader_epoch),
+                metadata: partition.committed_metadata.unwrap_or_default().into_owned(),
+            };
+            (PartitionIndex(partition.partition_index), commit)
         });
-        budget.charge::<Topic>(1)?;
-        budget.charge::<(PartitionIndex, Option<ErrorCode>, Partition, Commit)>(topic.partitions.len())?;
-        let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for partition in &topic.partitions {
-            let index = PartitionIndex(partition.partition_index);
-            let known = found.and_then(|topic| has_partition(topic, index).map(|()| topic));
-            partitions.push((index, known.err()));
-            if let Ok(topic) = known {
-                // Only clients that know the topic's id can have meant this very topic.
-                let topic_id = if BY_ID <= context.version() { topic.id } else { TopicId::default() };
-                let commit = Commit {
-                    offset: Offset(partition.committed_offset),
-                    leader_epoch: LeaderEpoch(partition.committed_leader_epoch),
-                    metadata: partition.committed_metadata.unwrap_or_default().into_owned(),
-                };
-                offsets.push((Partition { topic: topic.name.clone(), topic_id, partition: index }, commit));
-            }
-        }
-        topics.push(Topic { name: topic.name.into_owned(), id: topic.topic_id, partitions });
+        read.add(context, &topic.name, TopicId(topic.topic_id), commits, budget)?;
     }
     context.ensure_decided()?;
+    let (topics, offsets) = read.finish();
     if offsets.is_empty() {
         return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now::<F>);
     }
@@ -89,19 +125,30 @@ fn retention(millis: i64) -> Option<Duration> {
     u64::try_from(millis).ok().map(Duration::from_millis)
 }
 
-fn answer(context: &Context<'_>, topics: Vec<Topic>, reply: GroupReply) -> Result<Encoded, Failure> {
+/// Returns the name and the id of each topic, and the code of each of its partitions.
+pub(super) fn codes(
+    topics: Vec<Topic>,
+    reply: GroupReply,
+) -> impl Iterator<Item = (String, Uuid, Vec<(PartitionIndex, ErrorCode)>)> {
     let (mut codes, otherwise) = match reply {
         Ok(Reply::OffsetCommit(answers)) => (answers.into_iter(), ErrorCode::UnknownServerError),
         Ok(_) => (Vec::new().into_iter(), ErrorCode::UnknownServerError),
         Err(code) => (Vec::new().into_iter(), code),
     };
-    let topics = topics.into_iter().map(|topic| {
+    topics.into_iter().map(move |topic| {
         let partitions = topic.partitions.into_iter().map(|(index, refusal)| {
-            let code = refusal.unwrap_or_else(|| codes.next().map_or(otherwise, |(_, code)| code));
-            OffsetCommitResponsePartition { partition_index: index.0, error_code: code.code() }
+            (index, refusal.unwrap_or_else(|| codes.next().map_or(otherwise, |(_, code)| code)))
         });
-        let partitions = partitions.collect();
-        OffsetCommitResponseTopic { name: topic.name.into(), topic_id: topic.id, partitions }
+        (topic.name, topic.id, partitions.collect())
+    })
+}
+
+fn answer(context: &Context<'_>, topics: Vec<Topic>, reply: GroupReply) -> Result<Encoded, Failure> {
+    let topics = codes(topics, reply).map(|(name, topic_id, codes)| {
+        let partitions = codes
+            .into_iter()
+            .map(|(index, code)| OffsetCommitResponsePartition { partition_index: index.0, error_code: code.code() });
+        OffsetCommitResponseTopic { name: name.into(), topic_id, partitions: partitions.collect() }
     });
     let topics = topics.collect();
     context.head.encode(&OffsetCommitResponse { throttle_time_ms: context.head.throttle(), topics })

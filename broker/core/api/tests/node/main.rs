@@ -22,5 +22,6 @@ mod sasl;
 mod start;
 mod telemetry;
 mod throttle;
+mod transactions;
 mod versions;
 mod world;

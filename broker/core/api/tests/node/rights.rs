@@ -14,6 +14,7 @@ use crate::world::{Came, World, batch};
 mod policy;
 mod requests;
 mod senders;
+mod transactions;
 
 use requests::*;
 
@@ -70,7 +71,7 @@ const ROWS: &[Row] = &[
     row("Fetch of a replica", copy, &["ClusterAction Cluster"], "NONE UNKNOWN_TOPIC_OR_PARTITION UNKNOWN_TOPIC_OR_PARTITION", &["NONE TOPIC_AUTHORIZATION_FAILED TOPIC_AUTHORIZATION_FAILED"]),
     row("ListOffsets", list_offsets, &["Describe Topic"], "NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
     row("Metadata", metadata, &["Describe Topic"], "NONE NONE NONE UNKNOWN_TOPIC_OR_PARTITION NONE", &["TOPIC_AUTHORIZATION_FAILED TOPIC_AUTHORIZATION_FAILED NONE"]),
-    row("Metadata of all topics", metadata_of_all, &["Describe Topic"], "__consumer_offsets flights", &[""]),
+    row("Metadata of all topics", metadata_of_all, &["Describe Topic"], "__consumer_offsets __transaction_state flights", &[""]),
     row("OffsetForLeaderEpoch", epoch_end, &["Describe Topic"], "NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
     row("OffsetForLeaderEpoch of a replica", epoch_end, &["ClusterAction Cluster"], "NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
     row("DescribeTopicPartitions", describe_topics, &["Describe Topic"], "NONE NONE NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
@@ -141,7 +142,7 @@ const AT_CONTROLLERS: &[Row] = &[
 ];
 
 const CONFIG: &str = "auto.create.topics.enable=false\ngroup.initial.rebalance.delay.ms=0\n\
-    offsets.topic.num.partitions=1\nsuper.users=User:ANONYMOUS\n\
+    offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1\nsuper.users=User:ANONYMOUS\n\
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 fn hold(world: &mut World, rights: &Exactly, rows: &[Row]) -> Vec<String> {
@@ -172,14 +173,15 @@ fn hold_all(open: impl FnOnce(&std::path::Path, Exactly) -> World) {
     let mut world = World::new(folder.path(), CONFIG);
     assert_eq!(world.create("flights", 2), 0);
     world.produce("flights", &batch(&["a"], None), -1).unwrap();
-    find_coordinator(&mut world); // has the topic of groups created
-    world.pass(1000);
+    crate::transactions::client::create_coordinators(&mut world);
+    transactions::prepare(&mut world);
     assert_eq!(commit(&mut world), "NONE UNKNOWN_TOPIC_OR_PARTITION");
     drop(world);
 
     let rights = Exactly::default();
     let mut world = open(folder.path(), rights.clone());
     let mut wrong = hold(&mut world, &rights, ROWS);
+    wrong.extend(hold(&mut world, &rights, transactions::ROWS));
     let listener = Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller };
     world.peer.listener = Arc::new(listener);
     wrong.extend(hold(&mut world, &rights, AT_CONTROLLERS));

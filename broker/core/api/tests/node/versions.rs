@@ -94,7 +94,7 @@ struct Law {
 
 impl Law {
     fn begin(folder: &Path) -> Law {
-        let config = "auto.create.topics.enable=false\ngroup.initial.rebalance.delay.ms=0\nsuper.users=User:ANONYMOUS\n\
+        let config = "transaction.state.log.num.partitions=1\nauto.create.topics.enable=false\ngroup.initial.rebalance.delay.ms=0\nsuper.users=User:ANONYMOUS\n\
                       delegation.token.secret.key=secret\n\
                       authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         let mut world = World::new(folder, config);
@@ -112,6 +112,7 @@ impl Law {
     fn run(&mut self) {
         records(self);
         groups(self);
+        transactions::transactions(self);
         cluster(self);
         topics(self);
         acls::acls(self);
@@ -170,6 +171,7 @@ macro_rules! is {
 }
 
 mod acls;
+mod transactions;
 mod users;
 mod voting;
 
@@ -235,6 +237,13 @@ const RIGHTS: &[(&str, &[&str])] = &[
     ("DeleteTopics", &["Delete cluster"]),
     ("DeleteRecords", &["Delete topic"]),
     ("InitProducerId", &["IdempotentWrite cluster", "Write transactional id"]),
+    ("AddPartitionsToTxn", &["Write transactional id", "Write topic", "ClusterAction cluster"]),
+    ("AddOffsetsToTxn", &["Write transactional id", "Read group"]),
+    ("EndTxn", &["Write transactional id"]),
+    ("WriteTxnMarkers", &["Alter cluster"]),
+    ("TxnOffsetCommit", &["Write transactional id", "Read group", "Read topic"]),
+    ("DescribeTransactions", &["Describe transactional id", "Describe topic"]),
+    ("ListTransactions", &["Describe transactional id"]),
     ("OffsetForLeaderEpoch", &["ClusterAction cluster"]),
     ("DescribeAcls", &["Describe cluster"]),
     ("CreateAcls", &["Alter cluster"]),

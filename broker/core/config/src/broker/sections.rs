@@ -261,6 +261,16 @@ pub struct TransactionConfig {
     pub id_expiration: Duration,
     /// `transaction.partition.verification.enable`.
     pub partition_verification: bool,
+    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`.
+    pub timeout_check_interval: Duration,
+    /// `transaction.remove.expired.transaction.cleanup.interval.ms`.
+    pub id_expiration_check_interval: Duration,
+    /// `transaction.state.log.load.buffer.size`.
+    pub load_buffer_bytes: u32,
+    /// `add.partitions.to.txn.retry.backoff.ms`.
+    pub add_backoff: Duration,
+    /// `add.partitions.to.txn.retry.backoff.max.ms`.
+    pub add_wait_max: Duration,
 }
 
 /// Producer ids.
@@ -495,6 +505,11 @@ impl TransactionConfig {
             timeout_max: values.millis("transaction.max.timeout.ms"),
             id_expiration: values.millis("transactional.id.expiration.ms"),
             partition_verification: values.boolean("transaction.partition.verification.enable"),
+            timeout_check_interval: values.millis("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
+            id_expiration_check_interval: values.millis("transaction.remove.expired.transaction.cleanup.interval.ms"),
+            load_buffer_bytes: values.size("transaction.state.log.load.buffer.size"),
+            add_backoff: values.millis("add.partitions.to.txn.retry.backoff.ms"),
+            add_wait_max: values.millis("add.partitions.to.txn.retry.backoff.max.ms"),
         }
     }
 }

@@ -6,12 +6,12 @@ pub(super) const BROKER: &[Key] = &[
     int("add.partitions.to.txn.retry.backoff.max.ms", "100")
         .at_least(0)
         .high()
-        .not_yet("transactions")
-        .doc("How long the broker tries to add a partition to a transaction on behalf of a producer."),
+        .by("transactions")
+        .doc("How long a producer's request waits for the markers of its previous transaction."),
     int("add.partitions.to.txn.retry.backoff.ms", "20")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How long the broker waits before it tries again to add a partition to a transaction."),
     int("producer.id.expiration.check.interval.ms", "600000")
         .at_least(1)
@@ -26,47 +26,47 @@ pub(super) const BROKER: &[Key] = &[
     int("transaction.abort.timed.out.transaction.cleanup.interval.ms", "10000")
         .at_least(1)
         .low()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How often transactions that ran out of time are looked for, to abort them."),
     int("transaction.max.timeout.ms", "900000")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("The longest transaction timeout that a producer may ask for."),
     boolean("transaction.partition.verification.enable", true)
         .low()
         .cluster_wide()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("Whether a partition asks the coordinator, before it appends, if it is part of the transaction."),
     int("transaction.remove.expired.transaction.cleanup.interval.ms", "3600000")
         .at_least(1)
         .low()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How often expired transactional ids are looked for."),
     int("transaction.state.log.load.buffer.size", "5242880")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How many bytes are read at a time when a coordinator loads its part of the transaction log."),
     int("transaction.state.log.min.isr", "2")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("min.insync.replicas of the transaction log."),
     int("transaction.state.log.num.partitions", "50")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How many partitions the transaction log gets when it is created. Later changes have no effect."),
     short("transaction.state.log.replication.factor", "3")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How many replicas the transaction log gets. It is not created before there are as many brokers."),
     int("transaction.state.log.segment.bytes", "104857600")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How large a segment of the transaction log gets. Small ones load faster."),
     boolean("transaction.two.phase.commit.enable", false)
         .low()
@@ -75,6 +75,6 @@ pub(super) const BROKER: &[Key] = &[
     int("transactional.id.expiration.ms", "604800000")
         .at_least(1)
         .high()
-        .not_yet("transactions")
+        .by("transactions")
         .doc("How long a transactional id without a transaction is remembered."),
 ];

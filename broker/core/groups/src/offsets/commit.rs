@@ -58,7 +58,9 @@ impl<To> Shard<To> {
             // Offsets of a consumer that assigns itself: no group is needed for them.
             None if who.generation < 0 => Ok(()),
             // A group of offsets alone has no members.
-            None if self.offsets.contains_key(&who.group) => Err(ErrorCode::UnknownMemberId),
+            None if self.offsets.contains_key(&who.group) || self.pending.has_group(&who.group) => {
+                Err(ErrorCode::UnknownMemberId)
+            }
             None if request.knows_group_not_found => Err(ErrorCode::GroupIdNotFound),
             None => Err(ErrorCode::IllegalGeneration),
         }

@@ -13,6 +13,8 @@ use super::cluster::LevelRange;
 pub const METADATA_VERSION: &str = "metadata.version";
 /// The name of the feature that gates the quorum's own records; it is kept by the quorum, not among these.
 pub const KRAFT_VERSION: &str = "kraft.version";
+/// The feature that selects the format of transaction records (1) and the protocol of KIP-890 (2).
+pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// The name of the feature that keeps eligible leader replicas.
 pub const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 
@@ -115,6 +117,11 @@ impl MetadataVersion {
         MetadataVersion(23) <= self
     }
 
+    /// Returns whether new clusters begin with `transaction.version` 2 (4.0-IV2).
+    pub fn has_epoch_bump_by_default(self) -> bool {
+        MetadataVersion(24) <= self
+    }
+
     /// Returns whether new clusters enable eligible leader replicas by default (4.1-IV0).
     pub fn has_elr_by_default(self) -> bool {
         MetadataVersion(26) <= self
@@ -168,7 +175,7 @@ pub const FEATURES: &[Feature] = &[
     Feature { name: METADATA_VERSION, min: 7, max: 33, served: 33, needs: MetadataVersion::MINIMUM },
     Feature { name: "share.version", min: 0, max: 2, served: 0, needs: MetadataVersion::MINIMUM },
     Feature { name: "streams.version", min: 0, max: 1, served: 0, needs: MetadataVersion::MINIMUM },
-    Feature { name: "transaction.version", min: 0, max: 2, served: 0, needs: MetadataVersion::MINIMUM },
+    Feature { name: TRANSACTION_VERSION, min: 0, max: 2, served: 2, needs: MetadataVersion::MINIMUM },
 ];
 
 /// The feature of this name.
@@ -239,13 +246,8 @@ mod tests {
     #[test]
     fn what_another_log_finalized_is_supported_and_nothing_more() {
         let mut features = Features { metadata_version: Some(MetadataVersion(33)), ..Features::default() };
-        let names = |features: &Features| features.supported().into_keys().collect::<Vec<_>>().join(" ");
-        assert_eq!(names(&features), "eligible.leader.replicas.version kraft.version metadata.version");
-        features.levels.insert("transaction.version".into(), 2);
-        assert_eq!(
-            names(&features),
-            "eligible.leader.replicas.version kraft.version metadata.version transaction.version"
-        );
-        assert_eq!(features.supported()["transaction.version"], LevelRange { min: 0, max: 2 });
+        assert!(!features.supported().contains_key("share.version"));
+        features.levels.insert("share.version".into(), 1);
+        assert_eq!(features.supported()["share.version"], LevelRange { min: 0, max: 1 });
     }
 }

@@ -195,11 +195,9 @@ impl Controller {
     }
 
     fn activate(&mut self, command: &Command<'_>) -> Vec<String> {
-        let asked: Vec<_> = command
-            .pairs("features")
-            .into_iter()
-            .map(|(name, level)| (name, level.parse().expect("a level")))
-            .collect();
+        let asked = command.pairs("features").into_iter().map(|(name, level)| (name, level.parse().expect("a level")));
+        // No decision of the controller depends on this feature, and its record would move all offsets in the scripts.
+        let asked: Vec<_> = [("transaction.version".to_owned(), 0)].into_iter().chain(asked).collect();
         let records: Vec<Record> = match bootstrap::bootstrap_records(&asked) {
             Ok(records) => records,
             Err(error) => return vec![format!("error: {error}")],

@@ -3,6 +3,8 @@
 //! A request is answered by the coordinator of its group, as a future that ends when the reply is committed. What a request
 //! means stands in `groups`.
 
+mod transactional;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 

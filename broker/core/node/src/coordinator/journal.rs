@@ -5,10 +5,12 @@ use std::sync::Arc;
 use futures_channel::oneshot;
 use ottla_commit_log::{Files, NewBatch};
 use ottla_records::{BatchBuilder, BatchOptions, batches};
-use ottla_vocabulary::{Now, Offset};
+use ottla_transactions::Producer;
+use ottla_vocabulary::{Now, Offset, Sequence};
 use ottla_wire::{ErrorCode, WireError};
 
 use super::hosted::{Coordinator, Hosted};
+use crate::partition::{Admission, Marker};
 
 /// A request that waits for its reply.
 pub(crate) type To<T> = oneshot::Sender<Answered<T>>;
@@ -52,9 +54,41 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
 
     /// Appends records as one batch, and returns the offset of the first.
     pub(crate) fn append(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
+        self.append_batch(BatchOptions::default(), records, Admission::Unchecked)
+    }
+
+    /// Appends records as one batch of a producer's transaction.
+    pub(crate) fn append_in_transaction(
+        &self,
+        records: impl Iterator<Item = Encoded>,
+        producer: Producer,
+        admission: Admission,
+    ) -> Result<Offset, ErrorCode> {
+        let options = BatchOptions {
+            producer_id: producer.id,
+            producer_epoch: producer.epoch,
+            base_sequence: Sequence(0),
+            is_transactional: true,
+            ..BatchOptions::default()
+        };
+        self.append_batch(options, records, admission)
+    }
+
+    /// Appends a transaction's marker. An error is the partition's own, which the transaction's coordinator expects.
+    pub(crate) fn append_marker(&self, marker: Marker) -> Result<(), ErrorCode> {
+        let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
+        partition.append_marker(disks, marker, Some(*led_since), self.now).map(drop)
+    }
+
+    fn append_batch(
+        &self,
+        options: BatchOptions,
+        records: impl Iterator<Item = Encoded>,
+        admission: Admission,
+    ) -> Result<Offset, ErrorCode> {
         let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
         let bytes_max = self.batch_bytes_max();
-        let bytes = build_batch(BatchOptions::default(), self.now, records, bytes_max).map_err(|code| {
+        let bytes = build_batch(options, self.now, records, bytes_max).map_err(|code| {
             if code == ErrorCode::MessageTooLarge {
                 tracing::warn!(
                     partition = %partition.name,
@@ -65,7 +99,11 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
         })?;
         let batch = batches(&bytes).next().and_then(Result::ok).ok_or(ErrorCode::UnknownServerError)?;
         let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-        Ok(partition.append_own(disks, new, *led_since, self.now).map_err(coordinator_code)?.written.base_offset)
+        Ok(partition
+            .append_own(disks, new, *led_since, admission, self.now)
+            .map_err(coordinator_code)?
+            .written
+            .base_offset)
     }
 }
 

@@ -383,7 +383,7 @@ fn read<F: Files>(
     let span = log.read(asked.offset, limits)?;
     if isolation == Isolation::ReadCommitted {
         let aborted = match &span {
-            Some(_) => log.aborted_transactions(asked.offset, upper_bound)?,
+            Some(span) => log.aborted_transactions_in(span, asked.offset, upper_bound)?,
             None => Vec::new(),
         };
         told.aborted = Some(aborted.iter().map(|aborted| (aborted.producer.0, aborted.first_offset)).collect());

@@ -8,7 +8,7 @@ use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartiti
 use ottla_waiting::{Disks, Work};
 use ottla_wire::ErrorCode;
 
-use super::{Partition, Phase, Standing};
+use super::{Admission, Partition, Phase, Role, Standing};
 use crate::produce::ProduceOptions;
 use crate::refusal_log::RefusalLog;
 
@@ -55,6 +55,23 @@ impl From<ErrorCode> for NotWritten {
     }
 }
 
+impl NotWritten {
+    /// Returns the error of a replica that does not lead, with the leader that it knows.
+    pub(super) fn not_leader(role: Role) -> NotWritten {
+        NotWritten { leader: role.leader.map(|leader| (leader, role.epoch)), ..ErrorCode::NotLeaderOrFollower.into() }
+    }
+}
+
+/// Who appends a batch, and under which conditions.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Appender {
+    pub(super) origin: Origin,
+    pub(super) acks: Acks,
+    /// The epoch since which the partition must have been led here without a break.
+    pub(super) led_since: Option<LeaderEpoch>,
+    pub(super) admission: Admission,
+}
+
 /// A batch that went into the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Appended {
@@ -81,7 +98,8 @@ impl<F: Files> Partition<F> {
         let appended = match validate_produce(bytes, &rules, now.wall, decompressor) {
             Ok(valid) => {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
-                self.append(disks, batch, Origin::Client, options.acks, None, now)
+                let ProduceOptions { acks, admission, .. } = options;
+                self.append(disks, batch, Appender { origin: Origin::Client, acks, led_since: None, admission }, now)
             }
             Err(refusal) => Err(refused(&refusal, &self.name, refusals, now)),
         };
@@ -98,20 +116,20 @@ impl<F: Files> Partition<F> {
         disks: &Disks,
         batch: NewBatch<'_>,
         led_since: LeaderEpoch,
+        admission: Admission,
         now: Now,
     ) -> Result<Appended, ErrorCode> {
-        let appended = self.append(disks, batch, Origin::Coordinator, Acks::All, Some(led_since), now);
+        let appender = Appender { origin: Origin::Coordinator, acks: Acks::All, led_since: Some(led_since), admission };
+        let appended = self.append(disks, batch, appender, now);
         appended.map(|(appended, _)| appended).map_err(|refused| refused.code)
     }
 
     /// Answers where the batch is and how many records are new.
-    fn append(
+    pub(super) fn append(
         self: &Arc<Self>,
         disks: &Disks,
         batch: NewBatch<'_>,
-        origin: Origin,
-        acks: Acks,
-        led_since: Option<LeaderEpoch>,
+        Appender { origin, acks, led_since, admission }: Appender,
         now: Now,
     ) -> Result<(Appended, u64), NotWritten> {
         let settings = self.settings.load();
@@ -119,14 +137,14 @@ impl<F: Files> Partition<F> {
             let standing = self.standing();
             let role = standing.role;
             if !role.is_leader || led_since.is_some_and(|since| since != role.led_since) {
-                let leader = role.leader.map(|leader| (leader, role.epoch));
-                return Err(NotWritten { leader, ..ErrorCode::NotLeaderOrFollower.into() });
+                return Err(NotWritten::not_leader(role));
             }
             if acks == Acks::All && role.in_sync < settings.in_sync_min.min(role.replicas) {
                 return Err(ErrorCode::NotEnoughReplicas.into());
             }
             self.check_writable()?;
             let kept = slot.as_mut().ok_or_else(|| standing.absence())?;
+            kept.guards.admit(admission, &batch.header, kept.log.producers(), role.led_since)?;
             let log_start = kept.log.log_start();
             let appended = match kept.log.append(batch, role.epoch, origin, now) {
                 Ok(appended) => appended,
@@ -135,6 +153,7 @@ impl<F: Files> Partition<F> {
                     return Err(self.not_appended(&error, log_start));
                 }
             };
+            kept.guards.on_appended(&batch.header);
             kept.rolled |= appended.rolled;
             kept.unsynced_since.get_or_insert(now.instant);
             let append_time = match settings.rules.timestamp_type {

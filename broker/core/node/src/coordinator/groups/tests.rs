@@ -16,7 +16,7 @@ use ottla_waiting::{Disk as DiskId, Runtime, Work};
 use super::*;
 use crate::directories::FoundDirectory;
 use crate::directory::Directory;
-use crate::partition::{Followers, Phase};
+use crate::partition::{Admission, Followers, Phase};
 
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
 
@@ -114,7 +114,7 @@ impl World {
         let bytes = builder.finish().unwrap();
         let batch = batches(&bytes).next().unwrap().unwrap();
         let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-        self.partition.append_own(&self.disks, new, EPOCH, self.runtime.now()).unwrap();
+        self.partition.append_own(&self.disks, new, EPOCH, Admission::Unchecked, self.runtime.now()).unwrap();
     }
 
     fn pass(&self, time: Duration) {

@@ -1,0 +1,57 @@
+//! The APIs of transactions: each file reads and authorizes its request, asks the node's transactions, and makes the answer.
+//!
+//! TxnOffsetCommit goes to the coordinator of a group, and is among the APIs of groups.
+
+pub(crate) mod add_offsets;
+pub(crate) mod add_partitions;
+pub(crate) mod describe;
+pub(crate) mod end;
+pub(crate) mod init_producer_id;
+pub(crate) mod list;
+pub(crate) mod write_markers;
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_transactions::{Reply, Request, TransactionalId};
+use ottla_wire::ErrorCode;
+
+use crate::answer::{Answered, Failure, now};
+use crate::apis::Apis;
+use crate::authorizer::{Operation, Resource};
+use crate::context::Context;
+use crate::response::Encoded;
+
+impl<F: Files> Apis<F> {
+    /// Asks the coordinator of a transactional id, unless the request is refused already, and answers with the reply.
+    fn ask_transaction(
+        self: &Arc<Self>,
+        context: &Context<'_>,
+        id: &str,
+        request: Result<Request, ErrorCode>,
+        answer: fn(&Context<'_>, Reply) -> Result<Encoded, Failure>,
+    ) -> Answered<F> {
+        context.ensure_decided()?;
+        let request = match request {
+            Ok(_) if id.is_empty() => return answer(context, Err(ErrorCode::InvalidRequest)).map(now::<F>),
+            Ok(request) => request,
+            Err(code) => return answer(context, Err(code)).map(now::<F>),
+        };
+        let (transactions, id) = (self.node.transactions.clone(), TransactionalId::new(id));
+        Ok(self.answer_later(context, async move { transactions.ask(&id, request).await }, answer))
+    }
+}
+
+/// Checks that the peer may do this to a transactional id.
+pub(crate) fn may(context: &Context<'_>, operation: Operation, id: &str) -> Result<(), ErrorCode> {
+    let is_allowed = context.allows(operation, Resource::TransactionalId(id));
+    if is_allowed { Ok(()) } else { Err(ErrorCode::TransactionalIdAuthorizationFailed) }
+}
+
+/// Returns the number of an error code. Versions before `producer_fenced_from` have INVALID_PRODUCER_EPOCH for a fenced producer.
+fn code_for(context: &Context<'_>, code: ErrorCode, producer_fenced_from: i16) -> i16 {
+    match code {
+        ErrorCode::ProducerFenced if context.version() < producer_fenced_from => ErrorCode::InvalidProducerEpoch.code(),
+        code => code.code(),
+    }
+}

@@ -1,0 +1,228 @@
+//! A partition's part in transactions: which transactional batches it admits, and the markers that end them.
+//!
+//! The first batch of a transaction is appended only after the coordinator has confirmed that the partition is part of it (KIP-890).
+//! The transaction may end while that confirmation is on its way, and the batch would then open one that nobody ends. So the partition
+//! issues a [`Guard`] before the coordinator is asked, and a marker revokes it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::producer_state::{ProducerEntry, ProducerState};
+use ottla_commit_log::{Files, NewBatch, Origin};
+use ottla_records::control::control_batch;
+use ottla_records::{BatchHeader, BatchOptions, BatchView, ControlRecordType, EndTransactionMarker, TimestampType};
+use ottla_transactions::{Outcome, Producer, TransactionVersion};
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Now, ProducerEpoch, ProducerId, Sequence};
+use ottla_waiting::Disks;
+use ottla_wire::ErrorCode;
+
+use super::write::Appender;
+use super::{Acks, Appended, NotWritten, Partition};
+
+/// How many producers a partition keeps guards for. Beyond it the oldest guard is revoked, and its producer retries.
+const GUARDS_MAX: usize = 1024;
+/// How long an unused guard is kept: longer than a producer retries a batch by default.
+const GUARD_LIFETIME: Duration = Duration::from_secs(600);
+
+/// The end of a transaction, as it is written to a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Marker {
+    /// The producer whose transaction ends.
+    pub producer: Producer,
+    /// How it ends.
+    pub outcome: Outcome,
+    /// Fences the markers of earlier coordinators.
+    pub coordinator_epoch: i32,
+    /// The protocol by which it ends.
+    pub version: TransactionVersion,
+}
+
+/// The condition under which a batch is appended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Admission {
+    /// None: the batch is not transactional, or verification is turned off.
+    #[default]
+    Unchecked,
+    /// The producer's transaction is open in this partition.
+    Open,
+    /// The transaction is open, or the guard was not revoked. The coordinator must have been asked after the guard was issued.
+    Guarded(Guard),
+    /// The batch is a marker of KIP-890, which must have a higher epoch than the transaction that it ends.
+    BumpedMarker,
+}
+
+/// Permission to begin one transaction in a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Guard {
+    /// A follower does not revoke guards, so they hold for one leadership only.
+    led_since: LeaderEpoch,
+    number: u64,
+}
+
+/// The guards that a partition has issued.
+#[derive(Debug, Default)]
+pub(super) struct Guards {
+    by_producer: BTreeMap<ProducerId, Issued>,
+    issued: u64,
+}
+
+#[derive(Debug)]
+struct Issued {
+    guard: Guard,
+    at: Instant,
+    epoch: ProducerEpoch,
+    /// The sequence with which a producer that the partition does not know must begin. Otherwise its second batch could overtake
+    /// a first one whose verification has to be retried.
+    first_sequence: Sequence,
+    version: TransactionVersion,
+}
+
+impl Guards {
+    fn issue(&mut self, first: FirstBatch, led_since: LeaderEpoch, now: Instant) -> Guard {
+        let FirstBatch { producer, sequence, version } = first;
+        let first_sequence = if version.bumps_epoch() { Sequence(0) } else { sequence };
+        if let Some(known) = self.by_producer.get_mut(&producer.id).filter(|known| known.guard.led_since == led_since) {
+            if known.epoch < producer.epoch
+                || (known.epoch == producer.epoch && first_sequence.0 < known.first_sequence.0)
+            {
+                (known.epoch, known.first_sequence, known.version) = (producer.epoch, first_sequence, version);
+            }
+            known.at = now;
+            return known.guard;
+        }
+        if GUARDS_MAX <= self.by_producer.len()
+            && let Some((&oldest, _)) = self.by_producer.iter().min_by_key(|(_, issued)| issued.at)
+        {
+            self.by_producer.remove(&oldest);
+        }
+        self.issued += 1;
+        let guard = Guard { led_since, number: self.issued };
+        self.by_producer.insert(producer.id, Issued { guard, at: now, epoch: producer.epoch, first_sequence, version });
+        guard
+    }
+
+    /// Checks a batch that is about to be appended.
+    pub(super) fn admit(
+        &self,
+        admission: Admission,
+        header: &BatchHeader,
+        producers: &ProducerState,
+        led_since: LeaderEpoch,
+    ) -> Result<(), NotWritten> {
+        if admission == Admission::Unchecked {
+            return Ok(());
+        }
+        let (entry, epoch) = (producers.get(header.producer_id), header.producer_epoch);
+        let refuse = |code: ErrorCode, why: &str| Err(NotWritten { message: Some(why.to_owned()), ..code.into() });
+        let guard = match admission {
+            // A transaction cannot be bumped beyond the highest epoch.
+            Admission::BumpedMarker if is_open(entry, epoch) && epoch != ProducerEpoch(i16::MAX) => {
+                return refuse(ErrorCode::InvalidProducerEpoch, "The marker belongs to an earlier transaction");
+            }
+            Admission::Unchecked | Admission::BumpedMarker => return Ok(()),
+            // The log itself refuses a fenced producer.
+            _ if is_open(entry, epoch) || is_fenced(entry, epoch) => return Ok(()),
+            Admission::Open => {
+                return refuse(ErrorCode::InvalidTxnState, "Record was not part of an ongoing transaction");
+            }
+            Admission::Guarded(guard) => guard,
+        };
+        let issued = self.by_producer.get(&header.producer_id);
+        match issued.filter(|issued| issued.guard == guard && guard.led_since == led_since) {
+            // Every client retries this code. If the transaction has ended, the next verification says so.
+            None => refuse(ErrorCode::NotEnoughReplicas, "The transaction must be verified again"),
+            Some(issued) if entry.is_none() && issued.first_sequence.0 < header.base_sequence.0 => {
+                let (id, got, expected) = (header.producer_id.0, header.base_sequence.0, issued.first_sequence.0);
+                let why = format!("The first batch of producer {id} must have sequence {expected}; got {got}");
+                refuse(ErrorCode::OutOfOrderSequenceNumber, &why)
+            }
+            Some(_) => Ok(()),
+        }
+    }
+
+    /// Revokes the guard of a producer whose transaction has begun or ended.
+    pub(super) fn on_appended(&mut self, header: &BatchHeader) {
+        if !header.attributes.is_transactional() {
+            return;
+        }
+        // With KIP-890 a marker has the epoch of the next transaction, whose first batch may be waiting for this very marker.
+        let is_for_next = |issued: &Issued| {
+            header.attributes.is_control() && issued.version.bumps_epoch() && issued.epoch == header.producer_epoch
+        };
+        if !self.by_producer.get(&header.producer_id).is_some_and(is_for_next) {
+            self.by_producer.remove(&header.producer_id);
+        }
+    }
+}
+
+fn is_open(entry: Option<&ProducerEntry>, epoch: ProducerEpoch) -> bool {
+    entry.is_some_and(|entry| entry.epoch == epoch && entry.transaction_start.is_some())
+}
+
+fn is_fenced(entry: Option<&ProducerEntry>, epoch: ProducerEpoch) -> bool {
+    entry.is_some_and(|entry| epoch < entry.epoch)
+}
+
+/// A transactional batch that may be the first of its transaction in a partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FirstBatch {
+    pub(crate) producer: Producer,
+    pub(crate) sequence: Sequence,
+    pub(crate) version: TransactionVersion,
+}
+
+impl<F: Files> Partition<F> {
+    /// Returns the condition for appending a transactional batch. With a guard, the coordinator must be asked first.
+    pub(crate) fn admission(&self, first: FirstBatch, now: Instant) -> Result<Admission, NotWritten> {
+        self.log.with(|slot| {
+            let standing = self.standing();
+            if !standing.role.is_leader {
+                return Err(NotWritten::not_leader(standing.role));
+            }
+            let kept = slot.as_mut().ok_or_else(|| standing.absence())?;
+            let (entry, epoch) = (kept.log.producers().get(first.producer.id), first.producer.epoch);
+            if is_open(entry, epoch) || is_fenced(entry, epoch) {
+                return Ok(Admission::Open);
+            }
+            Ok(Admission::Guarded(kept.guards.issue(first, standing.role.led_since, now)))
+        })
+    }
+
+    /// Appends a marker. With `led_since`, only if the partition has been led here without a break since that epoch.
+    pub(crate) fn append_marker(
+        self: &Arc<Self>,
+        disks: &Disks,
+        marker: Marker,
+        led_since: Option<LeaderEpoch>,
+        now: Now,
+    ) -> Result<Appended, ErrorCode> {
+        let has_append_time = self.settings.load().rules.timestamp_type == TimestampType::LogAppendTime;
+        let options = BatchOptions {
+            producer_id: marker.producer.id,
+            producer_epoch: marker.producer.epoch,
+            is_transactional: true,
+            append_time: has_append_time.then_some(now.wall),
+            ..BatchOptions::default()
+        };
+        let kind = match marker.outcome {
+            Outcome::Commit => ControlRecordType::Commit,
+            Outcome::Abort => ControlRecordType::Abort,
+        };
+        let value = EndTransactionMarker { coordinator_epoch: marker.coordinator_epoch }.to_bytes();
+        let bytes = control_batch(options, kind, now.wall, &value).expect("a marker is small and not compressed");
+        let batch = BatchView::parse(&bytes).expect("a batch that was just built can be read");
+        let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
+        let admission = if marker.version.bumps_epoch() { Admission::BumpedMarker } else { Admission::Unchecked };
+        let appender = Appender { origin: Origin::Coordinator, acks: Acks::All, led_since, admission };
+        self.append(disks, batch, appender, now).map(|(appended, _)| appended).map_err(|refused| refused.code)
+    }
+
+    /// Forgets the producers that have been silent for `producer.id.expiration.ms`, and guards that were never used.
+    pub(crate) fn expire_producers(&self, now: Now) {
+        let _woken = self.log.with(|slot| {
+            let kept = slot.as_mut()?;
+            kept.guards.by_producer.retain(|_, issued| now.instant.since(issued.at) < GUARD_LIFETIME);
+            (0 < kept.log.expire_producers(now.wall)).then(|| self.show(kept).1)
+        });
+    }
+}

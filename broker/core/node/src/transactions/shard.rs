@@ -1,0 +1,146 @@
+//! A shard of the crate `transactions` in a coordinator: its log is the partition, its markers go to [`super::markers`].
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_metadata::image::features::TRANSACTION_VERSION;
+use ottla_transactions::table::{Counts, Table};
+use ottla_transactions::{Ending, Host, Record, Reply, Settings, Shard, TransactionVersion};
+use ottla_vocabulary::{Instant, Now, Offset, ProducerId};
+use ottla_wire::ErrorCode;
+
+use super::{Gauges, Transactions};
+use crate::broker::Broker;
+use crate::coordinator::{Entry, Hosted, Journal, Kind, Replayed, To};
+
+/// The memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
+const IDS_BYTES_MAX: usize = 256 << 20;
+
+/// What all shards of a node share.
+#[derive(Debug)]
+pub(crate) struct Context<F: Files> {
+    /// The broker owns the shards.
+    broker: Weak<Broker<F>>,
+    settings: Settings,
+    gauges: Arc<Gauges>,
+}
+
+impl<F: Files> Context<F> {
+    pub(super) fn new(broker: Weak<Broker<F>>, config: &BrokerConfig, gauges: Arc<Gauges>) -> Context<F> {
+        let settings = Settings {
+            timeout_check_interval: config.transactions.timeout_check_interval,
+            id_expiration: config.transactions.id_expiration,
+            id_expiration_check_interval: config.transactions.id_expiration_check_interval,
+            marker_wait: config.transactions.add_wait_max,
+            bytes_max: IDS_BYTES_MAX / config.transactions.partitions as usize,
+        };
+        Context { broker, settings, gauges }
+    }
+}
+
+/// The transactional ids of one partition.
+#[derive(Debug)]
+pub(crate) struct HostedShard<F: Files> {
+    shard: Shard<To<Reply>>,
+    broker: Weak<Broker<F>>,
+    gauges: Arc<Gauges>,
+    /// This shard's share of the gauges.
+    counted: Counts,
+}
+
+impl<F: Files> HostedShard<F> {
+    pub(super) fn table(&self) -> &Table {
+        self.shard.table()
+    }
+
+    /// Lets the shard act. Returns `None` if the broker is gone.
+    pub(super) fn step<T>(
+        &mut self,
+        journal: &Journal<'_, F, Self>,
+        act: impl FnOnce(&mut Shard<To<Reply>>, &mut Step<'_, '_, F>) -> T,
+    ) -> Option<T> {
+        let done = act(&mut self.shard, &mut Step { journal, broker: self.broker.upgrade()? });
+        self.count(self.shard.table().counts());
+        Some(done)
+    }
+
+    fn count(&mut self, now: Counts) {
+        let (before, gauges) = (std::mem::replace(&mut self.counted, now), &self.gauges);
+        gauges.ids.fetch_add(now.ids.wrapping_sub(before.ids), Ordering::Relaxed);
+        gauges.ongoing.fetch_add(now.ongoing.wrapping_sub(before.ongoing), Ordering::Relaxed);
+        gauges.prepared.fetch_add(now.prepared.wrapping_sub(before.prepared), Ordering::Relaxed);
+        gauges.bytes.fetch_add(now.bytes.wrapping_sub(before.bytes), Ordering::Relaxed);
+    }
+}
+
+impl<F: Files> Drop for HostedShard<F> {
+    fn drop(&mut self) {
+        self.count(Counts::default());
+    }
+}
+
+impl<F: Files> Hosted<F> for HostedShard<F> {
+    type Context = Context<F>;
+
+    fn empty(context: &Context<F>) -> HostedShard<F> {
+        let (broker, gauges) = (Weak::clone(&context.broker), Arc::clone(&context.gauges));
+        HostedShard { shard: Shard::new(context.settings), broker, gauges, counted: Counts::default() }
+    }
+
+    fn load(&mut self, entry: Entry<'_>) -> Replayed {
+        // No coordinator writes to this topic in a transaction.
+        let Entry::Record { offset, producer: None, key, value } = entry else { return Ok(Kind::Unknown) };
+        let Some(record) = Record::from_bytes(key, value)? else { return Ok(Kind::Unknown) };
+        self.shard.replay(offset, &record);
+        Ok(Kind::Known)
+    }
+
+    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+        self.step(journal, |shard, step| shard.on_loaded(step));
+    }
+
+    fn due(&self) -> Option<Instant> {
+        (0 < self.broker.strong_count()).then(|| self.shard.next_due())
+    }
+
+    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+        self.step(journal, |shard, step| shard.on_time(step));
+    }
+}
+
+/// The surroundings of a shard during one step.
+pub(super) struct Step<'j, 'c, F: Files> {
+    journal: &'j Journal<'c, F, HostedShard<F>>,
+    broker: Arc<Broker<F>>,
+}
+
+impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
+    fn now(&self) -> Now {
+        self.journal.now
+    }
+
+    fn version(&self) -> TransactionVersion {
+        TransactionVersion(self.broker.image.load().features.level(TRANSACTION_VERSION))
+    }
+
+    fn producer_id(&mut self) -> Option<ProducerId> {
+        self.broker.take_producer_id()
+    }
+
+    fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode> {
+        let version = self.version();
+        self.journal.append(records.iter().map(|record| record.to_bytes(version)))
+    }
+
+    fn reply(&mut self, to: To<Reply>, reply: Reply) {
+        self.journal.reply(to, reply);
+    }
+
+    fn write_markers(&mut self, ending: Ending) {
+        let transactions = Transactions::of(Arc::clone(&self.broker));
+        let finished = transactions.finish(Arc::clone(self.journal.coordinator), ending, self.journal.end());
+        self.broker.disks.runtime().spawn(Box::pin(finished));
+    }
+}
