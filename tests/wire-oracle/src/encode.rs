@@ -50,7 +50,8 @@ impl Encoder<'_> {
         self.flexible &= !field.rigid;
         let nullable = field.nullable.contains(self.version);
         if nullable && matches!(field.ty, Type::Struct(_)) {
-            self.bytes.push(if *value == Value::Null { 0xff } else { 1 });
+            let null = if field.tag.is_some() { 0 } else { 0xff };
+            self.bytes.push(if *value == Value::Null { null } else { 1 });
         }
         match (&field.ty, value) {
             (Type::Struct(_), Value::Null) => {}

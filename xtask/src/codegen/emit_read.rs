@@ -55,6 +55,7 @@ fn read(field: &Field, present: Versions) -> String {
 fn read_value(field: &Field, nullable: &str) -> String {
     match &field.ty {
         Type::Struct(name) if nullable.is_empty() => format!("{name}::decode(reader, form)?"),
+        Type::Struct(_) if field.tag.is_some() => "reader.nullable_tagged_struct(form)?".to_owned(),
         ty if fixed_bytes(ty).is_some() => format!("reader.{}()?", method(ty)),
         ty => format!("reader.{nullable}{}({})?", method(ty), if field.rigid { "form.rigid()" } else { "form" }),
     }

@@ -64,7 +64,8 @@ fn write(message: &Message, part: &Struct, field: &Field, present: Versions) -> 
         _ => format!("{place}.as_ref()"),
     };
     let form = if field.rigid { "form.rigid()" } else { "form" };
-    let write_nullable = format!("writer.nullable_{}({nullable}, {form})?", method(&field.ty));
+    let tagged = if matches!(field.ty, Type::Struct(_)) && field.tag.is_some() { "tagged_" } else { "" };
+    let write_nullable = format!("writer.nullable_{tagged}{}({nullable}, {form})?", method(&field.ty));
     let required = format!("form.required({nullable}, {})?", full_name(message, part, field));
     let write_required = match &field.ty {
         Type::Struct(_) => format!("{required}.encode(writer, {form})?"),

@@ -321,6 +321,11 @@ impl<'a> Reader<'a> {
         if self.int8()? < 0 { Ok(None) } else { T::decode(self, form).map(Some) }
     }
 
+    /// The same as a tagged field, where null is 0 instead of −1.
+    pub fn nullable_tagged_struct<T: Element<'a>>(&mut self, form: Form) -> Result<Option<T>, WireError> {
+        if self.unsigned_varint()? == 0 { Ok(None) } else { T::decode(self, form).map(Some) }
+    }
+
     /// The tagged fields at the end of a struct. `known` reads the field of its number and says true, or says false
     /// without reading; then it is skipped. Their count is bounded by the bytes, because each takes two at least.
     pub fn tags(

@@ -245,6 +245,16 @@ impl Writer {
         }
     }
 
+    /// The same as a tagged field, where null is 0 instead of −1.
+    pub fn nullable_tagged_struct<'a, T: Element<'a>>(
+        &mut self,
+        value: Option<&T>,
+        form: Form,
+    ) -> Result<(), WireError> {
+        self.int8(value.is_some().into());
+        value.map_or(Ok(()), |value| value.encode(self, form))
+    }
+
     /// Begins the tagged fields at the end of a struct; they are written in ascending order of their numbers.
     pub fn tags(&mut self) -> Tags<'_> {
         let count_at = self.bytes.len();

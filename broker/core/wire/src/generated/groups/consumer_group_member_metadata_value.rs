@@ -58,7 +58,7 @@ impl<'a> Element<'a> for ConsumerGroupMemberMetadataValue<'a> {
         };
         reader.tags(|tag, reader| {
             match tag {
-                0 => value.classic_member_metadata = reader.nullable_struct(form)?,
+                0 => value.classic_member_metadata = reader.nullable_tagged_struct(form)?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -77,7 +77,7 @@ impl<'a> Element<'a> for ConsumerGroupMemberMetadataValue<'a> {
         writer.nullable_string(self.server_assignor.as_deref(), form)?;
         let mut tags = writer.tags();
         if self.classic_member_metadata != Some(ClassicMemberMetadata::default()) {
-            tags.field(0, |writer| writer.nullable_struct(self.classic_member_metadata.as_ref(), form))?;
+            tags.field(0, |writer| writer.nullable_tagged_struct(self.classic_member_metadata.as_ref(), form))?;
         }
         Ok(())
     }
