@@ -7,6 +7,7 @@
 //! quorum has one voter: a dashboard without data says so, a constant 0 would look like a quorum that has stopped.
 
 mod cleaner;
+mod groups;
 mod quotas;
 mod telemetry;
 mod transactions;
@@ -119,6 +120,7 @@ impl Open {
         transactions::tell(page, &measures);
         state(page, measures.stage);
         cluster(page, &measures);
+        groups::tell(page, self.shell.node.groups.meters());
         quorum(page, &measures, self.shell.node.identity().node_id.0);
         let reading = Reading::take(runtime, &measures.quorum);
         let last = std::mem::replace(&mut *self.last.lock(), reading.clone());

@@ -29,7 +29,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "metadata",
         &["vocabulary", "wire", "records", "config", "replicated", "authorization", "sasl", "quotas", "telemetry"],
     ),
-    ("groups", &["vocabulary", "wire", "records", "config", "replicated"]),
+    ("groups", &["vocabulary", "wire", "records", "config", "replicated", "metadata"]),
     ("transactions", &["vocabulary", "wire", "replicated"]),
     (
         "node",

@@ -121,6 +121,12 @@ fn ask<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<
         ApiKey::Heartbeat => group::heartbeat::handle(apis, context, &read(context, reader)?),
         ApiKey::LeaveGroup => group::leave::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::SyncGroup => group::sync::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ConsumerGroupHeartbeat => {
+            group::consumer_heartbeat::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::ConsumerGroupDescribe => {
+            group::consumer_describe::handle(apis, context, &read(context, reader)?, budget)
+        }
         ApiKey::DescribeGroups => group::describe::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::ListGroups => group::list::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DeleteGroups => group::delete::handle(apis, context, &read(context, reader)?, budget),

@@ -72,6 +72,8 @@ pub const SERVED: &[ApiKey] = &[
     ApiKey::DescribeTransactions,
     ApiKey::ListTransactions,
     ApiKey::AllocateProducerIds,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::ConsumerGroupDescribe,
     ApiKey::ControllerRegistration,
     ApiKey::GetTelemetrySubscriptions,
     ApiKey::PushTelemetry,

@@ -3,6 +3,7 @@
 use ottla_vocabulary::{GroupId, MemberId};
 use ottla_wire::ErrorCode;
 
+use crate::consumer::PROTOCOL_TYPE;
 use crate::group::State;
 use crate::shard::Shard;
 
@@ -11,6 +12,8 @@ use crate::shard::Shard;
 pub struct Description {
     /// `GroupIdNotFound` for a group that is not there; the API's versions before 6 say a "Dead" group instead.
     pub error: ErrorCode,
+    /// Whether the group was not found because it is not a classic group.
+    pub is_other_type: bool,
     /// As tools print it.
     pub state: &'static str,
     /// `consumer`, or what another kind of group calls itself.
@@ -47,15 +50,19 @@ pub struct Listed {
     pub protocol_type: String,
     /// As tools print it.
     pub state: &'static str,
+    /// `classic` or `consumer`.
+    pub group_type: &'static str,
 }
 
 impl<To> Shard<To> {
     pub(crate) fn describe(&self, id: &GroupId) -> Description {
         let Some(group) = self.groups.get(id) else {
             // Committed offsets alone are a group without members, of no kind yet.
-            let is_simple = self.offsets.contains_key(id) && !self.foreign.contains(id);
+            let is_other_type = self.foreign.contains(id) || self.consumers.contains_key(id);
+            let is_simple = self.offsets.contains_key(id) && !is_other_type;
             return Description {
                 error: if is_simple { ErrorCode::None } else { ErrorCode::GroupIdNotFound },
+                is_other_type,
                 state: if is_simple { State::Empty.as_str() } else { "Dead" },
                 protocol_type: String::new(),
                 protocol: String::new(),
@@ -74,6 +81,7 @@ impl<To> Shard<To> {
         });
         Description {
             error: ErrorCode::None,
+            is_other_type: false,
             state: group.state.as_str(),
             protocol_type: group.protocol_type.clone().unwrap_or_default(),
             members: members.collect(),
@@ -81,16 +89,20 @@ impl<To> Shard<To> {
         }
     }
 
-    /// Every group of this shard, those of newer kinds aside.
+    /// Lists the classic and consumer groups of this shard.
     pub fn list(&self) -> Vec<Listed> {
-        let groups = self.groups.values().map(|group| Listed {
-            group: group.id.clone(),
-            protocol_type: group.protocol_type.clone().unwrap_or_default(),
-            state: group.state.as_str(),
+        let listed = |id: &GroupId, protocol_type: &str, state, group_type| Listed {
+            group: id.clone(),
+            protocol_type: protocol_type.to_owned(),
+            state,
+            group_type,
+        };
+        let classic = self.groups.iter().map(|(id, group)| {
+            listed(id, group.protocol_type.as_deref().unwrap_or_default(), group.state.as_str(), "classic")
         });
-        let simple = self.offsets.keys().filter(|id| !self.groups.contains_key(*id) && !self.foreign.contains(*id));
-        let simple =
-            simple.map(|id| Listed { group: id.clone(), protocol_type: String::new(), state: State::Empty.as_str() });
-        groups.chain(simple).collect()
+        let simple = self.simple_groups().map(|id| listed(id, "", State::Empty.as_str(), "classic"));
+        let consumers =
+            self.consumers.iter().map(|(id, group)| listed(id, PROTOCOL_TYPE, group.state().as_str(), "consumer"));
+        classic.chain(simple).chain(consumers).collect()
     }
 }

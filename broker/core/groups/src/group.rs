@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_vocabulary::{Duration, GroupId, MemberId, Timestamp};
 use ottla_wire::ErrorCode;
 
+use crate::consumer;
 use crate::member::Member;
 use crate::record::Generation;
 use crate::request::{Identity, Protocol};
@@ -195,39 +196,19 @@ impl<To> Group<To> {
         if self.members.is_empty() {
             return !protocol_type.is_empty() && !protocols.is_empty();
         }
-        let common = self.common_protocols();
+        let common = common_protocols(self.offers());
         self.protocol_type.as_deref() == Some(protocol_type)
             && protocols.iter().any(|one| common.contains(one.name.as_str()))
     }
 
-    /// The protocols that everybody offers.
-    fn common_protocols(&self) -> BTreeSet<&str> {
-        let offered = |member: &'_ Member<To>| -> BTreeSet<String> {
-            member.protocols.iter().map(|one| one.name.clone()).collect()
-        };
-        let mut members = self.members.values();
-        let Some(first) = members.next() else { return BTreeSet::new() };
-        let mut common: BTreeSet<&str> = first.protocols.iter().map(|one| one.name.as_str()).collect();
-        for member in members {
-            let offered = offered(member);
-            common.retain(|name| offered.contains(*name));
-        }
-        common
+    /// The protocols of each member.
+    fn offers(&self) -> impl Iterator<Item = &[Protocol]> + Clone {
+        self.members.values().map(|member| member.protocols.as_slice())
     }
 
-    /// The protocol of the next generation: each member votes for the first of its own that everybody offers.
+    /// The protocol of the next generation.
     pub(crate) fn choose_protocol(&self) -> Option<String> {
-        let common = self.common_protocols();
-        let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
-        for member in self.members.values() {
-            let vote = member.protocols.iter().map(|one| one.name.as_str()).find(|name| common.contains(name));
-            if let Some(vote) = vote {
-                *votes.entry(vote).or_default() += 1;
-            }
-        }
-        // Among equals the first by name, so that every run chooses alike.
-        let most = votes.values().copied().max()?;
-        votes.into_iter().find(|(_, count)| *count == most).map(|(name, _)| name.to_owned())
+        choose_protocol(self.offers())
     }
 
     /// The longest time that a member wants to be waited for.
@@ -254,19 +235,35 @@ impl<To> Group<To> {
     /// The topics that the members of a consumer group subscribe to; none when the group is of another kind, or when a
     /// subscription cannot be read and so any topic may be meant.
     pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<String>> {
-        use ottla_wire::{ConsumerProtocolSubscription, Message, Reader};
-
-        if self.protocol_type.as_deref() != Some("consumer") {
+        if self.protocol_type.as_deref() != Some(consumer::PROTOCOL_TYPE) {
             return None;
         }
         let protocol = self.protocol.as_deref()?;
         let mut topics = BTreeSet::new();
         for member in self.members.values() {
-            let mut reader = Reader::new(member.metadata(protocol));
-            let version = reader.int16().ok()?.min(ConsumerProtocolSubscription::VERSION_MAX);
-            let subscription = ConsumerProtocolSubscription::read(&mut reader, version).ok()?;
+            let subscription = consumer::read_subscription(member.metadata(protocol))?;
             topics.extend(subscription.topics.iter().map(|topic| topic.into_owned()));
         }
         Some(topics)
     }
+}
+
+/// Returns the protocols that all members offer.
+pub(crate) fn common_protocols<'a>(offers: impl Iterator<Item = &'a [Protocol]>) -> BTreeSet<&'a str> {
+    let names = offers.map(|protocols| protocols.iter().map(|one| one.name.as_str()).collect::<BTreeSet<_>>());
+    names.reduce(|common, offered| &common & &offered).unwrap_or_default()
+}
+
+/// Chooses a protocol: each member votes for the first of its own that all members offer.
+pub(crate) fn choose_protocol<'a>(offers: impl Iterator<Item = &'a [Protocol]> + Clone) -> Option<String> {
+    let common = common_protocols(offers.clone());
+    let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
+    for protocols in offers {
+        if let Some(vote) = protocols.iter().map(|one| one.name.as_str()).find(|name| common.contains(name)) {
+            *votes.entry(vote).or_default() += 1;
+        }
+    }
+    // Among equals the first by name, so that every run chooses alike.
+    let most = votes.values().copied().max()?;
+    votes.into_iter().find(|(_, count)| *count == most).map(|(name, _)| name.to_owned())
 }

@@ -6,26 +6,31 @@
 //! assignments, offsets) changes by replay of records only. Who is joining right now, and until when a member may be
 //! silent, is of this coordinator alone: when it loses its partition the shard is dropped, and members join its successor.
 //!
-//! Deliberately not here: the log, authorization, topic names and ids that do not exist (`api` checks those), and the
-//! assignment itself, which a member of a classic group computes.
+//! Deliberately not here: the log, authorization, and topic names and ids that do not exist (`api` checks those).
 //!
-//! The rules are those of Kafka's classic protocol, with static members (KIP-345), member ids asked for first (KIP-394),
+//! There are two protocols. In a [`consumer`] group (KIP-848) the coordinator computes the assignment. In a classic group a member
+//! does, with static members (KIP-345), member ids asked for first (KIP-394),
 //! and cooperative rebalancing, which is the members' own affair (KIP-429).
 //!
-//! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), `offsets`
-//! (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`].
+//! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), [`consumer`],
+//! [`assignor`], [`pattern`], `offsets` (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`], [`meters`].
 
+pub mod assignor;
 mod classic;
+pub mod consumer;
 pub mod describe;
 pub mod group;
 mod member;
+pub mod meters;
 mod offsets;
+pub mod pattern;
 pub mod record;
 pub mod request;
 pub mod settings;
 pub mod shard;
 mod timers;
 
+pub use pattern::Pattern;
 pub use record::Record;
 pub use request::{Reply, Request};
 pub use settings::Settings;

@@ -1,12 +1,13 @@
 //! The records of `__consumer_offsets` that are ours, to and from the bytes of a key and a value.
 //!
-//! Records of other kinds are kept as they are: we do not serve the newer kinds of groups yet, and must neither lose them nor
+//! Records of other kinds are kept as they are: we do not serve share and streams groups yet, and must neither lose them nor
 //! take their names for our own.
 
 use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 use ottla_wire::group_metadata_value::{GroupMetadataValue, MemberMetadata};
 use ottla_wire::{GroupMetadataKey, GroupRecordKey, GroupRecordValue, OffsetCommitKey, OffsetCommitValue, WireError};
 
+use crate::consumer::{self, change::Change};
 use crate::request::Committed;
 
 /// The newest version of a classic group's record; Kafka writes 3, which all its releases since 2.3 read.
@@ -38,6 +39,13 @@ pub enum Record {
         group: GroupId,
         /// What is remembered.
         generation: Option<Generation>,
+    },
+    /// A change of a consumer group.
+    Consumer {
+        /// The group.
+        group: GroupId,
+        /// The change.
+        change: Change,
     },
     /// A record of a kind that we do not serve.
     Unserved {
@@ -111,6 +119,7 @@ impl Record {
                 let value = generation.as_ref().map(group_value).transpose()?;
                 Ok((GroupRecordKey::from(key).to_bytes()?, value))
             }
+            Record::Consumer { group, change } => consumer::write(group, change),
             Record::Unserved { key, value, .. } => Ok((key.clone(), value.clone())),
         }
     }
@@ -146,10 +155,9 @@ impl Record {
                 };
                 Record::Group { group: GroupId::new(&head.group), generation: value.map(read).transpose()? }
             }
-            GroupRecordKey::ConsumerGroupMetadata(key) => foreign(&key.group_id),
             GroupRecordKey::ShareGroupMetadata(key) => foreign(&key.group_id),
             GroupRecordKey::StreamsGroupMetadata(key) => foreign(&key.group_id),
-            _ => unserved(None, true),
+            other => consumer::read(other, value)?.unwrap_or_else(|| unserved(None, true)),
         })
     }
 }
@@ -321,8 +329,8 @@ mod tests {
 
     #[test]
     fn groups_of_newer_kinds_are_known_by_name() {
-        // Key type 3, ConsumerGroupMetadata, of group "new".
-        let key = [0, 3, 0, 3, b'n', b'e', b'w'];
+        // Key type 11, ShareGroupMetadata, of group "new".
+        let key = [0, 11, 0, 3, b'n', b'e', b'w'];
         let value = [0, 0, 0, 0, 0, 1, 0];
         let found = Record::from_bytes(&key, Some(&value)).unwrap();
         let (group, value) = (Some(GroupId::new("new")), Some(value.to_vec()));

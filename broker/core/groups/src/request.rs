@@ -5,6 +5,7 @@ use ottla_vocabulary::{
 };
 use ottla_wire::ErrorCode;
 
+use crate::consumer;
 use crate::describe::{Description, Listed};
 
 /// One request to the coordinator of a group. The group's id has been authorized and is not checked for emptiness yet.
@@ -23,6 +24,13 @@ pub enum Request {
         /// Who goes.
         members: Vec<Leaving>,
     },
+    /// A heartbeat of the consumer protocol.
+    ConsumerHeartbeat(Box<consumer::request::Heartbeat>),
+    /// Describes a consumer group.
+    ConsumerDescribe {
+        /// The group.
+        group: GroupId,
+    },
     /// Remember how far we have read.
     OffsetCommit(OffsetCommit),
     /// How far have we read?
@@ -33,6 +41,10 @@ pub enum Request {
         partitions: Option<Vec<Partition>>,
         /// Whether a partition is refused while an open transaction has committed an offset for it (KIP-447).
         require_stable: bool,
+        /// The member that asks; none for an administrator. Only consumer groups check it.
+        member: Option<MemberId>,
+        /// Its member epoch; −1 for an administrator.
+        epoch: i32,
     },
     /// Forget how far we have read.
     OffsetDelete {
@@ -155,7 +167,7 @@ pub struct OffsetCommit {
     pub who: Identity,
     /// How long the offsets are kept, where the request says so (versions 2 to 4).
     pub retention: Option<Duration>,
-    /// The request is of version 9 or later, whose answer for an unknown group differs.
+    /// The version of the request knows member epochs, and has its own codes for a stale one and for an unknown group.
     pub knows_group_not_found: bool,
     /// The request is a TxnOffsetCommit, which need not name a member and is accepted during a rebalance.
     pub is_transactional: bool,
@@ -205,6 +217,10 @@ pub enum Reply {
     Heartbeat(ErrorCode),
     /// To leaving members, each with its own code.
     Leave(Result<Vec<(Leaving, ErrorCode)>, ErrorCode>),
+    /// To a heartbeat of the consumer protocol.
+    ConsumerHeartbeat(consumer::request::Answer),
+    /// To a question about a consumer group.
+    ConsumerDescribe(Result<consumer::describe::Description, consumer::request::Refusal>),
     /// To a commit, in the order of the request.
     OffsetCommit(Vec<(Partition, ErrorCode)>),
     /// To a fetch: every partition that was asked for.

@@ -1,6 +1,9 @@
 //! What a coordinator is configured with, out of the broker's configuration.
 
-use ottla_vocabulary::Duration;
+pub use ottla_config::broker::consumer_groups::{ConsumerGroupConfig, MigrationPolicy};
+use ottla_metadata::Image;
+use ottla_metadata::image::{Resource, ResourceType};
+use ottla_vocabulary::{Duration, GroupId};
 
 /// The settings of a [`crate::Shard`], each named after its configuration key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +26,8 @@ pub struct Settings {
     pub offsets_retention: Duration,
     /// `offsets.retention.check.interval.ms`.
     pub offsets_retention_check_interval: Duration,
+    /// The `group.consumer.` keys.
+    pub consumer: ConsumerGroupConfig,
 }
 
 impl Default for Settings {
@@ -38,6 +43,35 @@ impl Default for Settings {
             commit_timeout: Duration::from_secs(5),
             offsets_retention: Duration::from_secs(7 * 24 * 60 * 60),
             offsets_retention_check_interval: Duration::from_secs(10 * 60),
+            consumer: ConsumerGroupConfig::default(),
+        }
+    }
+}
+
+/// The times in force for one consumer group: its own configuration, or else the broker's.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timing {
+    pub(crate) session_timeout: Duration,
+    pub(crate) heartbeat_interval: Duration,
+    pub(crate) assignment_interval: Duration,
+}
+
+impl Settings {
+    pub(crate) fn timing_of(&self, image: &Image, group: &GroupId) -> Timing {
+        let own = image.configs.get(&Resource::new(ResourceType::GROUP, group.as_str()));
+        let set = |name: &str| own.and_then(|own| own.get(name)).map(String::as_str);
+        let broker = &self.consumer;
+        let session_timeout = broker.session_timeout.with(set("consumer.session.timeout.ms"));
+        let heartbeat_interval = broker.heartbeat_interval.with(set("consumer.heartbeat.interval.ms"));
+        Timing {
+            session_timeout,
+            // The controller checks this, but against its own bounds and defaults, which may differ or have changed.
+            heartbeat_interval: if heartbeat_interval < session_timeout {
+                heartbeat_interval
+            } else {
+                session_timeout / 3
+            },
+            assignment_interval: broker.assignment_interval.with(set("consumer.assignment.interval.ms")),
         }
     }
 }

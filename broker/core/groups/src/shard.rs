@@ -5,17 +5,21 @@
 //! just before.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use ottla_metadata::Image;
 use ottla_replicated::Machine;
 use ottla_vocabulary::{GroupId, Instant, Now, Offset, PartitionIndex, TopicName};
 use ottla_wire::ErrorCode;
 
 use crate::classic::StaticRejoin;
+use crate::consumer::{Cluster, ConsumerGroup, Finish};
 use crate::group::Group;
+use crate::meters::{Event, Reporter};
 use crate::offsets::PendingOffsets;
 use crate::record::Record;
-use crate::request::{Committed, Reply, Request};
-use crate::settings::Settings;
+use crate::request::{Committed, Join, Joined, Reply, Request};
+use crate::settings::{ConsumerGroupConfig, Settings};
 use crate::timers::{Timer, Timers};
 
 /// Committed offsets of one group.
@@ -48,19 +52,25 @@ pub struct Then<To>(pub(crate) Purpose<To>);
 pub(crate) enum Purpose<To> {
     /// Nobody waits for it.
     Keep,
+    /// Nobody waits for it, and its offsets have expired.
+    Expiry,
     /// Somebody waits for it: the answer when it worked, and the one when it did not, given the code.
     Answer { to: To, reply: Reply, failed: fn(&Reply, ErrorCode) -> Reply },
     /// The assignment of this group's generation.
     Assignment { group: GroupId },
     /// A static member came back under a new id.
     Rejoin(Box<StaticRejoin<To>>),
+    /// A consumer group has changed.
+    Consumer { finish: Box<Finish>, then: Box<Purpose<To>> },
+    /// An empty consumer group makes way for the classic group that this join creates.
+    Join { join: Box<Join>, to: To },
 }
 
 /// The most records that are appended as one where they need not be one: well below `max.message.bytes` as tombstones.
 const RECORDS_AT_ONCE: usize = 1000;
 
 /// Appends that nobody waits for, each of a size that the log takes.
-pub(crate) fn keep<To>(records: Vec<Record>) -> Vec<Action<To>> {
+pub(crate) fn keep<To>(records: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
     let mut records = records.into_iter();
     let mut actions = Vec::new();
     loop {
@@ -68,7 +78,7 @@ pub(crate) fn keep<To>(records: Vec<Record>) -> Vec<Action<To>> {
         if some.is_empty() {
             return actions;
         }
-        actions.push(Action::Append { records: some, then: Then(Purpose::Keep) });
+        actions.push(Action::Append { records: some, then: Then(purpose()) });
     }
 }
 
@@ -94,12 +104,16 @@ impl<To> Out<'_, To> {
 #[derive(Debug)]
 pub struct Shard<To> {
     pub(crate) settings: Settings,
+    pub(crate) cluster: Cluster,
+    /// Classic groups.
     pub(crate) groups: BTreeMap<GroupId, Group<To>>,
+    pub(crate) consumers: BTreeMap<GroupId, ConsumerGroup>,
     pub(crate) offsets: BTreeMap<GroupId, Offsets>,
     pub(crate) pending: PendingOffsets,
-    /// Groups of newer kinds, whose names are taken.
+    /// Share and streams groups, whose names are taken.
     pub(crate) foreign: BTreeSet<GroupId>,
-    timers: Timers,
+    pub(crate) timers: Timers,
+    pub(crate) reporter: Reporter,
     pub(crate) actions: Vec<Action<To>>,
 }
 
@@ -108,26 +122,25 @@ impl<To> Shard<To> {
     pub fn new(settings: Settings) -> Shard<To> {
         Shard {
             settings,
+            cluster: Cluster::default(),
             groups: BTreeMap::new(),
+            consumers: BTreeMap::new(),
             offsets: BTreeMap::new(),
             pending: PendingOffsets::default(),
             foreign: BTreeSet::new(),
             timers: Timers::default(),
+            reporter: Reporter::default(),
             actions: Vec::new(),
         }
     }
 
     /// The partition has been replayed to its end: members' silence counts from now.
     pub fn on_loaded(&mut self, now: Now) {
-        self.each_group(now, |group, out| {
-            let id = group.id.clone();
-            for member in group.members.values_mut() {
-                member.heard(&id, out);
-            }
-            if out.settings.size_max < group.members.len() {
-                group.prepare_rebalance(out); // the setting has changed: only so many can join again
-            }
-        });
+        self.each_group(now, Group::resume);
+        for id in self.consumers.keys().cloned().collect::<Vec<_>>() {
+            self.start_sessions(now, &id);
+        }
+        self.count_groups();
         self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
     }
 
@@ -136,16 +149,36 @@ impl<To> Shard<To> {
         self.settings.record_bytes_max = bytes;
     }
 
+    /// Follows the cluster's metadata and the broker's dynamic configuration. Groups react at their next heartbeat.
+    pub fn observe(&mut self, image: &Arc<Image>, config: &ConsumerGroupConfig) {
+        self.cluster.update(image, !self.consumers.is_empty());
+        if self.settings.consumer != *config {
+            self.settings.consumer = config.clone();
+        }
+    }
+
     /// A request; the answer goes to `to`, now or later.
     pub fn on_request(&mut self, now: Now, request: Request, to: To) -> Vec<Action<To>> {
+        self.reporter.touch(now.instant);
         match request {
+            Request::Sync(sync) if self.consumers.contains_key(&sync.who.group) => self.emulate_sync(now, &sync, to),
+            Request::Heartbeat(who) if self.consumers.contains_key(&who.group) => self.emulate_heartbeat(now, &who, to),
+            Request::Leave { group, members } if self.consumers.contains_key(&group) => {
+                self.emulate_leave(now, &group, members, to);
+            }
+            Request::ConsumerHeartbeat(heartbeat) => self.consumer_heartbeat(now, *heartbeat, to),
+            Request::ConsumerDescribe { group } => {
+                let reply = Reply::ConsumerDescribe(self.describe_consumer_group(&group));
+                self.actions.push(Action::Reply { to, reply });
+            }
             Request::Join(join) => self.join(now, join, to),
             Request::Sync(sync) => self.sync(now, sync, to),
             Request::Heartbeat(who) => self.heartbeat(now, &who, to),
             Request::Leave { group, members } => self.leave(now, &group, members, to),
             Request::OffsetCommit(commit) => self.commit_offsets(now, commit, to),
-            Request::OffsetFetch { group, partitions, require_stable } => {
-                let reply = self.fetch_offsets(&group, partitions, require_stable);
+            Request::OffsetFetch { group, partitions, require_stable, member, epoch } => {
+                let checked = self.consumers.get(&group).map_or(Ok(()), |one| one.check_fetch(member.as_ref(), epoch));
+                let reply = checked.and_then(|()| self.fetch_offsets(&group, partitions, require_stable));
                 self.actions.push(Action::Reply { to, reply: Reply::OffsetFetch(reply) });
             }
             Request::OffsetDelete { group, partitions } => self.delete_offsets(now, &group, partitions, to),
@@ -164,10 +197,15 @@ impl<To> Shard<To> {
 
     /// The records of an [`Action::Append`] are in the log from `offset` on.
     pub fn on_appended(&mut self, now: Now, offset: Offset, records: &[Record], then: Then<To>) -> Vec<Action<To>> {
+        let mut finish = None;
         let purpose = match then.0 {
             Purpose::Rejoin(rejoin) => {
                 self.with_group(now, &rejoin.group.clone(), |group, out| group.finish_static_rejoin(*rejoin, out));
                 Purpose::Keep
+            }
+            Purpose::Consumer { finish: planned, then } => {
+                self.before_replay(now, finish.insert(*planned));
+                *then
             }
             other => other,
         };
@@ -176,10 +214,19 @@ impl<To> Shard<To> {
             let replayed = self.replay(Offset(offset.0 + place as i64), record);
             debug_assert_eq!(replayed, Ok(()));
         }
+        if let Some(finish) = finish {
+            self.finish(now, finish, records);
+        }
+        self.reporter.add_records(records, matches!(purpose, Purpose::Expiry));
+        self.reporter.touch(now.instant);
         match purpose {
             Purpose::Answer { to, reply, .. } => self.actions.push(Action::Reply { to, reply }),
-            Purpose::Assignment { group } => self.with_group(now, &group, |group, out| group.hand_over(out)),
-            Purpose::Keep | Purpose::Rejoin(_) => {}
+            Purpose::Assignment { group } => {
+                self.reporter.add(Event::ClassicRebalance, 1);
+                self.with_group(now, &group, |group, out| group.hand_over(out));
+            }
+            Purpose::Join { join, to } => self.join(now, *join, to),
+            Purpose::Keep | Purpose::Expiry | Purpose::Rejoin(_) | Purpose::Consumer { .. } => {}
         }
         std::mem::take(&mut self.actions)
     }
@@ -187,7 +234,9 @@ impl<To> Shard<To> {
     /// The records of an [`Action::Append`] are not in the log and never will be.
     pub fn on_append_failed(&mut self, now: Now, error: ErrorCode, then: Then<To>) -> Vec<Action<To>> {
         match then.0 {
-            Purpose::Keep => {}
+            Purpose::Keep | Purpose::Expiry => {}
+            Purpose::Consumer { then, .. } => return self.on_append_failed(now, error, Then(*then)),
+            Purpose::Join { join, to } => self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error))),
             Purpose::Answer { to, reply, failed } => {
                 let reply = failed(&reply, error);
                 self.actions.push(Action::Reply { to, reply });
@@ -200,14 +249,24 @@ impl<To> Shard<To> {
 
     /// When [`Shard::on_time`] is next of use.
     pub fn next_due(&self) -> Option<Instant> {
-        self.timers.next_due()
+        self.timers.next_due().into_iter().chain(self.reporter.due).min()
     }
 
     /// It is now this late.
     pub fn on_time(&mut self, now: Now) -> Vec<Action<To>> {
+        if self.reporter.due.is_some_and(|due| due <= now.instant) {
+            self.count_groups();
+        }
         let set = self.timers.set_so_far();
         while let Some(timer) = self.timers.pop(now.instant, set) {
+            self.reporter.touch(now.instant);
             match timer {
+                // The next removal must be decided on the result of this one, so the other timers wait for the next call.
+                Timer::Consumer(group, member) => {
+                    if self.expire_consumer(now, &group, &member) {
+                        break;
+                    }
+                }
                 Timer::Heartbeat(group, member) => {
                     self.with_group(now, &group, |group, out| group.expire(&member, out));
                 }
@@ -251,7 +310,25 @@ impl<To> Shard<To> {
             let generation = group.kept.as_deref()?.clone();
             Some(Record::Group { group: group.id.clone(), generation: Some(generation) })
         });
-        offsets.chain(groups)
+        let consumers = self
+            .consumers
+            .iter()
+            .flat_map(|(id, group)| group.live_changes().map(|change| Record::Consumer { group: id.clone(), change }));
+        offsets.chain(groups).chain(consumers)
+    }
+
+    /// Returns whether there is a group of any type with this name. Committed offsets alone count as a classic group.
+    pub(crate) fn has_group(&self, id: &GroupId) -> bool {
+        self.has_typed_group(id) || self.offsets.contains_key(id) || self.pending.has_group(id)
+    }
+
+    /// Returns the groups that consist of committed offsets alone.
+    pub(crate) fn simple_groups(&self) -> impl Iterator<Item = &GroupId> {
+        self.offsets.keys().filter(|id| !self.has_typed_group(id))
+    }
+
+    fn has_typed_group(&self, id: &GroupId) -> bool {
+        self.groups.contains_key(id) || self.consumers.contains_key(id) || self.foreign.contains(id)
     }
 
     /// A group that nobody ever joined was never there: strangers who ask for an id leave nothing behind.
@@ -312,6 +389,8 @@ impl<To> Machine for Shard<To> {
                 // Ours, as the record tells of it: whoever waits in it goes on waiting.
                 Some(live) if live.is_generation(kept) => live.keep(kept),
                 _ => {
+                    // Kafka may replace an empty consumer group without deleting its records.
+                    self.consumers.remove(group);
                     let former = self.groups.insert(group.clone(), Group::kept(group.clone(), kept));
                     self.end(former);
                 }
@@ -320,6 +399,7 @@ impl<To> Machine for Shard<To> {
                 let former = self.groups.remove(group);
                 self.end(former);
             }
+            Record::Consumer { group, change } => self.replay_consumer(group, change),
             Record::Unserved { group, value, .. } => match (group, value) {
                 (Some(group), Some(_)) => drop(self.foreign.insert(group.clone())),
                 (Some(group), None) => drop(self.foreign.remove(group)),

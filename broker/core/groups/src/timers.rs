@@ -16,6 +16,8 @@ pub(crate) enum Timer {
     Join(GroupId),
     /// The members of a generation that have not synced are given up.
     Sync(GroupId),
+    /// A member of a consumer group may have missed a deadline.
+    Consumer(GroupId, MemberId),
     /// Look for offsets that nobody will want again.
     ExpireOffsets,
 }

@@ -7,12 +7,15 @@
 // A test: what cannot be read is a failure.
 #![allow(clippy::unwrap_used)]
 
+mod consumer;
+
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use ottla_groups::record::Generation;
 use ottla_groups::request::{Commit, Identity, Join, Leaving, OffsetCommit, Partition, Protocol, Sync};
 use ottla_groups::{Action, Record, Reply, Request, Settings, Shard};
+use ottla_metadata::Metadata;
 use ottla_replicated::Machine;
 use ottla_vocabulary::{
     Duration, GroupId, Instant, LeaderEpoch, MemberId, Now, Offset, PartitionIndex, ProducerId, Timestamp, TopicId,
@@ -53,6 +56,7 @@ fn run(script: &str) -> String {
             world.check_law();
         }
     }
+    world.check_compaction();
     text
 }
 
@@ -74,6 +78,7 @@ impl Transactional {
 struct World {
     shard: Shard<String>,
     settings: Settings,
+    metadata: Metadata,
     now: Now,
     log: Vec<Record>,
     /// Each entry with the number of records in `log` before it.
@@ -93,6 +98,7 @@ impl World {
         World {
             shard,
             settings,
+            metadata: consumer::cluster(),
             now,
             log: Vec::new(),
             transactional: Vec::new(),
@@ -105,6 +111,10 @@ impl World {
 
     fn obey(&mut self, command: &str) {
         let words: Vec<&str> = command.split(' ').collect();
+        let more = consumer::Words(&words);
+        if self.obey_consumer(&more) {
+            return;
+        }
         let value =
             |name: &str| words.iter().find_map(|word| word.strip_prefix(name)?.strip_prefix('=')).map(str::to_owned);
         let number = |name: &str, default: i32| value(name).map_or(default, |text| text.parse().unwrap());
@@ -126,7 +136,10 @@ impl World {
                     client_id: value("client").unwrap_or("c".to_owned()),
                     client_host: "/127.0.0.1".to_owned(),
                     protocol_type: value("type").unwrap_or("consumer".to_owned()),
-                    protocols: protocols(&value("protocols").unwrap_or("range:s".to_owned())),
+                    protocols: protocols(
+                        &value("protocols").unwrap_or("range:s".to_owned()),
+                        more.subscription().as_deref(),
+                    ),
                     session_timeout: Duration::from_millis(number("session", 10_000) as u64),
                     rebalance_timeout: Duration::from_millis(number("rebalance", 60_000) as u64),
                     asks_for_id_first: value("version").is_none_or(|version| version != "3"),
@@ -139,7 +152,7 @@ impl World {
                 protocol_type: value("type"),
                 protocol_name: value("protocol"),
                 assignments: pairs(&value("assign").unwrap_or_default())
-                    .map(|(member, assignment)| (MemberId::new(member), assignment.as_bytes().to_vec()))
+                    .map(|(member, assignment)| (MemberId::new(member), more.assignment(assignment)))
                     .collect(),
             }),
             "beat" => Request::Heartbeat(identity()),
@@ -165,7 +178,14 @@ impl World {
             }),
             "fetch" => {
                 let partitions = value("partitions").map(|places| places.split(',').map(partition).collect());
-                Request::OffsetFetch { group: group.clone(), partitions, require_stable: words.contains(&"stable") }
+                let (member, epoch) = (value("member").map(|_| member.clone()), number("generation", -1));
+                Request::OffsetFetch {
+                    group: group.clone(),
+                    partitions,
+                    require_stable: words.contains(&"stable"),
+                    member,
+                    epoch,
+                }
             }
             "forget" => {
                 let partitions = value("partitions").unwrap().split(',').map(partition).collect();
@@ -190,6 +210,11 @@ impl World {
             "restart" => {
                 if let Some(size) = value("size-max") {
                     self.settings.size_max = size.parse().unwrap();
+                }
+                if let Some(millis) = value("retention") {
+                    let retention = Duration::from_millis(millis.parse().unwrap());
+                    (self.settings.offsets_retention, self.settings.offsets_retention_check_interval) =
+                        (retention, retention);
                 }
                 return self.restart();
             }
@@ -278,6 +303,7 @@ impl World {
         let actions = self.shard.on_leadership_lost(self.now);
         self.act(actions);
         self.shard = self.replayed();
+        self.observe();
         self.shard.on_loaded(self.now);
     }
 
@@ -307,9 +333,12 @@ impl World {
     }
 }
 
-fn protocols(text: &str) -> Vec<Protocol> {
+fn protocols(text: &str, subscription: Option<&[u8]>) -> Vec<Protocol> {
     pairs(text)
-        .map(|(name, metadata)| Protocol { name: name.to_owned(), metadata: metadata.as_bytes().to_vec() })
+        .map(|(name, metadata)| Protocol {
+            name: name.to_owned(),
+            metadata: subscription.unwrap_or(metadata.as_bytes()).to_vec(),
+        })
         .collect()
 }
 
@@ -338,8 +367,17 @@ fn show(reply: &Reply) -> String {
             format!("{:?} member={}", joined.error, joined.member)
         }
         Reply::Join(joined) => {
-            let members: Vec<String> =
-                joined.members.iter().map(|one| format!("{}:{}", one.member, text(&one.metadata))).collect();
+            let members: Vec<String> = joined
+                .members
+                .iter()
+                .map(|one| {
+                    format!(
+                        "{}:{}",
+                        one.member,
+                        if one.metadata.starts_with(&[0]) { "…".to_owned() } else { text(&one.metadata) }
+                    )
+                })
+                .collect();
             let skip = if joined.skip_assignment { " skip-assignment" } else { "" };
             format!(
                 "generation={} protocol={} leader={} member={} members=[{}]{skip}",
@@ -365,6 +403,8 @@ fn show(reply: &Reply) -> String {
             };
             format!("{}={offset}", place(partition))
         }),
+        Reply::ConsumerHeartbeat(answer) => consumer::show_answer(answer),
+        Reply::ConsumerDescribe(group) => consumer::show_description(group),
         Reply::Describe(group) => {
             let members = list(&group.members, |one| format!("{}:{}", one.member, text(&one.assignment)));
             format!(
@@ -372,7 +412,10 @@ fn show(reply: &Reply) -> String {
                 group.error, group.state, group.protocol_type, group.protocol
             )
         }
-        Reply::List(groups) => list(groups, |one| format!("{} {} type={}", one.group, one.state, one.protocol_type)),
+        Reply::List(groups) => list(groups, |one| {
+            let protocol = if one.group_type == "classic" { "" } else { " (consumer protocol)" };
+            format!("{} {} type={}{protocol}", one.group, one.state, one.protocol_type)
+        }),
     }
 }
 
@@ -387,6 +430,7 @@ fn show_record(record: &Record) -> String {
             let members = list(&kept.members, |one| format!("{}:{}", one.member, text(&one.assignment)));
             format!("{group} generation={} [{members}]", kept.number)
         }
+        Record::Consumer { group, change } => format!("{group} {}", consumer::show_change(change)),
         Record::Unserved { .. } => "a record of another kind".to_owned(),
     }
 }
@@ -396,5 +440,5 @@ fn list<T>(items: &[T], show: impl Fn(&T) -> String) -> String {
 }
 
 fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
+    consumer::show_assignment(bytes).unwrap_or_else(|| String::from_utf8_lossy(bytes).into_owned())
 }

@@ -13,7 +13,7 @@ use ottla_wire::{FeatureLevelRecord, VotersRecord};
 use crate::decide::Record;
 use crate::image::credentials::credential_record;
 use crate::image::features::{
-    ELIGIBLE_LEADER_REPLICAS, FEATURES, KRAFT_VERSION, METADATA_VERSION, TRANSACTION_VERSION,
+    ELIGIBLE_LEADER_REPLICAS, FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, TRANSACTION_VERSION,
 };
 use crate::image::{Account, Features, Image, MetadataVersion};
 use crate::snapshot::{Quorum, SnapshotError, SnapshotId, image_records, read_snapshot, write_snapshot};
@@ -55,9 +55,8 @@ fn known() -> String {
     FEATURES.iter().map(|feature| feature.name).collect::<Vec<_>>().join(", ")
 }
 
-/// The records that a new cluster begins with: metadata.version, kraft.version 1, eligible leader replicas and
-/// transaction.version 2 where Kafka turns them on too, and the features that were asked for.
-/// Every other feature stays at level 0 until it is served.
+/// The records that a new cluster begins with: metadata.version, kraft.version 1, the features that Kafka
+/// turns on by default, and the features that were asked for. Every other feature stays at level 0 until it is served.
 ///
 /// # Errors
 /// When a level is asked for that we do not serve.
@@ -80,6 +79,7 @@ pub fn bootstrap_records(asked: &[(String, i16)]) -> Result<Vec<Record>, LevelEr
         level_asked(name).unwrap_or(match name {
             METADATA_VERSION => metadata_version.0,
             KRAFT_VERSION => 1,
+            GROUP_VERSION => i16::from(metadata_version.has_consumer_groups_by_default()),
             ELIGIBLE_LEADER_REPLICAS => i16::from(metadata_version.has_elr_by_default()),
             TRANSACTION_VERSION if metadata_version.has_epoch_bump_by_default() => 2,
             _ => 0,

@@ -17,7 +17,7 @@ use ottla_waiting::{Disks, Runtime, Work, before};
 use crate::broker::{Broker, Life, Parts, Stage};
 use crate::client_usage::ClientUsage;
 use crate::controller::{ActiveController, Controller, ControllerSetup, ControllerThread, METADATA_DISK, Term};
-use crate::coordinator::Coordinators;
+use crate::coordinator::{Coordinators, GroupsShared};
 use crate::directories::{FoundDirectory, open_directories};
 use crate::directory::directory_id;
 use crate::entropy::Entropy;
@@ -281,11 +281,13 @@ fn assemble<F: Files>(
     let controller = Controller::open(controller, now)?;
     let (first_session, slots) = ((entropy.draw() >> 33) as i32, config.network.fetch_session_slots as usize);
     let (settings, load_bytes) = (group_settings(&config), config.offsets.load_buffer_bytes);
-    let groups = Arc::new(Coordinators::new(settings, load_bytes, disks.clone(), Arc::clone(&entropy)));
+    let config = Arc::new(ArcSwap::from_pointee(config));
+    let shared =
+        GroupsShared { settings, config: Arc::clone(&config), image: Arc::clone(&image), meters: Arc::default() };
+    let groups = Arc::new(Coordinators::new(shared, load_bytes, disks.clone(), Arc::clone(&entropy)));
     let replicas = Replicas::new(files, disks.clone(), identity.node_id, Arc::clone(&entropy), directories);
     let replicas = Arc::new(replicas);
     let peers = Arc::new(Peers::new(network, disks.clone(), format!("ottla-{}", identity.node_id)));
-    let config = Arc::new(ArcSwap::from_pointee(config));
     let controller = ControllerThread::new(controller, Arc::clone(&config), peers, disks);
     let broker = Broker::new(Parts {
         identity,
@@ -322,6 +324,7 @@ fn group_settings(config: &BrokerConfig) -> ottla_groups::Settings {
         commit_timeout: config.offsets.commit_timeout,
         offsets_retention: config.offsets.retention,
         offsets_retention_check_interval: config.offsets.retention_check_interval,
+        consumer: config.consumer_groups.clone(),
     }
 }
 

@@ -204,7 +204,7 @@ fn fill_by_kafka(tools: &mut Tools, place: &Place) -> BTreeMap<String, usize> {
     // Two classic groups: one read everything, one half of it.
     Client::Java.consume(&bootstrap, "of-gzip", "workers", counts["of-gzip"]).unwrap();
     Client::Librdkafka.consume(&bootstrap, "of-lz4", "watchers", counts["of-lz4"] / 2).unwrap();
-    // What ours does not serve yet, and must keep: a group of the new protocol, transactions, a quota.
+    // A group of the consumer protocol, transactions, and a quota.
     let modern = ["--topic", "of-none", "--group", "modern", "--from-beginning", "--max-messages", "10"];
     let protocol = ["--command-property", "group.protocol=consumer", "--bootstrap-server", &bootstrap];
     tools.said("console-consumer", &[&modern[..], &protocol].concat()).unwrap();

@@ -71,6 +71,7 @@ fn describe<'a>(
     };
     let is_missing = found.error == ErrorCode::GroupIdNotFound;
     let tells_missing = is_missing && GROUP_NOT_FOUND <= context.version();
+    let reason = if found.is_other_type { "is not a classic group" } else { "not found" };
     let error = if is_missing && !tells_missing { ErrorCode::None } else { found.error };
     let members = found.members.into_iter().map(|member| DescribedGroupMember {
         member_id: member.member.to_string().into(),
@@ -84,7 +85,7 @@ fn describe<'a>(
         if operations { context.operations_on(Resource::Group(&id)) } else { OPERATIONS_NOT_ASKED };
     DescribedGroup {
         error_code: error.code(),
-        error_message: tells_missing.then(|| format!("Group {id} not found.").into()),
+        error_message: tells_missing.then(|| format!("Group {id} {reason}.").into()),
         group_state: found.state.into(),
         protocol_type: found.protocol_type.into(),
         protocol_data: found.protocol.into(),

@@ -14,9 +14,6 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::response::Encoded;
 
-/// What Kafka calls the groups that we serve.
-const CLASSIC: &str = "classic";
-
 /// What the list is filtered by, in lower case; empty for no filter.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Filter {
@@ -32,7 +29,7 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     budget.charge::<String>(request.states_filter.len() + request.types_filter.len())?;
     let filter = Filter {
-        states: request.states_filter.iter().map(|state| state.to_lowercase()).collect(),
+        states: request.states_filter.iter().map(|state| state.trim().to_lowercase()).collect(),
         types: request.types_filter.iter().map(|kind| kind.to_lowercase()).collect(),
     };
     let groups = Arc::clone(&apis.node.groups);
@@ -54,14 +51,14 @@ pub(super) fn answer(context: &Context<'_>, filter: &Filter, replies: Vec<GroupR
         }
     }
     let passes = |words: &[String], value: &str| words.is_empty() || words.contains(&value.to_lowercase());
-    groups.retain(|one| passes(&filter.states, one.state) && passes(&filter.types, CLASSIC));
+    groups.retain(|one| passes(&filter.states, one.state) && passes(&filter.types, one.group_type));
     let may_see = |group: &str| context.allows_quietly(Operation::Describe, Resource::Group(group));
     groups.retain(|one| sees_all || may_see(one.group.as_str()));
     let groups = groups.into_iter().filter(|_| error == ErrorCode::None).map(|one| ListedGroup {
         group_id: one.group.to_string().into(),
         protocol_type: one.protocol_type.into(),
         group_state: one.state.into(),
-        group_type: CLASSIC.into(),
+        group_type: one.group_type.into(),
     });
     let (throttle_time_ms, error_code) = (context.head.throttle(), error.code());
     context.head.encode(&ListGroupsResponse { throttle_time_ms, error_code, groups: groups.collect() })

@@ -4,6 +4,8 @@
 //! OffsetFetch and the requests of administrators may name many groups, which have several coordinators. A coordinator may
 //! reply minutes later (a join waits for the other members), so what is needed for the answer is owned.
 
+pub(crate) mod consumer_describe;
+pub(crate) mod consumer_heartbeat;
 pub(crate) mod delete;
 pub(crate) mod describe;
 pub(crate) mod heartbeat;
@@ -22,6 +24,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_groups::{Reply, Request};
 use ottla_metadata::Image;
+use ottla_metadata::image::features::GROUP_VERSION;
 use ottla_node::coordinator::OFFSETS_TOPIC;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{GroupId, PartitionIndex};
@@ -97,6 +100,19 @@ fn named(
 /// Whether the peer may do this to a group.
 pub(crate) fn may(context: &Context<'_>, operation: Operation, group: &str) -> Result<(), ErrorCode> {
     if context.allows(operation, Resource::Group(group)) { Ok(()) } else { Err(ErrorCode::GroupAuthorizationFailed) }
+}
+
+/// Checks that `group.version` and `group.coordinator.rebalance.protocols` enable consumer groups.
+fn check_consumer_groups(context: &Context<'_>) -> Result<(), ErrorCode> {
+    let is_enabled =
+        context.view.config.consumer_groups.is_enabled && 1 <= context.view.image.features.level(GROUP_VERSION);
+    if is_enabled { Ok(()) } else { Err(ErrorCode::UnsupportedVersion) }
+}
+
+/// Cuts an error message that quotes the request to the length of a string in Kafka's protocol.
+fn shortened<'a>(mut message: String) -> Cow<'a, str> {
+    message.truncate(message.floor_char_boundary(i16::MAX as usize));
+    message.into()
 }
 
 #[cfg(test)]

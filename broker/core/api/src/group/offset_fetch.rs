@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_groups::request::{Committed, Fetched, Partition};
 use ottla_groups::{Reply, Request};
-use ottla_vocabulary::{GroupId, PartitionIndex, TopicId, TopicName, Uuid};
+use ottla_vocabulary::{GroupId, MemberId, PartitionIndex, TopicId, TopicName, Uuid};
 use ottla_wire::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions, OffsetFetchResponseTopic,
     OffsetFetchResponseTopics,
@@ -31,8 +31,19 @@ const BY_ID: i16 = 10;
 /// Kafka's offset for "nothing is committed".
 const NOTHING: i64 = -1;
 
-/// What a coordinator is asked: a group, and its partitions; none for everything that it has committed.
-pub(super) type Question = (GroupId, Option<Vec<Partition>>);
+/// What a coordinator is asked. It is kept small, because a request may name very many groups with a few bytes each.
+pub(super) struct Question {
+    group: GroupId,
+    /// `None` for everything that the group has committed.
+    partitions: Option<Box<[Partition]>>,
+    /// `None` for an administrator.
+    asker: Option<Box<Asker>>,
+}
+
+/// The member id and the member epoch of a request.
+type Asker = (Option<MemberId>, i32);
+
+const ADMINISTRATOR: Asker = (None, -1);
 
 /// A group of the request, with what is known without its coordinator.
 #[derive(Clone, Debug)]
@@ -63,9 +74,10 @@ pub(crate) fn handle<F: Files>(
         return answer(context, groups, Vec::new()).map(now::<F>);
     }
     let require_stable = request.require_stable;
-    let questions = questions
-        .into_iter()
-        .map(move |(group, partitions)| (group.clone(), Request::OffsetFetch { group, partitions, require_stable }));
+    let questions = questions.into_iter().map(move |Question { group, partitions, asker }| {
+        let (partitions, (member, epoch)) = (partitions.map(Vec::from), asker.map_or(ADMINISTRATOR, |asker| *asker));
+        (group.clone(), Request::OffsetFetch { group, partitions, require_stable, member, epoch })
+    });
     apis.ask_groups(context, questions, |context, replies| answer(context, groups, replies))
 }
 
@@ -80,7 +92,7 @@ pub(super) fn read(
         let named = request.topics.as_ref();
         let named = named.map(|named| named.iter().map(|topic| (topic.name, Uuid::ZERO, topic.partition_indexes)));
         budget.charge::<Group>(1)?;
-        groups.push(ask(context, &request.group_id, named, &mut questions, budget)?);
+        groups.push(ask(context, &request.group_id, ADMINISTRATOR, named, &mut questions, budget)?);
     } else {
         budget.charge::<Cow<'_, str>>(request.groups.len())?;
         let ids: Vec<Cow<'_, str>> = request.groups.iter().map(|group| group.group_id).collect();
@@ -94,7 +106,8 @@ pub(super) fn read(
             let named = group.topics.as_ref();
             let named =
                 named.map(|named| named.iter().map(|topic| (topic.name, topic.topic_id, topic.partition_indexes)));
-            groups.push(ask(context, &group.group_id, named, &mut questions, budget)?);
+            let asker = (group.member_id.as_deref().map(MemberId::new), group.member_epoch);
+            groups.push(ask(context, &group.group_id, asker, named, &mut questions, budget)?);
         }
     }
     Ok((groups, questions))
@@ -104,6 +117,7 @@ pub(super) fn read(
 fn ask<'a>(
     context: &Context<'_>,
     id: &str,
+    asker: Asker,
     named: Option<impl Iterator<Item = (Cow<'a, str>, Uuid, Array<'a, i32>)> + Clone>,
     questions: &mut Vec<Question>,
     budget: &mut Budget,
@@ -137,7 +151,12 @@ fn ask<'a>(
         }
     }
     if refusal.is_none() {
-        questions.push((GroupId::new(id), (!is_everything).then_some(wanted)));
+        let asker = (asker != ADMINISTRATOR).then(|| Box::new(asker));
+        questions.push(Question {
+            group: GroupId::new(id),
+            partitions: (!is_everything).then(|| wanted.into()),
+            asker,
+        });
     }
     Ok(Group { id: id.to_owned(), refusal, topics: (!is_everything).then_some(topics) })
 }

@@ -109,7 +109,12 @@ fn list(replies: Vec<GroupReply>) -> (ErrorCode, Vec<String>) {
 #[test]
 fn a_list_leaves_out_shards_that_have_moved_away() {
     let of = |name: &str| {
-        let group = Listed { group: GroupId::new(name), protocol_type: "consumer".to_owned(), state: "Stable" };
+        let group = Listed {
+            group: GroupId::new(name),
+            protocol_type: "consumer".to_owned(),
+            state: "Stable",
+            group_type: "classic",
+        };
         Ok(Reply::List(vec![group]))
     };
     let moved = || Err(ErrorCode::NotCoordinator);

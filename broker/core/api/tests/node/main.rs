@@ -5,6 +5,7 @@
 mod acls;
 mod answers;
 mod configs;
+mod consumer_groups;
 mod controller;
 mod delegation_tokens;
 mod directories;

@@ -97,6 +97,8 @@ const ROWS: &[Row] = &[
     row("ListGroups", list_groups, &["Describe Cluster"], "members readers", &[""]),
     row("ListGroups by name", list_groups, &["Describe Group"], "members readers", &[""]),
     row("DeleteGroups", delete_groups, &["Delete Group"], "GROUP_ID_NOT_FOUND", &[GROUP]),
+    row("ConsumerGroupHeartbeat", consumer_heartbeat, &["Read Group", "Describe Topic"], "NONE", &[GROUP, "TOPIC_AUTHORIZATION_FAILED"]),
+    row("ConsumerGroupDescribe", consumer_describe, &["Describe Group", "Describe Topic"], "NONE", &[GROUP, "TOPIC_AUTHORIZATION_FAILED"]),
     row("DescribeAcls", describe_acls, &["Describe Cluster"], "NONE", &[CLUSTER]),
     row("CreateAcls", create_acls, &["Alter Cluster"], "NONE", &[CLUSTER]),
     row("DeleteAcls", delete_acls, &["Alter Cluster"], "NONE", &[CLUSTER]),

@@ -233,6 +233,8 @@ const RIGHTS: &[(&str, &[&str])] = &[
     ("SyncGroup", &["Read group"]),
     ("DescribeGroups", &["Describe group"]),
     ("ListGroups", &["Describe cluster"]),
+    ("ConsumerGroupHeartbeat", &["Describe topic", "Read group"]),
+    ("ConsumerGroupDescribe", &["Describe group", "Describe topic"]),
     ("CreateTopics", &["Create cluster", "DescribeConfigs topic"]),
     ("DeleteTopics", &["Delete cluster"]),
     ("DeleteRecords", &["Delete topic"]),
@@ -520,6 +522,23 @@ fn groups(law: &mut Law) {
     law.holds(is!(DescribeGroupsResponse), |_, version| {
         let groups = ["readers", "joined-3", "none", ""].map(Into::into).to_vec();
         vec![DescribeGroupsRequest { groups: groups.into(), include_authorized_operations: 3 <= version }]
+    });
+    law.holds(is!(ConsumerGroupHeartbeatResponse), |_, version| {
+        let ask = |group: &'static str, member_epoch| ConsumerGroupHeartbeatRequest {
+            group_id: group.into(),
+            member_id: if version == 0 && member_epoch == 0 { "" } else { "m" }.into(),
+            member_epoch,
+            rebalance_timeout_ms: 60_000,
+            subscribed_topic_names: Some(vec!["flights".into()].into()),
+            subscribed_topic_regex: (1 <= version).then(|| "f.*".into()),
+            topic_partitions: Some(Vec::new().into()),
+            ..ConsumerGroupHeartbeatRequest::default()
+        };
+        vec![ask("modern", 0), ask("modern", 9), ask("none", -1), ask("", 0)]
+    });
+    law.holds(is!(ConsumerGroupDescribeResponse), |_, _| {
+        let group_ids = ["modern", "readers", "none", ""].map(Into::into).to_vec().into();
+        vec![ConsumerGroupDescribeRequest { group_ids, include_authorized_operations: true }]
     });
     law.holds(is!(ListGroupsResponse), |_, version| {
         let filter = |since: i16, word: &'static str| if since <= version { vec![word.into()] } else { Vec::new() };

@@ -4,6 +4,7 @@
 //! change; nothing else in the product parses a broker key.
 
 pub mod authorization;
+pub mod consumer_groups;
 pub mod kerberos;
 mod keys;
 mod limits;
@@ -76,6 +77,8 @@ pub struct BrokerConfig {
     pub replication: ReplicationConfig,
     /// Classic and consumer groups.
     pub groups: GroupConfig,
+    /// Consumer groups.
+    pub consumer_groups: consumer_groups::ConsumerGroupConfig,
     /// The offsets topic and what is kept in it.
     pub offsets: OffsetsConfig,
     /// Transactions and their topic.
@@ -183,6 +186,7 @@ impl BrokerConfig {
             topics: TopicCreation::read(&values),
             replication: ReplicationConfig::read(&values),
             groups: GroupConfig::read(&values),
+            consumer_groups: consumer_groups::ConsumerGroupConfig::read(&values),
             offsets: OffsetsConfig::read(&values),
             transactions: TransactionConfig::read(&values),
             producers: ProducerConfig::read(&values),

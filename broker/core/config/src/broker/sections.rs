@@ -200,7 +200,7 @@ pub struct ReplicationConfig {
     pub relocation_rate_max: u64,
 }
 
-/// Classic and consumer groups.
+/// Classic groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
     /// `group.min.session.timeout.ms`.
@@ -211,12 +211,6 @@ pub struct GroupConfig {
     pub initial_rebalance_delay: Duration,
     /// `group.max.size`.
     pub size_max: u32,
-    /// `group.consumer.session.timeout.ms`.
-    pub consumer_session_timeout: Duration,
-    /// `group.consumer.heartbeat.interval.ms`.
-    pub consumer_heartbeat_interval: Duration,
-    /// `group.consumer.max.size`.
-    pub consumer_size_max: u32,
     /// `group.coordinator.append.linger.ms`; −1 is chosen by the coordinator.
     pub append_linger: Option<Duration>,
 }
@@ -471,9 +465,6 @@ impl GroupConfig {
             session_timeout_max: values.millis("group.max.session.timeout.ms"),
             initial_rebalance_delay: values.millis("group.initial.rebalance.delay.ms"),
             size_max: values.size("group.max.size"),
-            consumer_session_timeout: values.millis("group.consumer.session.timeout.ms"),
-            consumer_heartbeat_interval: values.millis("group.consumer.heartbeat.interval.ms"),
-            consumer_size_max: values.size("group.consumer.max.size"),
             append_linger: u64::try_from(linger).ok().map(Duration::from_millis),
         }
     }

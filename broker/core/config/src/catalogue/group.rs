@@ -8,61 +8,61 @@ pub(super) const BROKER: &[Key] = &[
     int("group.consumer.assignment.interval.ms", "1000")
         .at_least(0)
         .cluster_wide()
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The shortest time between two assignments of a consumer group."),
     boolean("group.consumer.assignor.offload.enable", true)
         .cluster_wide()
         .internal()
-        .not_yet("the consumer rebalance protocol")
+        .no_effect("assignments are computed in the heartbeat that needs them")
         .doc("Whether assignments of consumer groups are computed beside the coordinator's main work."),
     list("group.consumer.assignors", "uniform,range")
         .bounds(DISTINCT_SOME)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The assignors that the broker offers to consumer groups; the first is the default."),
     int("group.consumer.heartbeat.interval.ms", "5000")
         .at_least(1)
-        .not_yet("the consumer rebalance protocol")
-        .doc("How often members of a consumer group are told to send heartbeats."),
+        .by("group coordinator")
+        .doc("How often members of a consumer group send heartbeats. They are told shorter intervals during a rebalance."),
     int("group.consumer.max.assignment.interval.ms", "15000")
         .at_least(0)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The most that a group may set as its consumer.assignment.interval.ms."),
     int("group.consumer.max.heartbeat.interval.ms", "15000")
         .at_least(1)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The most that a group may set as its consumer.heartbeat.interval.ms."),
     int("group.consumer.max.session.timeout.ms", "60000")
         .at_least(1)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The most that a group may set as its consumer.session.timeout.ms."),
     int("group.consumer.max.size", MAX_INT)
         .at_least(1)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("How many members a consumer group can have."),
     string("group.consumer.migration.policy", "bidirectional")
         .bounds(Bounds::OneOfAnyCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]))
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("Which way groups may change between the classic and the consumer protocol as their members do."),
     int("group.consumer.min.assignment.interval.ms", "0")
         .at_least(0)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The least that a group may set as its consumer.assignment.interval.ms."),
     int("group.consumer.min.heartbeat.interval.ms", "5000")
         .at_least(1)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The least that a group may set as its consumer.heartbeat.interval.ms."),
     int("group.consumer.min.session.timeout.ms", "45000")
         .at_least(1)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The least that a group may set as its consumer.session.timeout.ms."),
     int("group.consumer.regex.refresh.interval.ms", "600000")
         .at_least(10_000)
         .internal()
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("How often the topics that match a group's pattern are looked up anew."),
     int("group.consumer.session.timeout.ms", "45000")
         .at_least(1)
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("A member of a consumer group that was silent for so long is removed."),
     int("group.coordinator.append.linger.ms", "-1")
         .at_least(-1)
@@ -80,8 +80,8 @@ pub(super) const BROKER: &[Key] = &[
         .doc("How large an append buffer may be that a coordinator keeps for its next write."),
     list("group.coordinator.rebalance.protocols", "classic,consumer,streams")
         .bounds(Bounds::Distinct { entries: &["consumer", "classic", "share", "streams"], empty: false, null: false })
-        .not_yet("group protocols beside the classic one")
-        .doc("The group protocols that are served. Classic is always among them."),
+        .by("group coordinator")
+        .doc("The group protocols that are served. It must include classic; share and streams groups are not served yet."),
     int("group.coordinator.threads", "4")
         .at_least(1)
         .high()

@@ -9,25 +9,25 @@ pub(super) const GROUP: &[Key] = &[
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["group.consumer.assignment.interval.ms"])
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("The shortest time between two assignments of this consumer group."),
     boolean("consumer.assignor.offload.enable", true)
         .cluster_wide()
         .internal()
         .falls_back_to(&["group.consumer.assignor.offload.enable"])
-        .not_yet("the consumer rebalance protocol")
+        .no_effect("assignments are computed in the heartbeat that needs them")
         .doc("Whether assignments of this consumer group are computed beside the coordinator's main work."),
     int("consumer.heartbeat.interval.ms", "5000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.consumer.heartbeat.interval.ms"])
-        .not_yet("the consumer rebalance protocol")
-        .doc("How often members of this consumer group are told to send heartbeats."),
+        .by("group coordinator")
+        .doc("How often members of this consumer group send heartbeats. They are told shorter intervals during a rebalance."),
     int("consumer.session.timeout.ms", "45000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.consumer.session.timeout.ms"])
-        .not_yet("the consumer rebalance protocol")
+        .by("group coordinator")
         .doc("A member of this consumer group that was silent for so long is removed."),
     boolean("errors.deadletterqueue.copy.record.enable", false)
         .cluster_wide()

@@ -59,6 +59,10 @@ impl<To> Shard<To> {
             Some(ErrorCode::InvalidSessionTimeout)
         } else if self.foreign.contains(&join.group) {
             Some(ErrorCode::InconsistentGroupProtocol)
+        } else if self.consumers.get(&join.group).is_some_and(|group| !group.is_empty()) {
+            return self.emulate_join(now, &join, to);
+        } else if is_stranger && self.consumers.contains_key(&join.group) {
+            return self.replace_with_classic(now, join, to);
         } else if !is_stranger && !self.groups.contains_key(&join.group) {
             Some(ErrorCode::UnknownMemberId)
         } else {

@@ -14,6 +14,18 @@ use crate::timers::Timer;
 const AWAY_WAIT_MIN: Duration = Duration::from_secs(1);
 
 impl<To> Group<To> {
+    /// Takes over a group that was built from its record, at a load or a downgrade. The members' sessions start now.
+    pub(crate) fn resume(&mut self, out: &mut Out<'_, To>) {
+        for member in self.members.values_mut() {
+            member.heard(&self.id, out);
+        }
+        // A downgrade names no leader if its assignment is incomplete. And `group.max.size` may have been lowered.
+        let is_incomplete = !self.members.is_empty() && self.kept.as_ref().is_some_and(|kept| kept.leader.is_none());
+        if is_incomplete || out.settings.size_max < self.members.len() {
+            self.prepare_rebalance(out);
+        }
+    }
+
     /// Something changed: begins a rebalance, or ends the one under way when nobody is missing any more.
     pub(crate) fn rebalance_or_complete(&mut self, out: &mut Out<'_, To>) {
         if self.state == State::PreparingRebalance { self.maybe_complete(out) } else { self.prepare_rebalance(out) }

@@ -44,6 +44,11 @@ impl<To> Shard<To> {
             });
             answers.push((partition, ErrorCode::None));
         }
+        if request.is_transactional {
+            // These records do not come back through `on_appended`, where all others are counted.
+            self.reporter.add_records(&records, false);
+            self.reporter.touch(now.instant);
+        }
         Decision::new(records, answers)
     }
 
@@ -52,6 +57,9 @@ impl<To> Shard<To> {
         if self.foreign.contains(&who.group) {
             // Its members speak a protocol that we do not serve, so nobody who commits here is one of them.
             return Err(ErrorCode::UnknownMemberId);
+        }
+        if let Some(group) = self.consumers.get(&who.group) {
+            return group.check_commit(&self.cluster, request);
         }
         match self.groups.get(&who.group) {
             Some(group) => group.check_commit(request),

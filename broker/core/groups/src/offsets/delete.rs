@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ottla_vocabulary::{GroupId, Now, TopicName};
 use ottla_wire::ErrorCode;
 
+use crate::consumer::ConsumerGroup;
 use crate::group::State;
 use crate::record::Record;
 use crate::request::{Partition, Reply};
@@ -35,7 +36,7 @@ impl<To> Shard<To> {
             return Err(ErrorCode::InvalidGroupId);
         }
         let group = self.groups.get(id);
-        if group.is_none() && !self.offsets.contains_key(id) && !self.pending.has_group(id) {
+        if !self.has_group(id) {
             return Err(ErrorCode::GroupIdNotFound);
         }
         let is_consumer = |kind: &Option<String>| kind.as_deref() == Some("consumer");
@@ -45,13 +46,14 @@ impl<To> Shard<To> {
             return Err(ErrorCode::NonEmptyGroup);
         }
         let subscribed = group.filter(|group| group.state != State::Empty).map(|group| group.subscribed_topics());
+        let consumed = self.consumers.get(id).map(ConsumerGroup::subscribed_topics).unwrap_or_default();
         let mut records = Vec::new();
         let mut answers = Vec::with_capacity(partitions.len());
         for partition in partitions {
             let is_read = subscribed
                 .as_ref()
                 .is_some_and(|topics| topics.as_ref().is_none_or(|topics| topics.contains(partition.topic.as_str())));
-            if is_read {
+            if is_read || consumed.contains(partition.topic.as_str()) {
                 answers.push((partition, ErrorCode::GroupSubscribedToTopic));
                 continue;
             }
@@ -69,14 +71,15 @@ impl<To> Shard<To> {
         let refusal = match self.groups.get(id) {
             _ if self.foreign.contains(id) => Some(ErrorCode::NonEmptyGroup),
             Some(group) if group.state != State::Empty => Some(ErrorCode::NonEmptyGroup),
-            None if !self.offsets.contains_key(id) && !self.pending.has_group(id) => Some(ErrorCode::GroupIdNotFound),
+            None if self.consumers.get(id).is_some_and(|group| !group.is_empty()) => Some(ErrorCode::NonEmptyGroup),
+            None if !self.has_group(id) => Some(ErrorCode::GroupIdNotFound),
             _ => None,
         };
         if let Some(error) = refusal {
             return self.out(now).reply(to, Reply::Delete(error));
         }
         let mut records = self.forget_offsets(id, |_| true);
-        records.push(Record::Group { group: id.clone(), generation: None });
+        records.extend(self.group_tombstones(id));
         let reply = Reply::Delete(ErrorCode::None);
         self.out(now).append(records, Purpose::Answer { to, reply, failed: |_, error| Reply::Delete(error) });
     }
@@ -88,7 +91,15 @@ impl<To> Shard<To> {
         for id in ids {
             records.extend(self.forget_offsets(id, |topic| topics.contains(topic)));
         }
-        keep(records)
+        keep(records, || Purpose::Keep)
+    }
+
+    /// Returns the records that delete a group of either type, without its offsets.
+    pub(crate) fn group_tombstones(&self, id: &GroupId) -> Vec<Record> {
+        let Some(group) = self.consumers.get(id) else {
+            return vec![Record::Group { group: id.clone(), generation: None }];
+        };
+        group.tombstones().into_iter().map(|change| Record::Consumer { group: id.clone(), change }).collect()
     }
 
     /// Tombstones for a group's offsets of these topics, including those of open transactions.

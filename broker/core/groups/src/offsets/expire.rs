@@ -1,19 +1,24 @@
 //! Offsets that nobody will want again: of a group that has been without members for `offsets.retention.minutes`, or of a
 //! topic that its members no longer read. A group without members and offsets is forgotten with them (KIP-211).
+//!
+//! A consumer group does not record when it became empty, so its offsets age from their commit, as in Kafka.
 
 use ottla_vocabulary::{GroupId, Now, Timestamp, TopicName};
 
+use crate::consumer::ConsumerGroup;
 use crate::group::{Group, State};
 use crate::record::Record;
 use crate::request::Committed;
-use crate::shard::{Shard, keep};
+use crate::shard::{Purpose, Shard, keep};
 
 impl<To> Shard<To> {
     pub(crate) fn expire_offsets(&mut self, now: Now) {
         let mut ids: Vec<GroupId> = self.offsets.keys().cloned().collect();
-        ids.extend(self.groups.keys().filter(|id| !self.offsets.contains_key(*id)).cloned());
+        ids.extend(
+            self.groups.keys().chain(self.consumers.keys()).filter(|id| !self.offsets.contains_key(*id)).cloned(),
+        );
         let records: Vec<Record> = ids.iter().flat_map(|id| self.expired(now.wall, id)).collect();
-        self.actions.extend(keep(records));
+        self.actions.extend(keep(records, || Purpose::Expiry));
     }
 
     /// Tombstones for what of one group has expired.
@@ -21,7 +26,7 @@ impl<To> Shard<To> {
         if self.foreign.contains(id) {
             return Vec::new(); // whoever serves that group decides
         }
-        let group = self.groups.get(id);
+        let (group, consumer) = (self.groups.get(id), self.consumers.get(id));
         let is_empty = group.is_none_or(|group| group.state == State::Empty);
         let emptied = group.filter(|group| group.protocol_type.is_some()).and_then(|group| group.since);
         let read = match group {
@@ -30,7 +35,7 @@ impl<To> Shard<To> {
                 // Who knows what they read: everything stays.
                 _ => return Vec::new(),
             },
-            _ => None,
+            _ => consumer.map(|group| group.subscribed_topics().into_iter().map(str::to_owned).collect()),
         };
         let is_read = |topic: &TopicName| read.as_ref().is_some_and(|topics| topics.contains(topic.as_str()));
         // While a group had members it did not need to commit anew: its offsets age from when it lost the last one.
@@ -51,8 +56,9 @@ impl<To> Shard<To> {
         }
         let is_told = |group: &Group<To>| group.kept.is_some() || 0 < group.generation;
         let forgets_group = group.is_some_and(|group| is_empty && group.pending.is_empty() && is_told(group));
-        if forgets_group && kept == 0 && !self.pending.has_group(id) {
-            records.push(Record::Group { group: id.clone(), generation: None });
+        let is_abandoned = forgets_group || consumer.is_some_and(ConsumerGroup::is_empty);
+        if is_abandoned && kept == 0 && !self.pending.has_group(id) {
+            records.extend(self.group_tombstones(id));
         }
         records
     }

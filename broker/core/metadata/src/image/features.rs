@@ -15,6 +15,8 @@ pub const METADATA_VERSION: &str = "metadata.version";
 pub const KRAFT_VERSION: &str = "kraft.version";
 /// The feature that selects the format of transaction records (1) and the protocol of KIP-890 (2).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
+/// The feature that enables consumer groups (KIP-848).
+pub const GROUP_VERSION: &str = "group.version";
 /// The name of the feature that keeps eligible leader replicas.
 pub const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 
@@ -112,6 +114,11 @@ impl MetadataVersion {
         MetadataVersion(17) <= self
     }
 
+    /// Returns whether new clusters enable consumer groups by default (4.0-IV0).
+    pub fn has_consumer_groups_by_default(self) -> bool {
+        MetadataVersion(22) <= self
+    }
+
     /// Whether eligible leader replicas can be written (4.0-IV1).
     pub fn has_elr(self) -> bool {
         MetadataVersion(23) <= self
@@ -170,7 +177,7 @@ pub struct Feature {
 /// All of them, sorted by name.
 pub const FEATURES: &[Feature] = &[
     Feature { name: ELIGIBLE_LEADER_REPLICAS, min: 0, max: 1, served: 1, needs: MetadataVersion(23) },
-    Feature { name: "group.version", min: 0, max: 1, served: 0, needs: MetadataVersion::MINIMUM },
+    Feature { name: GROUP_VERSION, min: 0, max: 1, served: 1, needs: MetadataVersion::MINIMUM },
     Feature { name: KRAFT_VERSION, min: 0, max: 1, served: 1, needs: MetadataVersion::MINIMUM },
     Feature { name: METADATA_VERSION, min: 7, max: 33, served: 33, needs: MetadataVersion::MINIMUM },
     Feature { name: "share.version", min: 0, max: 2, served: 0, needs: MetadataVersion::MINIMUM },

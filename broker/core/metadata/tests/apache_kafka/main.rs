@@ -192,6 +192,7 @@ fn apache_kafka_starts_on_a_directory_that_we_formatted() {
     let expected = format!(
         "config  min.insync.replicas=1\n\
          feature eligible.leader.replicas.version 1\n\
+         feature group.version 1\n\
          feature kraft.version 1\n\
          feature metadata.version 33\n\
          feature transaction.version 2\n\
@@ -337,6 +338,7 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
         "config  log.retention.ms=999".to_owned(),
         "config  min.insync.replicas=1".to_owned(),
         "feature eligible.leader.replicas.version 1".to_owned(),
+        "feature group.version 1".to_owned(),
         "feature kraft.version 1".to_owned(),
         "feature metadata.version 33".to_owned(),
         "feature transaction.version 2".to_owned(),

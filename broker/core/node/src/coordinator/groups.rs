@@ -8,10 +8,14 @@ mod transactional;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use arc_swap::ArcSwap;
 use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_groups::meters::Meters;
 use ottla_groups::{Action, Record, Reply, Request, Settings, Shard};
+use ottla_metadata::Image;
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Instant, PartitionIndex, TopicName, Uuid};
+use ottla_vocabulary::{Instant, MemberId, PartitionIndex, TopicName, Uuid};
 use ottla_waiting::{BoxFuture, Disks, all};
 use ottla_wire::ErrorCode;
 
@@ -27,18 +31,33 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 type GroupShard = Shard<To<Reply>>;
 
+/// The parts of the node that its group coordinators share.
+#[derive(Debug)]
+pub(crate) struct Shared {
+    pub(crate) settings: Settings,
+    pub(crate) config: Arc<ArcSwap<BrokerConfig>>,
+    pub(crate) image: Arc<ArcSwap<Image>>,
+    pub(crate) meters: Arc<Meters>,
+}
+
 /// The coordinators of this node, by partition of `__consumer_offsets`.
 #[derive(Debug)]
 pub struct Coordinators<F: Files> {
     host: Host<F, GroupShard>,
     entropy: Arc<Entropy>,
+    meters: Arc<Meters>,
 }
 
 impl<F: Files> Coordinators<F> {
     /// A node that coordinates nothing yet. `load_bytes` is `offsets.load.buffer.size`.
-    pub(crate) fn new(settings: Settings, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> Coordinators<F> {
-        let limits = Limits { load_bytes, commit_timeout: settings.commit_timeout };
-        Coordinators { host: Host::new(settings, limits, disks), entropy }
+    pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> Coordinators<F> {
+        let limits = Limits { load_bytes, commit_timeout: shared.settings.commit_timeout };
+        Coordinators { meters: Arc::clone(&shared.meters), host: Host::new(shared, limits, disks), entropy }
+    }
+
+    /// Returns the metrics of the groups that are coordinated here.
+    pub fn meters(&self) -> &Meters {
+        &self.meters
     }
 
     /// Coordinates the groups of a partition that this node leads.
@@ -62,8 +81,12 @@ impl<F: Files> Coordinators<F> {
     /// Kafka's code, when the partition has no coordinator here, its groups are still being read, or the reply is not
     /// committed in time.
     pub async fn ask(&self, partition: Option<PartitionIndex>, mut request: Request) -> Result<Reply, ErrorCode> {
-        if let Request::Join(join) = &mut request {
-            join.unique = hyphenated(self.entropy.uuid());
+        match &mut request {
+            Request::Join(join) => join.unique = hyphenated(self.entropy.uuid()),
+            Request::ConsumerHeartbeat(heartbeat) if heartbeat.member.as_str().is_empty() => {
+                heartbeat.member = MemberId::new(&self.entropy.uuid().to_string());
+            }
+            _ => {}
         }
         let coordinator = partition.and_then(|index| self.host.at(index)).ok_or(ErrorCode::NotCoordinator)?;
         coordinator.ask(request).await
@@ -93,7 +116,7 @@ impl<F: Files> Coordinator<F, GroupShard> {
     /// Asks the shard; ends when the reply is committed.
     async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
         self.submit(|shard, journal, to| {
-            shard.set_record_bytes_max(journal.batch_bytes_max());
+            observe(shard, journal);
             let actions = shard.on_request(journal.now, request, to);
             carry_out(shard, journal, actions);
         })
@@ -102,10 +125,12 @@ impl<F: Files> Coordinator<F, GroupShard> {
 }
 
 impl<F: Files> Hosted<F> for GroupShard {
-    type Context = Settings;
+    type Context = Shared;
 
-    fn empty(settings: &Settings) -> GroupShard {
-        Shard::new(settings.clone())
+    fn empty(shared: &Shared) -> GroupShard {
+        let mut shard = Shard::new(shared.settings.clone());
+        shard.report_to(Arc::clone(&shared.meters));
+        shard
     }
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {
@@ -125,6 +150,7 @@ impl<F: Files> Hosted<F> for GroupShard {
     }
 
     fn start(&mut self, journal: &Journal<'_, F, Self>) {
+        observe(self, journal);
         self.on_loaded(journal.now);
     }
 
@@ -133,6 +159,7 @@ impl<F: Files> Hosted<F> for GroupShard {
     }
 
     fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+        observe(self, journal);
         let actions = self.on_time(journal.now);
         carry_out(self, journal, actions);
     }
@@ -141,6 +168,13 @@ impl<F: Files> Hosted<F> for GroupShard {
         let actions = self.on_topics_deleted(topics);
         carry_out(self, journal, actions);
     }
+}
+
+/// Shows the shard the current metadata and configuration.
+fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>) {
+    let shared = &journal.coordinator.context;
+    shard.observe(&shared.image.load(), &shared.config.load().consumer_groups);
+    shard.set_record_bytes_max(journal.batch_bytes_max());
 }
 
 /// Does what the shard asks for, and what comes of that, in order.

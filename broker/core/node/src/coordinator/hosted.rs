@@ -66,7 +66,7 @@ pub(crate) struct Coordinator<F: Files, S: Hosted<F>> {
     /// Since when this node has led the partition without a break.
     pub(crate) led_since: LeaderEpoch,
     pub(crate) disks: Disks,
-    context: Arc<S::Context>,
+    pub(crate) context: Arc<S::Context>,
     limits: Limits,
     slot: Lock<Slot<S>>,
     knowledge: Watched<Knowledge>,

@@ -224,6 +224,24 @@ pub(super) fn describe_groups(world: &mut World) -> String {
     codes_of!(world, request, DescribeGroupsResponse, 5)
 }
 
+pub(super) fn consumer_heartbeat(world: &mut World) -> String {
+    let request = ConsumerGroupHeartbeatRequest {
+        group_id: "modern".into(),
+        member_id: "m".into(),
+        rebalance_timeout_ms: 60_000,
+        subscribed_topic_names: Some(vec!["flights".into()].into()),
+        subscribed_topic_regex: Some("fl.*".into()),
+        topic_partitions: Some(Vec::new().into()),
+        ..Default::default()
+    };
+    codes_of!(world, request, ConsumerGroupHeartbeatResponse, 1)
+}
+
+pub(super) fn consumer_describe(world: &mut World) -> String {
+    let request = ConsumerGroupDescribeRequest { group_ids: vec!["modern".into()].into(), ..Default::default() };
+    codes_of!(world, request, ConsumerGroupDescribeResponse, 1)
+}
+
 pub(super) fn list_groups(world: &mut World) -> String {
     let bytes = answer(world, &ListGroupsRequest::default(), 4);
     let response = read::<ListGroupsResponse<'_>>(&bytes, 4);

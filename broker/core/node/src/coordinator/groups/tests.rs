@@ -58,8 +58,9 @@ impl World {
         let directory = Arc::new(Directory::new(0, FoundDirectory { path, keeps_partitions: true, opened }));
         let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers));
         partition.open(log);
-        let coordinators =
-            Arc::new(Coordinators::new(Settings::default(), LOAD_BYTES, disks.clone(), Arc::new(Entropy::new(1))));
+        let (config, image) = (Arc::new(ArcSwap::from_pointee(config)), Arc::default());
+        let shared = Shared { settings: Settings::default(), config, image, meters: Arc::default() };
+        let coordinators = Arc::new(Coordinators::new(shared, LOAD_BYTES, disks.clone(), Arc::new(Entropy::new(1))));
         World { runtime, disks, partition, coordinators }
     }
 

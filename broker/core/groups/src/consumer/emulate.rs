@@ -1,0 +1,199 @@
+//! Members that speak the classic protocol in a consumer group, during a rolling upgrade of an application.
+//!
+//! A join reports the member's partitions and reconciles it, a sync fetches its assignment, and a heartbeat tells it when to join again.
+//! Its generation is its member epoch. No classic member is the leader, and no request waits for other members.
+
+use std::collections::BTreeSet;
+
+use ottla_vocabulary::{Duration, GroupId, MemberId, Now};
+use ottla_wire::ErrorCode;
+
+use super::PROTOCOL_TYPE;
+use super::change::{ClassicProfile, MemberState, Profile};
+use super::deadlines::Step;
+use super::draft::Draft;
+use super::group::{ConsumerGroup, State};
+use super::request::Refusal;
+use crate::group::{choose_protocol, common_protocols};
+use crate::request::{Identity, Join, Joined, Leaving, Reply, Sync, Synced};
+use crate::settings::MigrationPolicy;
+use crate::shard::Shard;
+
+impl<To> Shard<To> {
+    pub(crate) fn emulate_join(&mut self, now: Now, join: &Join, to: To) {
+        let failed = |reply: &Reply, code| match reply {
+            Reply::Join(joined) => Reply::Join(Joined::refused(joined.member.clone(), code)),
+            other => other.clone(),
+        };
+        match self.draft(now, &join.group, |draft| draft.classic_join(join).map(Reply::Join)) {
+            Ok(drafted) => self.conclude(now, drafted, to, failed),
+            Err(refusal) => self.out(now).reply(to, Reply::Join(Joined::refused(join.member.clone(), refusal.code))),
+        }
+    }
+
+    pub(crate) fn emulate_sync(&mut self, now: Now, sync: &Sync, to: To) {
+        let refused = |code| Reply::Sync(Synced::refused(code));
+        match self.draft(now, &sync.who.group, |draft| draft.classic_sync(sync).map(Reply::Sync)) {
+            Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Sync(Synced::refused(code))),
+            Err(refusal) => self.out(now).reply(to, refused(refusal.code)),
+        }
+    }
+
+    pub(crate) fn emulate_heartbeat(&mut self, now: Now, who: &Identity, to: To) {
+        match self.draft(now, &who.group, |draft| draft.classic_heartbeat(who).map(Reply::Heartbeat)) {
+            Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Heartbeat(code)),
+            Err(refusal) => self.out(now).reply(to, Reply::Heartbeat(refusal.code)),
+        }
+    }
+
+    /// Handles LeaveGroup, with which administrators also remove members of the consumer protocol.
+    pub(crate) fn emulate_leave(&mut self, now: Now, group: &GroupId, members: Vec<Leaving>, to: To) {
+        match self.draft(now, group, |draft| Ok(Reply::Leave(Ok(draft.classic_leave(members))))) {
+            Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Leave(Err(code))),
+            Err(refusal) => self.out(now).reply(to, Reply::Leave(Err(refusal.code))),
+        }
+    }
+}
+
+impl Draft<'_> {
+    fn classic_join(&mut self, join: &Join) -> Result<Joined, Refusal> {
+        if self.settings.consumer.migration_policy == MigrationPolicy::Disabled {
+            return Err(ErrorCode::InconsistentGroupProtocol.into());
+        }
+        let is_new = join.member.as_str().is_empty();
+        let id = if is_new { MemberId::new(&join.unique) } else { join.member.clone() };
+        self.check_room(&id, join.instance.as_deref())?;
+        let preferred = join.protocols.first().filter(|_| self.group().supports(join));
+        let preferred = preferred.ok_or(ErrorCode::InconsistentGroupProtocol)?;
+        if is_new && join.asks_for_id_first {
+            return Ok(Joined::refused(id, ErrorCode::MemberIdRequired));
+        }
+        let subscription = self.cluster.read_subscription(&preferred.metadata);
+        let subscription = subscription.ok_or(ErrorCode::InconsistentGroupProtocol)?;
+        let has_replaced_consumer = self.admit_classic(&id, join.instance.as_deref(), is_new)?;
+
+        let millis = |timeout: Duration| i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
+        let old = self.group().member(&id);
+        let profile = Profile {
+            instance: join.instance.clone().or_else(|| old?.instance.clone()),
+            rack: subscription.rack.or_else(|| old?.rack.clone()),
+            client_id: join.client_id.clone(),
+            client_host: join.client_host.clone(),
+            topics: subscription.topics,
+            pattern: String::new(),
+            rebalance_timeout_ms: millis(join.rebalance_timeout),
+            assignor: old.and_then(|old| old.assignor.clone()),
+            classic: Some(ClassicProfile {
+                session_timeout_ms: millis(join.session_timeout),
+                protocols: join.protocols.clone(),
+            }),
+        };
+        let updated = self.update_member(&id, profile);
+        let owned = Some(&subscription.owned);
+        if has_replaced_consumer && self.may_downgrade() {
+            self.reconcile(&id, owned, updated.has_new_subscription)?;
+            let (generation, protocol) = (self.group().epoch().epoch, choose_protocol(self.group().classic_offers()));
+            if self.downgrade(updated.needs_target || self.group().state() != State::Stable) {
+                return Ok(joined(id, generation, protocol));
+            }
+        }
+        self.update_epoch(updated.needs_target);
+        self.update_target();
+        self.reconcile(&id, owned, updated.has_new_subscription)?;
+        self.finish.heard = Some((id.clone(), Step::Begun));
+        let generation = self.group().current(&id).epoch;
+        Ok(joined(id, generation, Some(preferred.name.clone())))
+    }
+
+    /// Checks the identity of a classic member that joins. Returns whether it has replaced a member of the consumer protocol.
+    fn admit_classic(&mut self, id: &MemberId, instance: Option<&str>, is_new: bool) -> Result<bool, Refusal> {
+        let Some(instance) = instance else { return Ok(false) };
+        if !is_new {
+            return self.group().check_member(self.id.as_str(), id, Some(instance)).map(|()| false);
+        }
+        let Some(old) = self.group().static_member(instance).cloned() else { return Ok(false) };
+        let was_classic = self.group().is_classic(&old);
+        self.replace_member(&old, id);
+        Ok(!was_classic)
+    }
+
+    fn classic_sync(&mut self, sync: &Sync) -> Result<Synced, Refusal> {
+        let (group, id) = (self.group(), &sync.who.member);
+        let preferred = group.check_classic(&sync.who)?.protocols.first().ok_or(ErrorCode::UnknownMemberId)?;
+        let differs = |sent: &Option<String>, known: &str| sent.as_ref().is_some_and(|sent| sent != known);
+        if differs(&sync.protocol_type, PROTOCOL_TYPE) || differs(&sync.protocol_name, &preferred.name) {
+            return Err(ErrorCode::InconsistentGroupProtocol.into());
+        }
+        let current = group.current(id);
+        // A member that must revoke partitions learns that from its assignment, and joins again afterwards.
+        if current.epoch < group.target_epoch().epoch && current.state != MemberState::Unrevoked {
+            self.finish.heard = Some((id.clone(), Step::Owed));
+            return Ok(Synced::refused(ErrorCode::RebalanceInProgress));
+        }
+        let assignment = self.cluster.write_assignment(current.assigned.keys().copied(), &preferred.metadata);
+        self.finish.heard = Some((id.clone(), Step::Done));
+        let (protocol_type, protocol_name) = (sync.protocol_type.clone(), sync.protocol_name.clone());
+        Ok(Synced { error: ErrorCode::None, protocol_type, protocol_name, assignment })
+    }
+
+    fn classic_heartbeat(&mut self, who: &Identity) -> Result<ErrorCode, Refusal> {
+        self.group().check_classic(who)?;
+        // If only classic members are left, no other request would compute the next target.
+        self.update_epoch(false);
+        self.update_target();
+        let (group, id) = (self.group(), &who.member);
+        let current = group.current(id);
+        let is_released = |partition| current.assigned.contains_key(partition) || !group.is_held(partition);
+        let must_join = match current.state {
+            _ if current.epoch < group.target_epoch().epoch => true,
+            MemberState::Stable => false,
+            MemberState::Unreleased => group.target(id).iter().all(is_released),
+            MemberState::Unrevoked | MemberState::Unknown => true,
+        };
+        self.finish.heard = Some((id.clone(), if must_join { Step::Owed } else { Step::Unchanged }));
+        Ok(if must_join { ErrorCode::RebalanceInProgress } else { ErrorCode::None })
+    }
+
+    fn classic_leave(&mut self, members: Vec<Leaving>) -> Vec<(Leaving, ErrorCode)> {
+        let (group, mut leavers) = (self.group(), BTreeSet::new());
+        let answers = members.into_iter().map(|leaving| {
+            let instance = leaving.instance.as_deref();
+            // An administrator names a static member by its instance id alone.
+            let named =
+                instance.filter(|_| leaving.member.as_str().is_empty()).and_then(|one| group.static_member(one));
+            let id = named.unwrap_or(&leaving.member);
+            let checked = group.check_member(self.id.as_str(), id, instance).map(|()| leavers.insert(id.clone()));
+            (leaving, checked.err().map_or(ErrorCode::None, |refusal| refusal.code))
+        });
+        let answers = answers.collect();
+        if !leavers.is_empty() {
+            self.remove_members(&Vec::from_iter(leavers));
+        }
+        answers
+    }
+}
+
+impl ConsumerGroup {
+    /// Checks that a request comes from a classic member in its current generation.
+    fn check_classic(&self, who: &Identity) -> Result<&ClassicProfile, Refusal> {
+        self.check_member(who.group.as_str(), &who.member, who.instance.as_deref())?;
+        let classic = self.member(&who.member).and_then(|profile| profile.classic.as_ref());
+        let classic = classic.ok_or(ErrorCode::UnknownMemberId)?;
+        if self.current(&who.member).epoch == who.generation {
+            Ok(classic)
+        } else {
+            Err(ErrorCode::IllegalGeneration.into())
+        }
+    }
+
+    /// Returns whether all classic members would have a protocol in common, which a downgrade needs.
+    fn supports(&self, join: &Join) -> bool {
+        let offers = self.classic_offers().chain([join.protocols.as_slice()]);
+        join.protocol_type == PROTOCOL_TYPE && !common_protocols(offers).is_empty()
+    }
+}
+
+fn joined(member: MemberId, generation: i32, protocol_name: Option<String>) -> Joined {
+    let protocol_type = Some(PROTOCOL_TYPE.to_owned());
+    Joined { generation, protocol_type, protocol_name, ..Joined::refused(member, ErrorCode::None) }
+}

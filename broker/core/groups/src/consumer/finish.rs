@@ -1,0 +1,101 @@
+//! The end of a request to a consumer group: its records are appended and replayed, and then the coordinator updates its own notes.
+
+use ottla_vocabulary::{GroupId, MemberId, Now, Offset};
+use ottla_wire::ErrorCode;
+
+use super::change::Change;
+use super::deadlines::Step;
+use super::draft::Drafted;
+use crate::record::Record;
+use crate::request::Reply;
+use crate::shard::{Purpose, Shard};
+
+/// The follow-up work of a request. None of it is done if the records cannot be appended.
+#[derive(Debug)]
+pub(crate) struct Finish {
+    pub(super) group: GroupId,
+    /// The member whose session starts again.
+    pub(super) heard: Option<(MemberId, Step)>,
+    /// The end of the metadata image with which the hash of the topics was compared.
+    pub(super) hashed_with: Option<Offset>,
+    /// The regular expression that was resolved, and the end of the metadata image that was used.
+    pub(super) resolved: Option<(String, Offset)>,
+    pub(super) migration: Option<Migration>,
+}
+
+/// A change of the group's type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Migration {
+    Upgrade,
+    Downgrade,
+}
+
+impl Finish {
+    pub(super) fn new(group: GroupId) -> Finish {
+        Finish { group, heard: None, hashed_with: None, resolved: None, migration: None }
+    }
+}
+
+impl<To> Shard<To> {
+    /// Appends the records of a draft, if it has any, and replies. `failed` makes the reply in case the log refuses them.
+    pub(super) fn conclude(
+        &mut self,
+        now: Now,
+        drafted: Drafted<Reply>,
+        to: To,
+        failed: fn(&Reply, ErrorCode) -> Reply,
+    ) {
+        let Drafted { value: reply, records, finish } = drafted;
+        if records.is_empty() {
+            self.finish(now, finish, &[]);
+            self.out(now).reply(to, reply);
+        } else {
+            let then = Box::new(Purpose::Answer { to, reply, failed });
+            self.out(now).append(records, Purpose::Consumer { finish: Box::new(finish), then });
+        }
+    }
+
+    /// Runs before the records are replayed: the members that wait in an upgraded classic group must join again.
+    pub(crate) fn before_replay(&mut self, now: Now, finish: &Finish) {
+        if finish.migration == Some(Migration::Upgrade) {
+            self.with_group(now, &finish.group, |group, out| {
+                group.members.values_mut().for_each(|member| member.refuse(ErrorCode::RebalanceInProgress, out));
+            });
+        }
+    }
+
+    /// Runs after the records were replayed.
+    pub(crate) fn finish(&mut self, now: Now, finish: Finish, records: &[Record]) {
+        let Finish { group: id, heard, hashed_with, resolved, migration } = finish;
+        match migration {
+            Some(Migration::Upgrade) => self.start_sessions(now, &id),
+            Some(Migration::Downgrade) => self.with_group(now, &id, |group, out| group.resume(out)),
+            None => {}
+        }
+        if let Some((member, step)) = heard {
+            self.hear_member(now, &id, &member, step);
+        }
+        let Some(group) = self.consumers.get_mut(&id) else { return };
+        if !records.is_empty() {
+            group.notes.changed_at = Some(now.instant);
+        }
+        group.notes.hashed_with = hashed_with.or(group.notes.hashed_with);
+        if let Some((pattern, image_end)) = resolved {
+            group.notes.resolved.insert(pattern, (now.instant, image_end));
+        }
+    }
+
+    /// Replays a record of a consumer group.
+    pub(crate) fn replay_consumer(&mut self, id: &GroupId, change: &Change) {
+        let group = self.consumers.entry(id.clone()).or_default();
+        group.apply(change.clone());
+        match change {
+            Change::Member(member, None) => group.notes.forget_member(member, &mut self.timers),
+            Change::Pattern(pattern, None) => drop(group.notes.resolved.remove(pattern)),
+            _ => {}
+        }
+        if group.is_blank() {
+            self.consumers.remove(id);
+        }
+    }
+}

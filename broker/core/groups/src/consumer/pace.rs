@@ -1,0 +1,37 @@
+//! The heartbeat interval that a member is told: short after a change of the group, and the configured one when the group is quiet.
+//!
+//! A member learns of a change only by its next heartbeat, and a partition that moves needs one heartbeat of each owner. Kafka always
+//! tells the configured interval, so a rebalance there takes one or two of them. See decision 0044.
+
+use ottla_vocabulary::{Duration, MemberId};
+
+use super::draft::Draft;
+
+/// The shortest interval. librdkafka also uses the interval as the timeout of its next heartbeat, so it must be well above the time
+/// that a write to `__consumer_offsets` takes.
+const INTERVAL_MIN: Duration = Duration::from_millis(250);
+
+/// Raises the shortest interval in large groups, so that a rebalance causes at most 1,000 heartbeats per second.
+const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(1);
+
+impl Draft<'_> {
+    /// Returns half the time since the group last changed, within bounds. That costs each member about seven more heartbeats per change.
+    pub(super) fn heartbeat_interval(&self, id: &MemberId) -> Duration {
+        let group = self.group();
+        let quiet_for = match group.notes.changed_at {
+            _ if self.has_changes() => Duration::ZERO,
+            Some(changed_at) => self.now.instant.since(changed_at),
+            // The former coordinator may have left a rebalance unfinished. Its first step here counts as a change.
+            None => Duration::MAX,
+        };
+        let wanted = match group.needs_target() {
+            // Nothing can happen to this member before the next target is computed.
+            true if group.is_reconciled(id) => self.wait_for_next_target(),
+            true => self.wait_for_next_target().min(quiet_for / 2),
+            false => quiet_for / 2,
+        };
+        let members = u32::try_from(group.members().len()).unwrap_or(u32::MAX);
+        let shortest = INTERVAL_MIN.max(INTERVAL_PER_MEMBER.saturating_mul(members));
+        wanted.max(shortest).min(self.timing.heartbeat_interval)
+    }
+}
