@@ -83,8 +83,12 @@ impl<'a> Context<'a> {
         self.peer.listener.is_between_nodes(self.view.config)
     }
 
-    /// Returns the quota of a kind that applies to the client, if one does.
+    /// Returns the quota of a kind that applies to the client, if one does. A controller's listener is for nodes, so there
+    /// only forwarded requests have quotas: muting a broker's connection would delay everything else that it asks.
     pub(crate) fn quota(&self, kind: Kind) -> Option<Quota<'a>> {
+        if self.is_at_controller() && !self.peer.is_forwarded {
+            return None;
+        }
         self.view.usage.quota(self.view.image, kind, self.peer.principal.name(), self.client_id.unwrap_or_default())
     }
 

@@ -213,7 +213,11 @@ fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, WireE
         token => Proof::AccessToken(Arc::new(Secret::new(String::from_utf8_lossy(token)))),
     };
     let principal = Principal::new(&principal.r#type, &principal.name);
-    Ok(Peer { proof, ..Peer::new(principal, SocketAddr::new(address, 0), Arc::clone(&broker.listener)) })
+    Ok(Peer {
+        proof,
+        is_forwarded: true,
+        ..Peer::new(principal, SocketAddr::new(address, 0), Arc::clone(&broker.listener))
+    })
 }
 
 #[cfg(test)]

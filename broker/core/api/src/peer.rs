@@ -25,6 +25,8 @@ pub struct Peer {
     pub proof: Proof,
     /// The node ids that its certificate names.
     pub node_ids: Arc<[NodeId]>,
+    /// Whether its request came in an envelope, by way of a broker.
+    pub is_forwarded: bool,
     /// The name and the version of its software, from its first ApiVersions request. The copies of a peer share them.
     pub software: Arc<OnceLock<[String; 2]>>,
 }
@@ -38,6 +40,7 @@ impl Peer {
             listener,
             proof: Proof::Principal,
             node_ids: Arc::default(),
+            is_forwarded: false,
             software: Arc::default(),
         }
     }

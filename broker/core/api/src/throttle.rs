@@ -20,7 +20,7 @@ use crate::apis::Apis;
 use crate::context::Context;
 use crate::request::Body;
 use crate::response::Head;
-use crate::{envelope, fetch, produce};
+use crate::{fetch, produce};
 
 impl<F: Files> Apis<F> {
     /// Handles a request while some quota is set.
@@ -63,14 +63,13 @@ impl<F: Files> Apis<F> {
     }
 }
 
-/// Returns whether a request is free of the request quota: a produce without acknowledgement, as in Kafka, and whatever nodes ask
-/// each other. A default quota must not be able to stop replication or the quorum.
+/// Returns whether a request is free of the request quota: a produce without acknowledgement, as in Kafka, and whatever brokers ask
+/// each other. A default quota must not be able to stop replication.
 fn is_exempt(context: &Context<'_>, body: &Body<'_>) -> bool {
     match context.head.api {
-        api if context.is_at_controller() => !envelope::is_forwarded(api),
         ApiKey::Produce => produce::expects_no_answer(body.frame),
         _ if !context.is_between_nodes() => false,
-        ApiKey::WriteTxnMarkers => true,
+        ApiKey::ApiVersions | ApiKey::WriteTxnMarkers => true,
         // From this version on only brokers send it.
         ApiKey::AddPartitionsToTxn => 4 <= context.version(),
         ApiKey::Fetch => FetchRequest::read(&mut Reader::new(&body.frame[body.begin()..]), context.version())

@@ -241,6 +241,12 @@ fn mutations_in_debt_are_refused_to_new_clients_and_delay_old_ones() {
         assert_eq!((result.error_code, world.mute_ms), (code.code(), throttle_ms));
     }
 
+    // Brokers create the coordinators' topics by the controller's listener, as the same user.
+    let client = world.peer.clone();
+    world.peer.listener = Arc::new(Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller });
+    assert_eq!(create(&mut world, &["internal"], 7), (vec![done], HELD_MS as i32));
+    world.peer = client;
+
     let topics = vec![MetadataRequestTopic { name: Some("automatic".into()), ..Default::default() }];
     let metadata =
         MetadataRequest { topics: Some(topics.into()), allow_auto_topic_creation: true, ..Default::default() };
