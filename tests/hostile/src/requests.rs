@@ -90,7 +90,10 @@ impl Requests {
             _ if random.chance(15) => {}
             (Type::Records, _) => *value = Value::Bytes(batch()),
             (_, Value::Uuid(id)) => *id = self.topic_id,
-            (_, Value::Text(_)) if field.is_null_by_default() => *value = Value::Null,
+            // An array may be null, but not its elements.
+            (_, Value::Text(_)) if field.is_null_by_default() && matches!(field.ty, Type::String) => {
+                *value = Value::Null;
+            }
             (_, Value::Text(text)) if field.name == "MemberId" => text.clear(),
             (_, Value::Text(text)) if field.entity.is_some() => TARGET.clone_into(text),
             (_, Value::Text(text)) => *text = choose(&[TARGET, "1", "*", "User:a", "retention.ms"], random).to_string(),
