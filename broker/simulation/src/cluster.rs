@@ -7,6 +7,7 @@
 
 mod agreement;
 mod committed;
+pub mod consumers;
 mod copy;
 pub mod groups;
 mod mail;
@@ -14,16 +15,16 @@ mod member;
 pub mod mutant;
 pub mod records;
 pub mod scenario;
+mod sent;
 pub mod trouble;
 mod votes;
 
 use std::sync::Arc;
 
-use ottla_api::{Answer, Listener, ListenerRole, Peer};
+use ottla_api::ListenerRole;
 use ottla_metadata::Image;
 use ottla_node::Node;
-use ottla_vocabulary::{Duration, Instant, Now, Principal, Timestamp};
-use ottla_waiting::Runtime;
+use ottla_vocabulary::{Duration, Instant, Now, Timestamp};
 use ottla_wire::{
     AddRaftVoterRequest, AddRaftVoterResponse, ApiKey, Message, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
 };
@@ -36,6 +37,7 @@ use self::mail::Mail;
 pub use self::member::DIRECTORIES;
 use self::member::Member;
 use self::mutant::Mutant;
+use self::sent::Sent;
 use crate::asking;
 use crate::disk::{Refusal, SimulatedDisk};
 use crate::model::Kept;
@@ -397,21 +399,12 @@ impl Cluster {
         {
             self.agreement.on_voter_change();
         }
-        let frame = asking::frame(request, version, CORRELATION);
-        let listener = match ApiKey::from_key(Request::KEY).is_some_and(|api| api.facts().on_broker) {
-            true => Listener { name: "PLAINTEXT".to_owned(), role: ListenerRole::Broker },
-            false => Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller },
-        };
-        let peer = Peer::new(Principal::anonymous(), ([127, 0, 0, 1], 40_000).into(), Arc::new(listener));
-        let Some(apis) = self.members[place].apis.clone().filter(|_| self.serves(place)) else { return Ok(None) };
-        let runtime = &self.members[place].runtime;
-        let answer = runtime.start(apis.handle(Runtime::now(runtime), &peer, &frame).get());
+        let Some(sent) = self.send(place, request, version) else { return Ok(None) };
         let end = self.now.instant + Duration::from_millis(millis_max);
         while self.now.instant < end {
             self.step(end)?;
-            if let Some(answer) = answer.take() {
-                let Answer::Reply(reply) = answer else { return Ok(None) };
-                return asking::whole(&reply);
+            if let Some(response) = sent.answered()? {
+                return Ok(response);
             }
         }
         Ok(None)

@@ -39,7 +39,7 @@ impl Commits {
     }
 
     /// Returns whether a broker knows of the latest leaders of the partitions with groups.
-    fn knows_latest(cluster: &Cluster, broker: usize) -> bool {
+    pub(super) fn knows_latest(cluster: &Cluster, broker: usize) -> bool {
         let (Some(node), Some(newest)) = (cluster.node(broker), cluster.newest_image()) else { return false };
         let Some(topic) = newest.topics.by_text(OFFSETS) else { return false };
         topic.partitions.iter().all(|(index, partition)| {

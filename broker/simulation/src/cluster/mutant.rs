@@ -33,6 +33,10 @@ pub enum Mutant {
     UncleanStopsForgiven,
     /// A new leader tells consumers an end that is before what they have read (what KIP-207 mended).
     StaleEndsTold,
+    /// A coordinator accepts the commits of a member whatever their generation or epoch.
+    StaleCommitsAccepted,
+    /// A coordinator hands out a partition before its former owner has revoked it.
+    RevocationsNotAwaited,
     /// Voters answer before their vote is on disk.
     VotesUnsynced,
     /// Voters vote for whoever asks first, whatever is missing in its log.
@@ -43,7 +47,7 @@ pub enum Mutant {
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Mutant; 10] = [
+    pub const ALL: [Mutant; 12] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -51,6 +55,8 @@ impl Mutant {
         Mutant::BrokerEpochsIgnored,
         Mutant::UncleanStopsForgiven,
         Mutant::StaleEndsTold,
+        Mutant::StaleCommitsAccepted,
+        Mutant::RevocationsNotAwaited,
         Mutant::VotesUnsynced,
         Mutant::LogsNotCompared,
         Mutant::MetadataUnsynced,
@@ -66,6 +72,8 @@ impl Mutant {
             Mutant::BrokerEpochsIgnored => "broker-epochs-ignored",
             Mutant::UncleanStopsForgiven => "unclean-stops-forgiven",
             Mutant::StaleEndsTold => "stale-ends-told",
+            Mutant::StaleCommitsAccepted => "stale-commits-accepted",
+            Mutant::RevocationsNotAwaited => "revocations-not-awaited",
             Mutant::VotesUnsynced => "votes-unsynced",
             Mutant::LogsNotCompared => "logs-not-compared",
             Mutant::MetadataUnsynced => "metadata-unsynced",

@@ -11,6 +11,7 @@ use ottla_vocabulary::Duration;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
+use super::consumers::{Consumers, GroupTally};
 use super::groups::Commits;
 use super::member::DIRECTORIES;
 use super::mutant::Mutant;
@@ -25,6 +26,10 @@ use crate::random::Random;
 /// elections may fail.
 const SERVED_WITHIN_MS: u64 = 120_000;
 
+/// Every so many seeds have a group of consumers, and fewer steps, because each step gives the group time.
+const CONSUMERS_EVERY: u64 = 5;
+const CONSUMERS_STEPS: u32 = 80;
+
 /// Counters of a run. They show that it tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
@@ -36,6 +41,8 @@ pub struct Tally {
     pub committed: u64,
     /// Moves of partitions to other brokers that were acknowledged.
     pub reassigned: u64,
+    /// What the group of consumers did.
+    pub group: GroupTally,
     /// Requests that nobody answered in time.
     pub unanswered: u64,
     /// Processes that ended.
@@ -73,10 +80,21 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
     }
     run.cluster.start_all();
     run.begin()?;
+    let mut consumers = None;
+    if run.commits.is_some() && seed % CONSUMERS_EVERY == 2 {
+        let (brokers, random) = (run.brokers(), run.random.fork());
+        consumers = Some(Consumers::begin(&mut run.cluster, brokers, random)?);
+        run.scenario.steps = CONSUMERS_STEPS;
+    }
     for step in 0..run.scenario.steps {
         run.step(step)?;
+        consumers.iter_mut().try_for_each(|consumers| consumers.step(&mut run.cluster))?;
     }
     run.heal()?;
+    if let Some(mut consumers) = consumers {
+        consumers.settle(&mut run.cluster)?;
+        run.tally.group = consumers.tally;
+    }
     run.tally.leaders = run.cluster.leaders() as u64;
     run.tally.millis = run.cluster.now().instant.as_millis();
     run.tally.trace = run.cluster.trace();

@@ -67,3 +67,11 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
 fn a_seed_does_the_same_twice() {
     assert_eq!(run(3, None).unwrap(), run(3, None).unwrap());
 }
+
+/// The laws of groups prove little unless partitions change hands, within and between the protocols.
+#[test]
+fn the_members_of_a_group_do_something() {
+    let group = run(7, None).unwrap().group;
+    let counts = [group.taken_by_classic, group.taken_by_consumer, group.migrated, group.stale_refused];
+    assert!(counts.iter().all(|count| 0 < *count), "{group:?}");
+}
