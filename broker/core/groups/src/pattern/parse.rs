@@ -71,6 +71,8 @@ impl<'t> Parser<'t> {
     fn sequence(&mut self, depth: usize) -> Result<Vec<Nested>, PatternError> {
         let (mut items, mut follows_repetition) = (Vec::<Nested>::new(), false);
         while !self.rest.is_empty() && !self.rest.starts_with(['|', ')']) {
+            // RE2/J does not let a literal brace be repeated either.
+            let is_brace = self.rest.starts_with('{');
             let repetition = self.repetition()?;
             if let Some((min, max)) = repetition {
                 if follows_repetition {
@@ -89,7 +91,7 @@ impl<'t> Parser<'t> {
             } else {
                 items.push((self.atom()?, 0));
             }
-            follows_repetition = repetition.is_some();
+            follows_repetition = repetition.is_some() || is_brace;
         }
         Ok(items)
     }

@@ -4,6 +4,11 @@ use super::*;
 
 const NAMES: [&str; 8] = ["a", "aa", "ab", "A", "a.b", "a-b", "b_1", "k"];
 
+const PIECES: [&str; 24] = [
+    "a", "é", "0", "7", "(", "(?", "P<", ")", "[", "[:", "]", "{", "}", ",", "-", "^", "*", "|", "\\", r"\x", r"\p",
+    r"\Q", r"\d", "i",
+];
+
 fn check(text: &str) -> String {
     match Pattern::compile(text).and_then(|pattern| pattern.select(NAMES.into_iter())) {
         Ok(names) => names.join(" "),
@@ -39,6 +44,7 @@ fn expressions_mean_what_they_mean_in_re2j() {
         ("*", "error: missing argument to repetition operator"),
         ("a**", "error: invalid nested repetition operator"),
         ("a++", "error: invalid nested repetition operator"),
+        ("{+", "error: invalid nested repetition operator"),
         ("a{1001}", "error: invalid repeat count"),
         ("(?=a)", "error: invalid or unsupported Perl syntax"),
         ("(?x)a", "error: invalid or unsupported Perl syntax"),
@@ -75,4 +81,11 @@ fn the_work_of_a_search_is_bounded() {
     let expected: Vec<&str> = names.iter().map(String::as_str).filter(|name| name.as_bytes()[33] == b'1').collect();
     assert_eq!(select(".*1.{30}"), Ok(expected));
     assert_eq!(select(".*1.{30}(x{1000}){20}"), Err(PatternError::TooExpensive));
+}
+
+proptest::proptest! {
+    #[test]
+    fn no_text_makes_the_parser_panic(text in proptest::collection::vec(proptest::sample::select(&PIECES[..]), 0..8)) {
+        check(&text.concat());
+    }
 }
