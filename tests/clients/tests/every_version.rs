@@ -95,6 +95,7 @@ responses! {
     OfAddPartitionsToTxn: AddPartitionsToTxnResponse, OfAddOffsetsToTxn: AddOffsetsToTxnResponse, OfEndTxn: EndTxnResponse,
     OfWriteTxnMarkers: WriteTxnMarkersResponse, OfTxnOffsetCommit: TxnOffsetCommitResponse,
     OfDescribeTransactions: DescribeTransactionsResponse, OfListTransactions: ListTransactionsResponse,
+    OfConsumerGroupHeartbeat: ConsumerGroupHeartbeatResponse, OfConsumerGroupDescribe: ConsumerGroupDescribeResponse,
     OfApiVersions: ApiVersionsResponse, OfAddRaftVoter: AddRaftVoterResponse, OfRemoveRaftVoter: RemoveRaftVoterResponse,
 }
 
@@ -322,6 +323,7 @@ fn every_advertised_version_is_answered() {
     peer.every::<_, OfListGroups>(|_| ListGroupsRequest::default());
     peer.every::<_, OfInitProducerId>(|_| InitProducerIdRequest { transactional_id: None, ..Default::default() });
     transactions(&mut peer);
+    consumer_groups(&mut peer);
     peer.every::<_, OfDescribeQuorum>(|_| {
         let partition = describe_quorum_request::PartitionData { partition_index: 0 };
         let topic_name = "__cluster_metadata".into();
@@ -400,6 +402,20 @@ fn every_advertised_version_is_answered() {
         let errors: Vec<&str> = log.lines().filter(|line| line.contains("ERROR")).collect();
         assert_eq!(errors, Vec::<&str>::new());
     }
+}
+
+/// The requests about a consumer group that does not exist.
+fn consumer_groups(peer: &mut Peer) {
+    peer.every::<_, OfConsumerGroupHeartbeat>(|_| ConsumerGroupHeartbeatRequest {
+        group_id: "missing".into(),
+        member_id: "nobody".into(),
+        member_epoch: 1,
+        ..Default::default()
+    });
+    peer.every::<_, OfConsumerGroupDescribe>(|_| ConsumerGroupDescribeRequest {
+        group_ids: vec!["missing".into()].into(),
+        include_authorized_operations: true,
+    });
 }
 
 /// The requests of a producer that no coordinator knows.

@@ -19,7 +19,7 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::UncleanStopsForgiven | Mutant::MetadataUnsynced => Some(9),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared | Mutant::LastEpochsIgnored => Some(0),
-        Mutant::StaleCommitsAccepted | Mutant::RevocationsNotAwaited => Some(7),
+        Mutant::StaleCommitsAccepted | Mutant::RevocationsNotAwaited => Some(17),
         Mutant::StaleEndsTold => Some(43),
     }
 }
