@@ -188,6 +188,7 @@ impl Consumers {
             sent.epoch =
                 self.members.iter().find(|member| member.id == claim.member).map_or(claim.epoch, |member| member.epoch);
         }
+        tracing::info!(node = coordinator + 1, ?claim, members = ?self.members, "stale commit");
         let request = commit_request(&sent, self.ownership.next_offset());
         let Some(bytes) = cluster.ask(coordinator, &request, 9, 500)? else { return Ok(()) };
         if is_committed(cluster, &bytes)? {

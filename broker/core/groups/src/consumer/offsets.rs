@@ -3,6 +3,7 @@
 use ottla_vocabulary::MemberId;
 use ottla_wire::ErrorCode;
 
+use super::change::MemberState;
 use super::group::ConsumerGroup;
 use super::topics::Cluster;
 use crate::request::{OffsetCommit, Partition};
@@ -12,6 +13,10 @@ impl ConsumerGroup {
     ///
     /// A commit may race with the heartbeat that raises the member's epoch. So an older epoch is accepted for partitions that the member
     /// has held ever since that epoch (KIP-1251).
+    ///
+    /// Kafka accepts the current epoch for any partition. But a member that must revoke twice in a row stays in its epoch while the first
+    /// partitions get new owners, and a late commit would overwrite theirs. So a member that is revoking commits only for its own
+    /// partitions, and no member that is behind commits for those of others.
     pub(crate) fn check_commit(&self, cluster: &Cluster, request: &OffsetCommit) -> Result<(), ErrorCode> {
         let (who, knows_epochs) = (&request.who, request.knows_group_not_found);
         // Producers from before KIP-447 do not know the consumer's membership.
@@ -23,14 +28,18 @@ impl ConsumerGroup {
         if profile.classic.is_none() && !knows_epochs && !request.is_transactional {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        let mut partitions = request.offsets.iter().map(|(partition, _)| partition);
         let current = self.current(&who.member);
-        let is_held_since = |partition: &Partition| {
-            let Some(topic) = cluster.topic(partition.topic.as_str()) else { return false };
-            let id = (topic.id, partition.partition);
-            current.assigned.get(&id).or(current.revoking.get(&id)).is_some_and(|since| *since <= who.generation)
+        let may_commit = |partition: &Partition| {
+            let id = cluster.topic(partition.topic.as_str()).map(|topic| (topic.id, partition.partition));
+            match id.and_then(|id| current.assigned.get(&id).or(current.revoking.get(&id))) {
+                Some(since) => *since <= who.generation || who.generation == current.epoch,
+                None if current.state == MemberState::Unrevoked => false,
+                None => who.generation == current.epoch && !id.is_some_and(|id| self.is_held(&id)),
+            }
         };
-        if who.generation == current.epoch || (who.generation < current.epoch && partitions.all(is_held_since)) {
+        let is_up_to_date = who.generation == current.epoch && current.epoch == self.target_epoch().epoch;
+        if is_up_to_date || (who.generation <= current.epoch && request.offsets.iter().all(|(one, _)| may_commit(one)))
+        {
             return Ok(());
         }
         Err(self.wrong_epoch(&who.member))

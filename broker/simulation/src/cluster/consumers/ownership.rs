@@ -53,6 +53,7 @@ impl Ownership {
             if let Some(other) = others.find(|other| other.owned(now).contains(&partition)) {
                 broken!("partition {partition} was given to {member:?} while {other:?} owns it");
             }
+            tracing::info!(ms = now.as_millis(), partition, ?member, "takes");
             match member.protocol {
                 Protocol::Classic => tally.taken_by_classic += 1,
                 Protocol::Consumer => tally.taken_by_consumer += 1,
