@@ -158,7 +158,7 @@ impl Consumers {
             match self.members[index].life {
                 Life::Running | Life::Stopping => {}
                 Life::Stopped => {
-                    self.members.swap_remove(index).instance.into_iter().for_each(|one| self.add(Some(one)))
+                    self.members.swap_remove(index).instance.into_iter().for_each(|one| self.add(Some(one)));
                 }
                 Life::GaveUp => {
                     self.members.swap_remove(index);
