@@ -7,7 +7,9 @@ mod proxy;
 
 use std::time::Duration;
 
-use ottla_client::{Admin, GroupConsumer, GroupSettings, NewRecord, NewTopic, Producer, ProducerSettings, Record};
+use ottla_client::{
+    Admin, GroupConsumer, GroupProtocol, GroupSettings, NewRecord, NewTopic, Producer, ProducerSettings, Record,
+};
 use ottla_test_clients::{Broker, Client, Follower};
 use ottla_wire::ApiKey;
 use proxy::Proxy;
@@ -19,7 +21,11 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_millis(5);
 
 fn join(bootstrap: &str) -> GroupConsumer {
-    let settings = GroupSettings { heartbeat: Duration::from_millis(100), ..GroupSettings::default() };
+    join_by(GroupProtocol::Classic, bootstrap)
+}
+
+fn join_by(protocol: GroupProtocol, bootstrap: &str) -> GroupConsumer {
+    let settings = GroupSettings { protocol, heartbeat: Duration::from_millis(100), ..GroupSettings::default() };
     GroupConsumer::join(&[bootstrap.to_owned()], settings, "together", &["flights"])
 }
 
@@ -35,7 +41,12 @@ async fn send(producer: &mut Producer, first: usize) {
 /// A broker where topics have so many partitions, and a producer that has sent it the first records.
 async fn broker_with_records(partitions: usize) -> (tempfile::TempDir, Broker, Producer) {
     let folder = tempfile::tempdir().unwrap();
-    let broker = Broker::start_configured(folder.path(), &[format!("num.partitions={partitions}")]).unwrap();
+    let properties = [
+        format!("num.partitions={partitions}"),
+        "group.consumer.min.heartbeat.interval.ms=100".to_owned(),
+        "group.consumer.heartbeat.interval.ms=100".to_owned(),
+    ];
+    let broker = Broker::start_configured(folder.path(), &properties).unwrap();
     let mut producer = Producer::connect(&[broker.bootstrap().to_owned()], ProducerSettings::default()).await.unwrap();
     send(&mut producer, 0).await;
     (folder, broker, producer)
@@ -74,13 +85,27 @@ fn assert_each_once(mut numbers: Vec<usize>, count: usize) {
 }
 
 #[tokio::test]
-async fn two_members_share_a_group_and_the_one_that_stays_takes_over() {
+async fn two_members_share_a_classic_group_and_the_one_that_stays_takes_over() {
+    share_and_take_over(GroupProtocol::Classic, GroupProtocol::Classic).await;
+}
+
+#[tokio::test]
+async fn two_members_share_a_consumer_group_and_the_one_that_stays_takes_over() {
+    share_and_take_over(GroupProtocol::Consumer, GroupProtocol::Consumer).await;
+}
+
+#[tokio::test]
+async fn a_member_of_the_consumer_protocol_takes_over_from_a_classic_one() {
+    share_and_take_over(GroupProtocol::Classic, GroupProtocol::Consumer).await;
+}
+
+async fn share_and_take_over(of_first: GroupProtocol, of_second: GroupProtocol) {
     let (_folder, broker, mut producer) = broker_with_records(4).await;
     let mut numbers = Vec::new();
-    let mut first = join(broker.bootstrap());
+    let mut first = join_by(of_first, broker.bootstrap());
     read_until(&mut [&mut first], &mut numbers, |shares, _| shares == [4]).await;
 
-    let mut second = join(broker.bootstrap());
+    let mut second = join_by(of_second, broker.bootstrap());
     read_until(&mut [&mut first, &mut second], &mut numbers, |shares, _| shares == [2, 2]).await;
     send(&mut producer, 200).await;
     read_until(&mut [&mut first, &mut second], &mut numbers, |_, count| count == 400).await;
@@ -95,7 +120,7 @@ async fn two_members_share_a_group_and_the_one_that_stays_takes_over() {
     // A new member goes on where they were.
     send(&mut producer, 600).await;
     let mut later = Vec::new();
-    read_until(&mut [&mut join(broker.bootstrap())], &mut later, |_, count| count == 200).await;
+    read_until(&mut [&mut join_by(of_second, broker.bootstrap())], &mut later, |_, count| count == 200).await;
     assert!(later.iter().all(|number| 600 <= *number), "{later:?}");
 }
 

@@ -21,6 +21,11 @@ pub type QuotaEntity = BTreeMap<String, Option<String>>;
 /// New values by key, such as `producer_byte_rate`; none removes a quota.
 pub type QuotaChanges = BTreeMap<String, Option<f64>>;
 
+/// Returns the entity of a user with all its client ids; without a name, the default of users.
+pub fn user_entity(name: Option<&str>) -> QuotaEntity {
+    QuotaEntity::from([(USER.to_owned(), name.map(str::to_owned))])
+}
+
 impl Admin {
     /// Returns the quotas of all entities.
     ///
