@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::members::PartitionName;
-use ottla_client::{ClientError, ConfigChange};
+use ottla_client::admin::quotas::{QuotaChanges, user_entity};
+use ottla_client::{ClientError, ConfigChange, Effect};
 use ottla_plan::plan::Scope;
 use ottla_plan::{Access, Action};
 use ottla_vocabulary::{NodeId, Uuid};
@@ -16,6 +17,7 @@ use crate::connection::connect_for_plan;
 pub async fn carry_out(action: &Action) -> Option<Result<(), ClientError>> {
     Some(match action {
         Action::Configure { access, scope, settings, .. } => configure(access, *scope, settings).await,
+        Action::SetDefaultQuotas { access, quotas, .. } => set_default_quotas(access, quotas).await,
         Action::Reassign { access, partitions, .. } | Action::Replicate { access, partitions, .. } => {
             reassign(access, partitions).await
         }
@@ -44,6 +46,13 @@ async fn configure(
     let change = |value: &Option<String>| value.clone().map_or(ConfigChange::Delete, ConfigChange::Set);
     let changes = settings.iter().map(|(key, value)| (key.clone(), change(value))).collect();
     connect_for_plan(access).await?.alter_broker_config(broker, &changes).await
+}
+
+/// Changes the quotas of users that have none of their own.
+async fn set_default_quotas(access: &Access, quotas: &QuotaChanges) -> Result<(), ClientError> {
+    let changes = BTreeMap::from([(user_entity(None), quotas.clone())]);
+    let refused = connect_for_plan(access).await?.alter_quotas(&changes, Effect::Apply).await?;
+    refused.into_values().next().map_or(Ok(()), Err)
 }
 
 /// Has partitions copied to other brokers, and deleted where they are no longer wanted. Those that were deleted meanwhile are left out.

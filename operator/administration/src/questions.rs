@@ -6,8 +6,10 @@ use std::time::Duration;
 use ottla_client::admin::brokers::BrokerSetting;
 use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{Broker, PartitionName, Voter};
+use ottla_client::admin::quotas::user_entity;
 use ottla_client::{Admin, ClientError, Partition, Topic};
 use ottla_plan::question::{Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting};
+use ottla_plan::quotas::Quotas;
 use ottla_plan::{Access, Answer, Question};
 use ottla_vocabulary::NodeId;
 
@@ -25,6 +27,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Partitions(access) => Answer::Partitions(partitions(access).await.map_err(text)),
         Question::Members(access) => Answer::Members(members(access).await.map_err(text)),
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
+        Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
         Question::Settings { broker, access, keys } => {
             Answer::Settings(settings(*broker, access, keys).await.map_err(text))
         }
@@ -89,6 +92,11 @@ async fn directories(access: &Access) -> Result<Vec<ObservedDirectory>, ClientEr
         ObservedDirectory { path, is_offline, is_cordoned, space, replicas, arriving }
     };
     Ok(connect_for_plan(access).await?.log_directories().await?.into_iter().map(observed).collect())
+}
+
+/// The quotas of users that have none of their own.
+async fn default_quotas(access: &Access) -> Result<Quotas, ClientError> {
+    Ok(connect_for_plan(access).await?.quotas().await?.remove(&user_entity(None)).unwrap_or_default())
 }
 
 /// The values of some settings that a broker runs with.

@@ -1,4 +1,4 @@
-//! Users as brokers know them: their access rules and passwords. Two requests tell all of a cluster, and changes of many users go out
+//! Users as brokers know them: their access rules, passwords and quotas. Three requests tell all of a cluster, and changes of many users go out
 //! together.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,15 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_authorization::{Permission, Rule};
 use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::admin::credentials::NewCredential;
-use ottla_client::{Admin, ClientError};
+use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
+use ottla_client::{Admin, ClientError, Effect};
 use ottla_plan::model::UserController;
-use ottla_plan::users::{PasswordChange, UserChange, name_of};
+use ottla_plan::quotas::{self, QuotaChanges, Quotas};
+use ottla_plan::users::{PasswordChange, UserChange, UserQuotas, name_of};
 use ottla_vocabulary::{ScramMechanism, Secret};
 use ottla_wire::ErrorCode;
 
 /// As many rules are created or deleted with one request. Controllers write the records of a request as one batch, which Kafka limits to
 /// 10,000.
 const RULES_MAX: usize = 1000;
+
+/// The number of names whose quotas are changed with one request. Each takes up to four records of the same batch.
+const QUOTAS_MAX: usize = RULES_MAX / 4;
 
 /// The number of users of a cluster whose credentials are computed at once. Each takes milliseconds on a thread that also resolves names,
 /// so the queue has to stay short.
@@ -31,6 +36,8 @@ pub struct KnownUsers {
     rules: Option<BTreeMap<String, BTreeSet<Rule>>>,
     /// The users with a password; an error if brokers do not support passwords.
     passwords: Result<BTreeSet<String>, String>,
+    /// Nothing where brokers do not support quotas.
+    quotas: Option<BTreeMap<String, UserQuotas>>,
 }
 
 /// Why brokers refused the changes of users.
@@ -57,7 +64,12 @@ impl KnownUsers {
             Err(error) if is_unserved(&error, ErrorCode::UnsupportedVersion) => Err(error.to_string()),
             Err(error) => return Err(error),
         };
-        Ok(KnownUsers { rules, passwords })
+        let quotas = match admin.quotas().await {
+            Ok(found) => Some(quotas_by_name(found)),
+            Err(error) if is_unserved(&error, ErrorCode::UnsupportedVersion) => None,
+            Err(error) => return Err(error),
+        };
+        Ok(KnownUsers { rules, passwords, quotas })
     }
 
     /// The access rules of a user, under any of its names; `None` where brokers have no authorizer.
@@ -71,10 +83,17 @@ impl KnownUsers {
         self.passwords.as_ref().map(|names| names.contains(name)).map_err(String::as_str)
     }
 
+    /// The quotas of a user, under any of its names; `None` where brokers do not support quotas.
+    pub fn quotas(&self, name: &str) -> Option<&UserQuotas> {
+        const NONE: &UserQuotas = &UserQuotas::new();
+        self.quotas.as_ref().map(|quotas| quotas.get(name).unwrap_or(NONE))
+    }
+
     /// The names of all users.
     pub fn names(&self) -> BTreeSet<&str> {
         let with_rules = self.rules.iter().flat_map(BTreeMap::keys);
-        with_rules.chain(self.passwords.iter().flatten()).map(String::as_str).collect()
+        let with_quotas = self.quotas.iter().flat_map(BTreeMap::keys);
+        with_rules.chain(with_quotas).chain(self.passwords.iter().flatten()).map(String::as_str).collect()
     }
 
     /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. ACLs stay where the operator does
@@ -82,7 +101,9 @@ impl KnownUsers {
     pub fn farewell(&self, name: &str, controller: &UserController) -> Option<UserChange> {
         let password = (self.has_password(name) == Ok(true)).then_some(PasswordChange::Delete);
         let delete = self.rules(name).filter(|_| controller.manages_acls).cloned().unwrap_or_default();
-        let change = UserChange { create: BTreeSet::new(), delete, password };
+        let removed = self.quotas(name).into_iter().flatten();
+        let removed = removed.map(|(username, present)| (username.clone(), quotas::changes(present, &Quotas::new())));
+        let change = UserChange { create: BTreeSet::new(), delete, password, quotas: removed.collect() };
         (change != UserChange::default()).then_some(change)
     }
 
@@ -97,7 +118,9 @@ impl KnownUsers {
         changes: &BTreeMap<String, UserChange>,
     ) -> Result<Refused, ClientError> {
         let mut refused = Refused::new();
-        // New rules first: nobody is without a right in between that both the old and the new rules give.
+        // Quotas come first, so that a user is limited before it gains rights or a password.
+        self.change_quotas(admin, changes, &mut refused).await?;
+        // New rules before old ones go: nobody is without a right in between that both the old and the new rules give.
         let denials = select(changes, Permission::Deny, |_, change| Some(&change.create));
         self.create(admin, &denials, &mut refused).await?;
         let grants =
@@ -111,6 +134,44 @@ impl KnownUsers {
         let of_passwords = self.change_passwords(admin, changes, &refused).await?;
         refused.extend(of_passwords);
         Ok(refused)
+    }
+
+    async fn change_quotas(
+        &mut self,
+        admin: &mut Admin,
+        changes: &BTreeMap<String, UserChange>,
+        refused: &mut Refused,
+    ) -> Result<(), ClientError> {
+        let all = changes.iter().flat_map(|(name, change)| change.quotas.iter().map(move |quotas| (name, quotas)));
+        for part in all.collect::<Vec<_>>().chunks(QUOTAS_MAX) {
+            let entries = part.iter().map(|(_, (username, quotas))| (user_entity(Some(username)), (*quotas).clone()));
+            let entries = entries.collect();
+            let mut errors = admin.alter_quotas(&entries, Effect::Apply).await?;
+            for (name, (username, quotas)) in part {
+                match errors.remove(&user_entity(Some(username))) {
+                    None => self.note_quotas(name, username, quotas),
+                    Some(error) if error.is_retriable() => return Err(error),
+                    Some(error) => drop(refused.insert((*name).clone(), error)),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn note_quotas(&mut self, name: &str, username: &str, changes: &QuotaChanges) {
+        let Some(known) = &mut self.quotas else { return };
+        let of_user = known.entry(name.to_owned()).or_default();
+        let quotas = of_user.entry(username.to_owned()).or_default();
+        for (key, value) in changes {
+            match value {
+                Some(value) => quotas.insert(key.clone(), *value),
+                None => quotas.remove(key),
+            };
+        }
+        of_user.retain(|_, quotas| !quotas.is_empty());
+        if of_user.is_empty() {
+            known.remove(name);
+        }
     }
 
     async fn create(
@@ -242,6 +303,18 @@ fn by_name(found: Vec<Rule>) -> BTreeMap<String, BTreeSet<Rule>> {
         }
     }
     rules
+}
+
+/// Returns the quotas of single users. Defaults, and quotas that also name a client id, belong to no KafkaUser.
+fn quotas_by_name(found: BTreeMap<QuotaEntity, Quotas>) -> BTreeMap<String, UserQuotas> {
+    let mut quotas: BTreeMap<String, UserQuotas> = BTreeMap::new();
+    for (mut entity, values) in found {
+        let Some(username) = entity.remove(USER).flatten().filter(|_| entity.is_empty()) else { continue };
+        if let Some(name) = name_of(&username) {
+            quotas.entry(name.to_owned()).or_default().insert(username, values);
+        }
+    }
+    quotas
 }
 
 /// Whether brokers say that they do not do what is asked, by this code or by not offering it at all.

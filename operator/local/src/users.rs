@@ -108,6 +108,7 @@ async fn work(
             own_password: own_password.as_ref(),
             rules: known.rules(user.name()),
             has_password: known.has_password(user.name()),
+            quotas: known.quotas(user.name()),
         };
         let mut plan = plan_user(user, observed, &around, now());
         changes.insert(user.name().to_owned(), std::mem::take(&mut plan.change));
@@ -116,7 +117,10 @@ async fn work(
     let in_files: BTreeSet<&str> = users.iter().map(|user| user.name()).collect();
     for name in known.names().into_iter().filter(|name| !in_files.contains(name) && controller.forgets(name)) {
         let Some(change) = known.farewell(name, controller) else { continue };
-        tracing::info!("user {name} of {} stands in no file: its rights and its password are deleted", kafka.name());
+        tracing::info!(
+            "user {name} of {} stands in no file: its rights, quotas and password are deleted",
+            kafka.name()
+        );
         changes.insert(name.to_owned(), change);
     }
     let refused = known.change(&mut admin, &changes).await?;

@@ -1,6 +1,6 @@
-//! Raises the replication factor of `__consumer_offsets` after a cluster has grown. Brokers create that topic with as many replicas as
-//! there are brokers at that time, and no resource describes it. Without this, all groups of a cluster that began with one broker would
-//! still depend on that one.
+//! Raises the replication factors of `__consumer_offsets` and `__transaction_state` after a cluster has grown. Brokers create these topics
+//! with as many replicas as there are brokers at that time, and no resource describes them. Without this, all groups and transactions of a
+//! cluster that began with one broker would still depend on that one.
 //!
 //! The configurations of the pools record how many copies there are, so brokers are asked only after a cluster has grown.
 
@@ -18,10 +18,27 @@ use crate::question::{Inquiry, Members, ObservedPartition};
 use crate::removal::INTERVAL_MS;
 use crate::world::{self, World};
 
-/// The topic of the group coordinators.
-const OFFSETS: &str = "__consumer_offsets";
-/// The key with the number of its replicas.
-const FACTOR: &str = "offsets.topic.replication.factor";
+/// A topic of coordinators.
+struct Internal {
+    name: &'static str,
+    /// The key with the number of its replicas.
+    factor: &'static str,
+    /// The annotations that record that number; the first one that is present counts.
+    records: &'static [&'static str],
+}
+
+const TOPICS: [Internal; 2] = [
+    Internal {
+        name: "__consumer_offsets",
+        factor: "offsets.topic.replication.factor",
+        records: &[names::OFFSETS_COPIES],
+    },
+    Internal {
+        name: "__transaction_state",
+        factor: "transaction.state.log.replication.factor",
+        records: &[names::TRANSACTIONS_COPIES, names::OFFSETS_COPIES],
+    },
+];
 
 /// How many copies there are, and what is done for more.
 #[derive(Debug, Default)]
@@ -34,13 +51,17 @@ pub(crate) struct Copies {
     pub(crate) again_at: Option<Timestamp>,
 }
 
-/// Decides which partitions get more replicas.
-pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> Copies {
+/// Decides which partitions get more replicas: for the offsets of groups, and for the state of transactions.
+pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [Copies; 2] {
+    TOPICS.map(|topic| decide_for(&topic, cluster, inquiry, now))
+}
+
+fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> Copies {
     let pools: Vec<&Pool> = cluster.pools.iter().filter(|pool| pool.is_broker).collect();
     let brokers: usize = pools.iter().map(|pool| pool.wanted).sum();
-    let factor = cluster.config.get(FACTOR).and_then(|factor| factor.trim().parse().ok()).unwrap_or(brokers);
+    let factor = cluster.config.get(topic.factor).and_then(|factor| factor.trim().parse().ok()).unwrap_or(brokers);
     let wanted = brokers.min(factor);
-    let count = recorded(cluster, &pools, wanted, inquiry.world);
+    let count = recorded(topic, cluster, &pools, wanted, inquiry.world);
     let known = Copies { count, ..Copies::default() };
     let nodes = pools.iter().flat_map(|pool| &pool.nodes[..pool.wanted]);
     let is_ready = |pod: &str| inquiry.world.named(ObjectKind::Pod, pod).is_some_and(world::is_ready);
@@ -55,30 +76,31 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -
         (Some(Err(_)), _) | (_, Some(Err(_))) => return Copies { again_at, ..known },
         _ => return known,
     };
-    let offsets: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == OFFSETS).collect();
-    if offsets.is_empty() {
+    let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
+    if own.is_empty() {
         // A broker that was started before the cluster grew may still make it with few.
         return known;
     }
-    if offsets.iter().all(|partition| wanted <= partition.replicas.len() && !members.moving.contains(&partition.name)) {
+    if own.iter().all(|partition| wanted <= partition.replicas.len() && !members.moving.contains(&partition.name)) {
         return Copies { count: wanted, ..known };
     }
     let staying: BTreeSet<NodeId> = nodes.clone().map(|node| node.id).collect();
-    let partitions = spread(&offsets, partitions, members, &staying, wanted);
+    let partitions = spread(&own, partitions, members, &staying, wanted);
     let pod = nodes.map(|node| node.pod.clone()).next().filter(|_| !partitions.is_empty());
     Copies { action: pod.map(|pod| Action::Replicate { pod, access, partitions }), again_at, ..known }
 }
 
 /// Returns the lowest number that the pools record. In a cluster that is only being founded, a new pool needs no record: the topic
 /// will be made with `wanted` replicas.
-fn recorded(cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) -> usize {
+fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) -> usize {
     let record = |pool: &&Pool| {
         let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
         match config {
             None if cluster.founding.is_allowed => wanted,
             None => 1,
             Some(config) => {
-                world::annotation(config, names::OFFSETS_COPIES).and_then(|count| count.parse().ok()).unwrap_or(1)
+                let record = topic.records.iter().find_map(|record| world::annotation(config, record));
+                record.and_then(|count| count.parse().ok()).unwrap_or(1)
             }
         }
     };
@@ -87,7 +109,7 @@ fn recorded(cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) ->
 
 /// Chooses brokers for the missing replicas, and spreads the preferred leaders: so far all may be on the first broker.
 fn spread(
-    offsets: &[&ObservedPartition],
+    own: &[&ObservedPartition],
     all: &[ObservedPartition],
     members: &Members,
     staying: &BTreeSet<NodeId>,
@@ -97,7 +119,7 @@ fn spread(
     let mut placement = Placement::new(brokers, all.iter().flat_map(|partition| &partition.replicas));
     let mut led: BTreeMap<NodeId, usize> = BTreeMap::new();
     let mut targets = BTreeMap::new();
-    for partition in offsets {
+    for partition in own {
         let is_short = partition.replicas.len() < wanted && !members.moving.contains(&partition.name);
         let leader = match is_short.then(|| placement.resize(&partition.replicas, wanted)).flatten() {
             Some(mut replicas) => {

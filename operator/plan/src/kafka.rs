@@ -23,6 +23,7 @@ use crate::object::{Object, ObjectKind};
 use crate::ownership;
 use crate::plan::{Action, Plan, Wait};
 use crate::question::Inquiry;
+use crate::quotas;
 use crate::racks;
 use crate::reconfigure;
 use crate::relabel;
@@ -125,8 +126,10 @@ fn decide(
     let removal = removal::decide(kafka, cluster, inquiry, now, findings);
     let has_rejected_listener = validate::listener_count(kafka) != cluster.listeners.len();
     let exposure = addresses::decide(cluster, inquiry, now, findings);
-    let copies = copies::decide(cluster, inquiry, now);
-    cluster.offsets_copies = copies.count;
+    let [offsets, transactions] = copies::decide(cluster, inquiry, now);
+    (cluster.offsets_copies, cluster.transactions_copies) = (offsets.count, transactions.count);
+    let quotas = quotas::decide(cluster, inquiry, now, findings);
+    cluster.may_have_default_quotas = quotas.may_be_set;
     let narrowing = narrow::decide(cluster, inquiry, now, findings);
     let certificates = certificates::decide(cluster, inquiry, now, findings);
     cluster.trusted.clone_from(&certificates.authorities);
@@ -135,7 +138,7 @@ fn decide(
     check(kafka, cluster, &objects, inquiry, findings);
     let changes = difference::changes(&objects, world);
     let (mut actions, mut waits) = (removal.actions, removal.waits);
-    actions.extend(copies.action);
+    actions.extend(offsets.action.into_iter().chain(transactions.action));
     actions.extend(narrowing.claims);
     waits.extend(narrowing.waits);
     waits.extend(exposure.waits);
@@ -153,12 +156,13 @@ fn decide(
     actions.extend(unwanted.into_iter().filter(|action| !is_held(action)));
     actions.extend(roll::hand_on_requests(cluster, world));
     let services_at = services::inspect(cluster, inquiry, now, findings);
-    let times =
-        [certificates.due_at, services_at, removal.again_at, copies.again_at, narrowing.again_at, exposure.again_at];
+    let times = [certificates.due_at, services_at, removal.again_at, narrowing.again_at, exposure.again_at];
+    let times = times.into_iter().chain([offsets.again_at, transactions.again_at, quotas.again_at]);
     let nodes = cluster.ground.machine().map(|_| render::nodes(cluster, &objects, world));
-    let mut plan =
-        Plan { objects, nodes, actions, waits, again_at: times.into_iter().flatten().min(), ..Plan::default() };
+    let mut plan = Plan { objects, nodes, actions, waits, again_at: times.flatten().min(), ..Plan::default() };
     decide_for_pods(&mut plan, cluster, &certificates, (narrowing.moves, narrowing.occupied), inquiry, now, findings);
+    // Last, because after a refusal no further action on the same pod is tried.
+    plan.actions.extend(quotas.action);
     Plan { issued: certificates.issued, ..plan }
 }
 

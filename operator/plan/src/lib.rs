@@ -50,6 +50,7 @@ pub mod plan;
 pub mod progress;
 mod quantity;
 pub mod question;
+pub mod quotas;
 mod racks;
 mod reconfigure;
 mod relabel;

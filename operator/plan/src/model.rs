@@ -64,6 +64,12 @@ pub struct Cluster {
     pub derived: BTreeSet<String>,
     /// The number of replicas that every partition of `__consumer_offsets` is known to have.
     pub offsets_copies: usize,
+    /// The number of replicas that every partition of `__transaction_state` is known to have.
+    pub transactions_copies: usize,
+    /// The quotas of users that have none of their own.
+    pub default_quotas: crate::quotas::Quotas,
+    /// Whether brokers may have default quotas that the operator has set.
+    pub may_have_default_quotas: bool,
     /// The image of every pod.
     pub image: String,
     /// What is laid over the objects of the whole cluster.

@@ -87,6 +87,10 @@ pub const EMPTIED: &str = "ottla.io/emptied";
 pub const REMOVED_VOLUMES: &str = "ottla.io/removed-volumes";
 /// Annotation of a pool's configuration: how many replicas the offsets of groups have.
 pub const OFFSETS_COPIES: &str = "ottla.io/offsets-copies";
+/// Annotation of a pool's configuration: how many replicas the state of transactions has, if not as many as the offsets of groups.
+pub const TRANSACTIONS_COPIES: &str = "ottla.io/transactions-copies";
+/// Annotation of a pool's configuration: brokers may have default quotas that the operator has set.
+pub const DEFAULT_QUOTAS: &str = "ottla.io/default-quotas";
 /// Annotation of a pool's configuration: where the template of its pods came from.
 pub const ORIGIN: &str = "ottla.io/template-origin";
 /// Annotation of stateful sets: the time, in milliseconds since 1970, before which ready pods are not restarted for the sake of

@@ -105,6 +105,15 @@ pub enum Action {
         /// The settings; those without a value are set no more.
         settings: BTreeMap<String, Option<String>>,
     },
+    /// Change the quotas of users that have none of their own.
+    SetDefaultQuotas {
+        /// The pod of a broker.
+        pod: String,
+        /// Where the brokers are reached.
+        access: Access,
+        /// The changes.
+        quotas: crate::quotas::QuotaChanges,
+    },
     /// Have partitions copied to other brokers, and deleted where they are no longer wanted.
     Reassign {
         /// The pod of the broker that they leave.
@@ -250,6 +259,7 @@ impl Action {
             Action::Unregister { config, .. } => config.clone(),
             Action::RestartPod { pod, .. }
             | Action::Configure { pod, .. }
+            | Action::SetDefaultQuotas { pod, .. }
             | Action::Relabel { pod, .. }
             | Action::Reassign { pod, .. }
             | Action::Replicate { pod, .. }
@@ -332,11 +342,14 @@ impl fmt::Display for Action {
                 write!(f, "label    Pod {pod}: {}", listed(keys))
             }
             Action::Configure { pod, settings, .. } => write!(f, "set      Pod {pod}: {}", listed(settings.iter())),
+            Action::SetDefaultQuotas { quotas, .. } => {
+                write!(f, "limit    users by default: {}", listed(quotas.iter()))
+            }
             Action::Reassign { pod, partitions, .. } => {
                 write!(f, "move     Pod {pod}: {} partitions to other brokers", partitions.len())
             }
             Action::Replicate { partitions, .. } => {
-                write!(f, "copy     {} partitions with the offsets of groups to more brokers", partitions.len())
+                write!(f, "copy     {} partitions of an internal topic to more brokers", partitions.len())
             }
             Action::Relocate { pod, partitions, .. } => {
                 let count: usize = partitions.values().map(BTreeSet::len).sum();
@@ -353,8 +366,8 @@ impl fmt::Display for Action {
 }
 
 /// Values that are set, and keys that are set no more.
-fn listed<'a>(changes: impl Iterator<Item = (&'a String, &'a Option<String>)>) -> String {
-    let change = |(key, value): (&String, &Option<String>)| match value {
+fn listed<'a, T: fmt::Display + 'a>(changes: impl Iterator<Item = (&'a String, &'a Option<T>)>) -> String {
+    let change = |(key, value): (&String, &Option<T>)| match value {
         Some(value) => format!("{key}={value}"),
         None => format!("no {key}"),
     };

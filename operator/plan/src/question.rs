@@ -18,6 +18,7 @@ use serde_json::Value;
 use crate::access::Access;
 use crate::ground::Socket;
 use crate::object::{Object, ObjectKey};
+use crate::quotas::Quotas;
 use crate::world::World;
 
 /// How often a plan may be made again with new answers. Answers can lead to further questions, but only along the few steps
@@ -35,6 +36,8 @@ pub enum Question {
     Members(Access),
     /// Which replicas are in the log directories of the broker at this address?
     Directories(Access),
+    /// Which quotas do users have by default?
+    DefaultQuotas(Access),
     /// Which values of these settings are in force?
     Settings {
         /// The broker.
@@ -77,6 +80,8 @@ pub enum Answer {
     Members(Result<Members, String>),
     /// To [`Question::Directories`]: the directories, or why the broker gave no answer.
     Directories(Result<Vec<ObservedDirectory>, String>),
+    /// To [`Question::DefaultQuotas`]: the quotas, or why the brokers gave no answer.
+    DefaultQuotas(Result<Quotas, String>),
     /// To [`Question::Settings`]: the settings that the broker knows, by key, or why it gave no answer.
     Settings(Result<BTreeMap<String, Setting>, String>),
     /// To [`Question::MachineLabel`]: its value, if there is such a label, or why the machine cannot be read.
@@ -219,6 +224,16 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_deref().map_err(String::as_str))
     }
 
+    /// The default quotas of users, or why they cannot be known; nothing while the question is open.
+    pub(crate) fn default_quotas(&self, access: Access) -> Option<Result<&'a Quotas, &'a str>> {
+        let question = Question::DefaultQuotas(access);
+        let Some(Answer::DefaultQuotas(answer)) = self.world.answer(&question) else {
+            self.ask(question);
+            return None;
+        };
+        Some(answer.as_ref().map_err(String::as_str))
+    }
+
     /// The settings of a broker, or why they cannot be known; nothing while the question is open.
     pub(crate) fn settings(
         &self,
@@ -300,7 +315,11 @@ impl Question {
     fn is_for_brokers(&self) -> bool {
         matches!(
             self,
-            Question::Partitions(_) | Question::Members(_) | Question::Directories(_) | Question::Settings { .. }
+            Question::Partitions(_)
+                | Question::Members(_)
+                | Question::Directories(_)
+                | Question::DefaultQuotas(_)
+                | Question::Settings { .. }
         )
     }
 
@@ -312,6 +331,7 @@ impl Question {
             Question::Partitions(_) => Some(Answer::Partitions(Err(SILENCE.to_owned()))),
             Question::Members(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
             Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
+            Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
             Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
@@ -333,6 +353,7 @@ impl fmt::Display for Question {
             }
             Question::Members(access) => write!(f, "which brokers and voters are there, as {access} sees it?"),
             Question::Directories(access) => write!(f, "what lies in the log directories of {access}?"),
+            Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),
             Question::MachineLabel { machine, key } => write!(f, "which {key} has node {machine}?"),
             Question::MachineAddresses(machine) => write!(f, "which addresses has node {machine}?"),
             Question::Ports(sockets) => write!(f, "which {} ports have the nodes?", sockets.len()),

@@ -1,6 +1,6 @@
 //! One KafkaUser: what brokers are to know of it, and the Secret by which its clients prove who they are.
 //!
-//! Only the resource is the truth: rights and passwords that were changed by hand are changed back, and brokers forget users without a
+//! Only the resource is the truth: rights, quotas and passwords that were changed by hand are changed back, and brokers forget users without a
 //! KafkaUser ([`UserController::forgets`]). The operator puts no finalizer on KafkaUsers: what remains of a deleted one is found by comparing
 //! what brokers know with the KafkaUsers that there are.
 //!
@@ -29,6 +29,7 @@ use crate::model::UserController;
 use crate::names;
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
+use crate::quotas::{self, QuotaChanges, Quotas};
 use crate::settings::Settings;
 use crate::status::{dated, unready, warnings};
 use crate::validate;
@@ -72,10 +73,15 @@ pub struct ObservedUser<'a> {
     pub rules: Option<&'a BTreeSet<Rule>>,
     /// Whether brokers have a password of it, or why they do not say.
     pub has_password: Result<bool, &'a str>,
+    /// The quotas under any of its names; `None` where brokers do not support quotas.
+    pub quotas: Option<&'a UserQuotas>,
 }
 
+/// Quotas by the name that brokers have for a user, such as `CN=alice` or `alice`.
+pub type UserQuotas = BTreeMap<String, Quotas>;
+
 /// What brokers are to change of one user.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct UserChange {
     /// Access rules to be created.
     pub create: BTreeSet<Rule>,
@@ -83,6 +89,8 @@ pub struct UserChange {
     pub delete: BTreeSet<Rule>,
     /// The change to its password, if there is any.
     pub password: Option<PasswordChange>,
+    /// The changes to the quotas under each of its names.
+    pub quotas: BTreeMap<String, QuotaChanges>,
 }
 
 /// A change to a password for SCRAM-SHA-512.
@@ -130,7 +138,7 @@ pub fn name_of(principal: &str) -> Option<&str> {
 }
 
 impl UserController {
-    /// Whether brokers forget the rights and the password of a user that has no KafkaUser.
+    /// Whether brokers forget the rights, the quotas and the password of a user that has no KafkaUser.
     pub fn forgets(&self, name: &str) -> bool {
         let is_ignored = self.ignored.as_ref().is_some_and(|pattern| pattern.matches(name));
         !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS"
@@ -161,8 +169,9 @@ pub fn plan_user(
         return refused(resource, &findings, now);
     }
     let mut change = UserChange::default();
+    let quotas = limits(&asked, observed, &mut findings);
     let decided = rules(resource, &asked, observed, around, &mut findings).and_then(|(create, delete)| {
-        change = UserChange { create, delete, password: None };
+        change = UserChange { create, delete, password: None, quotas };
         credentials(resource, &asked, observed, around, &mut findings, now)
     });
     let plan = match decided {
@@ -188,7 +197,7 @@ pub fn plan_user(
         }
         _ => drop(status.as_object_mut().map(|fields| fields.remove("secret"))),
     }
-    UserPlan { status: Some(status), ..plan }
+    UserPlan { status: Some(status), is_waiting: observed.quotas.is_none() && !asked.quotas.is_empty(), ..plan }
 }
 
 /// The status of a KafkaUser whose changes brokers refused, or could not be asked for.
@@ -205,6 +214,23 @@ type Decided<T> = Result<T, Finding>;
 
 fn refusal(reason: Reason, message: String) -> Finding {
     Finding { subject: Subject::User, reason, message }
+}
+
+/// Returns the changes that leave the user with the quotas that it asks for, under its current name only.
+fn limits(asked: &Asked, observed: ObservedUser<'_>, findings: &mut Findings) -> BTreeMap<String, QuotaChanges> {
+    let Some(present) = observed.quotas else {
+        if !asked.quotas.is_empty() {
+            let message = "spec.quotas takes effect once the brokers have been upgraded to support quotas".to_owned();
+            findings.warn(&Subject::User, Reason::UnsupportedFields, message);
+        }
+        return BTreeMap::new();
+    };
+    let none = Quotas::new();
+    let changes = present.keys().chain([&asked.username]).map(|name| {
+        let wanted = if *name == asked.username { &asked.quotas } else { &none };
+        (name.clone(), quotas::changes(present.get(name).unwrap_or(&none), wanted))
+    });
+    changes.filter(|(_, changes)| !changes.is_empty()).collect()
 }
 
 /// The access rules to create and to delete.

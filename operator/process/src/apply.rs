@@ -95,14 +95,22 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
             let note = action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
             tell(context, kafka, EventType::Normal, "ConfigChanged", "Configure", note, None).await;
         }
+        Action::SetDefaultQuotas { .. } => {
+            asked.attempt(|| "set the default quotas of users".to_owned())?;
+            let note = "the default quotas of users were changed".to_owned();
+            tell(context, kafka, EventType::Normal, "QuotasChanged", "Configure", note, None).await;
+        }
         Action::Reassign { pod, partitions, .. } => {
             asked.attempt(|| format!("move partitions away from {pod}"))?;
             let note = format!("{pod} is leaving: {} partitions move to other brokers", partitions.len());
             tell(context, kafka, EventType::Normal, "PartitionsMoved", "ScaleDown", note, None).await;
         }
         Action::Replicate { partitions, .. } => {
-            asked.attempt(|| "copy the offsets of groups to more brokers".to_owned())?;
-            let note = format!("{} partitions with the offsets of groups get more replicas", partitions.len());
+            asked.attempt(|| "copy an internal topic to more brokers".to_owned())?;
+            let note = format!(
+                "{} partitions with the offsets of groups or the state of transactions get more replicas",
+                partitions.len()
+            );
             tell(context, kafka, EventType::Normal, "OffsetsReplicated", "ScaleUp", note, None).await;
         }
         Action::Relocate { pod, .. } => {

@@ -89,9 +89,11 @@ async fn answer_one(client: &Client, keys: &Keys, kafka: &Kafka, question: &Ques
             Ok(found) => Answer::Object(found),
             Err(error) => Answer::Unreadable(why_unreadable(key.kind, &error).ok_or(error)?),
         },
-        Question::Partitions(_) | Question::Members(_) | Question::Directories(_) | Question::Settings { .. } => {
-            ottla_administration::answer(question).await.expect("it is for brokers")
-        }
+        Question::Partitions(_)
+        | Question::Members(_)
+        | Question::Directories(_)
+        | Question::DefaultQuotas(_)
+        | Question::Settings { .. } => ottla_administration::answer(question).await.expect("it is for brokers"),
         Question::MachineLabel { machine, key } => {
             let found = Api::<Node>::all(client.clone()).get_metadata(machine).await;
             let label = found.map(|found| found.metadata.labels.and_then(|mut labels| labels.remove(key)));

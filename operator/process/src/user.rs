@@ -201,9 +201,9 @@ impl Users {
                 let change = std::mem::take(&mut plan.change);
                 if change != UserChange::default() {
                     let (created, deleted) = (change.create.len(), change.delete.len());
-                    let has_password = change.password.is_some();
+                    let (password, quotas) = (change.password.is_some(), !change.quotas.is_empty());
                     let user = format_args!("{}/{}", key.0, task.user.name());
-                    tracing::info!(%user, rules_created = created, rules_deleted = deleted, password = has_password, "change a user");
+                    tracing::info!(%user, rules_created = created, rules_deleted = deleted, password, quotas, "change a user");
                     changes.insert(task.user.name().to_owned(), change);
                 }
             }
@@ -230,7 +230,7 @@ impl Users {
         }
     }
 
-    /// Returns the changes that delete the rules and passwords of users without a KafkaUser.
+    /// Returns the changes that delete the rules, quotas and passwords of users without a KafkaUser.
     fn farewells(&self, key: &Key, known: &KnownUsers, controller: &UserController) -> BTreeMap<String, UserChange> {
         let members = lock(&self.members).names(key);
         let strays = known.names().into_iter().filter(|name| !members.contains(*name) && controller.forgets(name));
@@ -354,13 +354,14 @@ async fn plan(task: &Task, known: &KnownUsers, common: Arc<Common>) -> UserPlan 
         return UserPlan { status: Some(status), ..UserPlan::default() };
     }
     let Ok([secret, own_password]) = task.secrets.as_ref().cloned() else { return UserPlan::default() };
-    let (user, rules) = (task.user.clone(), known.rules(name).cloned());
+    let (user, rules, quotas) = (task.user.clone(), known.rules(name).cloned(), known.quotas(name).cloned());
     let has_password = known.has_password(name).map_err(str::to_owned);
     let planned = tokio::task::spawn_blocking(move || {
         let observed = ObservedUser {
             secret: secret.as_ref(),
             own_password: own_password.as_ref(),
             rules: rules.as_ref(),
+            quotas: quotas.as_ref(),
             has_password: has_password.as_ref().copied().map_err(String::as_str),
         };
         let Common { controller, clients_ca, settings } = &*common;

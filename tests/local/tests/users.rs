@@ -12,6 +12,7 @@ use ottla_harness::kdc::{Kdc, REALM};
 use ottla_test_clients::place::said;
 use ottla_test_local::Local;
 use ottla_test_local::example::{consume, manifest, produce, start};
+use ottla_test_local::local::wait;
 use ottla_test_scenarios::checkout;
 
 /// May read what the other one writes, and knows a password instead of a certificate.
@@ -49,6 +50,20 @@ fn check_binding(local: &Local) {
     local.write("access.yaml", &ACCESS.replace("name: app", "name: renamed")).unwrap();
     local.await_condition("kafkaaccess/renamed", "Ready", "").unwrap();
     assert!(!folder.exists() && folder.with_file_name("renamed").exists());
+}
+
+/// Gives the reader quotas, changes them, and deletes the reader.
+fn check_quotas(local: &Local) {
+    let await_quotas = |expected: &str| {
+        let rows = || local.said(&["quotas"]).map(|said| said.split_whitespace().skip(5).collect::<Vec<_>>().join(" "));
+        wait(&format!("the quotas are `{expected}`"), || Ok((rows()? == expected).then_some(()))).unwrap();
+    };
+    local.write("reader.yaml", &format!("{READER}  quotas: {{consumerByteRate: 2048}}\n")).unwrap();
+    await_quotas("reader - - consumer_byte_rate 2048");
+    local.write("reader.yaml", &format!("{READER}  quotas: {{controllerMutationRate: 2.5}}\n")).unwrap();
+    await_quotas("reader - - controller_mutation_rate 2.5");
+    std::fs::remove_file(local.manifests().join("reader.yaml")).unwrap();
+    await_quotas("");
 }
 
 #[test]
@@ -89,6 +104,7 @@ fn users_log_in_by_certificate_and_by_password_and_do_no_more_than_they_may() {
         assert!(refusal.contains("Topic authorization failed"), "{refusal}");
     }
     check_binding(&local);
+    check_quotas(&local);
     local.end().unwrap();
 }
 

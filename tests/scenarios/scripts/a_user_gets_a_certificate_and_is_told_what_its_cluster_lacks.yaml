@@ -12,7 +12,7 @@ kafka/my-cluster:
   - addresses: …
     bootstrapServers: …
     name: plain
-  observedGeneration: 2
+  observedGeneration: 3
   operatorLastSuccessfulVersion: 0.1.0
   phase: Ready
   readyBrokers: 1/1
@@ -42,6 +42,6 @@ kafkauser/my-user:
     reason: NoAuthorization
     status: 'True'
     type: Warning
-  observedGeneration: 5
+  observedGeneration: 6
   secret: my-user
   username: my-user

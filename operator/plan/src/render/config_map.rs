@@ -34,6 +34,12 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
     }
     if pool.is_broker {
         annotations.insert(names::OFFSETS_COPIES.to_owned(), cluster.offsets_copies.to_string());
+        if cluster.transactions_copies != cluster.offsets_copies {
+            annotations.insert(names::TRANSACTIONS_COPIES.to_owned(), cluster.transactions_copies.to_string());
+        }
+    }
+    if cluster.may_have_default_quotas {
+        annotations.insert(names::DEFAULT_QUOTAS.to_owned(), "true".to_owned());
     }
     if !pool.removed.is_empty() {
         annotations.insert(names::REMOVED_VOLUMES.to_owned(), serde_json::json!(pool.removed).to_string());

@@ -11,6 +11,7 @@ use ottla_pki::Term;
 use crate::document::{Document, Place};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Metadata, UserController};
+use crate::quotas::{self, Quotas};
 use crate::validate;
 
 /// A certificate's common name has at most so many characters (RFC 5280).
@@ -48,6 +49,8 @@ pub(super) struct Asked {
     pub(super) username: String,
     /// What it may do, and may not.
     pub(super) rules: BTreeSet<Rule>,
+    /// How much it may use of the brokers.
+    pub(super) quotas: Quotas,
     /// What is laid over its Secret.
     pub(super) template: Metadata,
 }
@@ -61,16 +64,13 @@ pub(super) fn read(resource: &KafkaUser, controller: &UserController, findings: 
         Authentication::Certificate(_) | Authentication::ForeignCertificate => format!("CN={}", resource.name()),
         Authentication::Password(_) | Authentication::Other => resource.name().to_owned(),
     };
-    let quotas = spec.field("quotas");
-    if quotas.take().is_some() {
-        warn(quotas.path(), "has no effect yet: brokers do not limit what users send and fetch", findings);
-    }
     let authorization = spec.field("authorization").enter();
     authorization.field("type").take();
     let asked = Asked {
         authentication,
         rules: rules(&authorization.field("acls"), &format!("User:{username}"), findings),
         username,
+        quotas: quotas::read(&spec.field("quotas"), &Subject::User, findings),
         template: validate::metadata(&spec.field("template").field("secret"), &Subject::User, findings),
     };
     for path in document.unread() {

@@ -12,7 +12,6 @@ use ottla_config::{Complaint, Properties, catalogue, layers};
 use serde_json::Value;
 
 use crate::document::{Place, plain_text};
-use crate::effect;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::Listener;
 
@@ -176,14 +175,6 @@ pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
                 match is_needless(&warning.key) {
                     true => findings.note(&Subject::Kafka, message),
                     false => findings.warn(&Subject::Kafka, Reason::Configuration, message),
-                }
-            }
-            // Of some keys the brokers act on some values only.
-            for (key, text) in parsed.iter().filter(|(key, _)| is_given(key)) {
-                let row = catalogue::broker_key(&as_given(key)).filter(|row| matches!(row.honoured, Honoured::By(_)));
-                let value = row.and_then(|row| Some((row, row.parse(text).ok()?)));
-                if let Some(why) = value.and_then(|(row, value)| effect::why_none(row, &value)) {
-                    findings.warn(&Subject::Kafka, Reason::Configuration, format!("{} {why}", path(key)));
                 }
             }
         }

@@ -90,3 +90,15 @@ fn the_offsets_of_groups_are_not_copied_to_brokers_that_are_leaving() {
     assert!(!copied.flatten().any(|broker| broker == NodeId(1)));
     assert_eq!((state(&kafka.status).as_str(), namespace.partitions[0].replicas.len()), ("Ready", 3));
 }
+
+#[test]
+fn the_state_of_transactions_is_copied_even_if_its_topic_appears_after_the_cluster_has_grown() {
+    let (mut namespace, kafka) = built(&smallest());
+    let mut kafka = with(&kafka, "/kafka/replicas", json!(3));
+    for (index, topic) in ["__consumer_offsets", "__transaction_state"].into_iter().enumerate() {
+        let (name, replicas) = (format!("{topic}-0"), vec![NodeId(0)]);
+        namespace.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min: 1 });
+        namespace.converge(&mut kafka, &mut []);
+        assert_eq!(namespace.partitions[index].replicas.len(), 3, "{topic}");
+    }
+}

@@ -240,7 +240,7 @@ fn no_setting_without_effect_is_taken_in_silence() {
 }
 
 #[test]
-fn values_and_limits_that_brokers_do_not_act_on_are_named() {
+fn values_and_limits_are_named_only_if_brokers_refuse_them() {
     let kafka = crate::support::with(
         &smallest(),
         "/kafka/config",
@@ -249,8 +249,7 @@ fn values_and_limits_that_brokers_do_not_act_on_are_named() {
     let mut kafka = kafka;
     kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"maxConnections": 9, "maxConnectionCreationRate": 7});
     let said = messages(&plan(&kafka, &[]).status);
-    let is_said = |path: &str| said.iter().any(|message| message.starts_with(path));
-    assert!(is_said("spec.kafka.config[\"log.cleanup.policy\"] has no effect yet as to compact"), "{said:#?}");
+    assert!(!said.iter().any(|message| message.contains("log.cleanup.policy")), "{said:#?}");
     assert!(!said.iter().any(|message| message.contains("maxConnection") || message.contains("max.connections")));
     kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"maxConnections": -1});
     let refused = plan(&kafka, &[]);

@@ -17,6 +17,7 @@ mod nodes;
 mod odd;
 mod platform;
 mod questions;
+mod quotas;
 mod racks;
 mod removal;
 mod restarts;

@@ -270,7 +270,6 @@ fn a_wrong_resource_names_the_field_and_changes_nothing() {
 #[test]
 fn what_has_no_effect_is_warned_of() {
     for (spec, words) in [
-        (json!({"quotas": {"producerByteRate": 1}}), "spec.quotas has no effect yet"),
         (json!({"quota": {}}), "spec.quota is not a field of KafkaUser: did you mean quotas?"),
         (
             rule(&json!({"resource": {"type": "group", "name": "g"}, "operation": "Write"})),

@@ -17,6 +17,7 @@ use ottla_plan::plan::Scope;
 use ottla_plan::question::{
     Answer, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, ROUNDS_MAX, Setting,
 };
+use ottla_plan::quotas::{QuotaChanges, Quotas};
 use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan, Progress, Question, Settings, World};
 use ottla_plan::{admitted, is_as_wanted, plan_kafka};
 use ottla_vocabulary::{NodeId, Timestamp, Uuid};
@@ -75,6 +76,16 @@ pub fn built(kafka: &Kafka) -> (Namespace, Kafka) {
     (namespace, kafka)
 }
 
+/// Changes quotas as brokers do.
+fn change_quotas(quotas: &mut Quotas, changes: &QuotaChanges) {
+    for (key, value) in changes {
+        match value {
+            Some(value) => quotas.insert(key.clone(), *value),
+            None => quotas.remove(key),
+        };
+    }
+}
+
 /// A cluster's namespace.
 #[derive(Clone, Debug, Default)]
 pub struct Namespace {
@@ -105,6 +116,8 @@ pub struct Namespace {
     pub makes_rsa: bool,
     /// What was changed at run time, for all brokers and for single ones.
     pub dynamic: BTreeMap<(Option<NodeId>, String), String>,
+    /// The quotas of users that have none of their own.
+    pub default_quotas: Quotas,
     /// Objects that the API server lets nobody change, and why.
     pub refused: BTreeMap<ObjectKey, String>,
     /// The partitions of its brokers.
@@ -165,6 +178,9 @@ impl Namespace {
                 Some(why) => Err(why.clone()),
                 None => Ok(self.members()),
             }),
+            Question::DefaultQuotas(_) => {
+                Answer::DefaultQuotas(self.silence.clone().map_or(Ok(self.default_quotas.clone()), Err))
+            }
             Question::Directories(access) => Answer::Directories(match &self.silence {
                 Some(why) => Err(why.clone()),
                 None => Ok(self.directories(access.address.split('.').next().expect("an address begins with the pod"))),
@@ -302,6 +318,7 @@ impl Namespace {
                     }
                 }
             }
+            Action::SetDefaultQuotas { quotas, .. } => change_quotas(&mut self.default_quotas, quotas),
             Action::Reassign { partitions, .. } | Action::Replicate { partitions, .. } => {
                 for partition in &mut self.partitions {
                     if let Some(replicas) = partitions.get(&partition.name) {

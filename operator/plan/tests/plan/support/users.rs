@@ -8,7 +8,7 @@ use ottla_crds::KafkaUser;
 use ottla_pki::{Authority, Certificate, Policy, PrivateKey, Renewal, Role, Secret, Term, Upkeep};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
-    Circumstances, ClientsCa, Fresh, ObservedUser, PasswordChange, UserChange, UserPlan, plan_user, secrets,
+    Circumstances, ClientsCa, Fresh, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, secrets,
 };
 use ottla_plan::{Action, Object, ObjectKind, Settings};
 use ottla_vocabulary::Timestamp;
@@ -27,6 +27,7 @@ pub struct Cluster {
     pub secrets: BTreeMap<String, Object>,
     pub rules: BTreeSet<Rule>,
     pub passwords: BTreeMap<String, String>,
+    pub quotas: UserQuotas,
     pub has_authorizer: bool,
     pub now: Timestamp,
 }
@@ -54,6 +55,7 @@ impl Cluster {
             secrets: BTreeMap::new(),
             rules: BTreeSet::new(),
             passwords: BTreeMap::new(),
+            quotas: UserQuotas::new(),
             now: NOW,
         };
         cluster.renew_authority(&Renewal::Create);
@@ -117,7 +119,10 @@ impl Cluster {
         let (own, source) = secrets(user, &self.controller);
         let is_of = |rule: &&Rule| ottla_plan::users::name_of(&rule.principal) == Some(user.name());
         let rules = self.rules.iter().filter(is_of).cloned().collect();
+        let mut quotas = self.quotas.clone();
+        quotas.retain(|name, _| ottla_plan::users::name_of(name) == Some(user.name()));
         let observed = ObservedUser {
+            quotas: Some(&quotas),
             secret: self.secrets.get(&own.name),
             own_password: source.and_then(|source| self.secrets.get(&source.name)),
             rules: self.has_authorizer.then_some(&rules),
@@ -141,7 +146,11 @@ impl Cluster {
     }
 
     fn act(&mut self, user: &mut KafkaUser, plan: &UserPlan) {
-        let UserChange { create, delete, password } = &plan.change;
+        let UserChange { create, delete, password, quotas } = &plan.change;
+        for (name, changes) in quotas {
+            super::change_quotas(self.quotas.entry(name.clone()).or_default(), changes);
+        }
+        self.quotas.retain(|_, quotas| !quotas.is_empty());
         assert!(create.is_disjoint(&self.rules) && delete.is_subset(&self.rules), "{:?}", plan.change);
         self.rules = &(&self.rules | create) - delete;
         match password {

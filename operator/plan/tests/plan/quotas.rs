@@ -1,0 +1,54 @@
+//! The quotas of KafkaUsers, and the defaults of a cluster.
+
+use ottla_plan::Action;
+use serde_json::{Value, json};
+
+use crate::support::users::{Cluster, user};
+use crate::support::{built, crash_after_any_action, messages, smallest, state, with};
+
+#[test]
+fn the_quotas_of_a_user_follow_its_resource_and_its_name() {
+    let quotas = json!({"producerByteRate": 1024, "controllerMutationRate": 2.5});
+    let mut alice = user("alice", json!({"authentication": {"type": "tls"}, "quotas": quotas}));
+    let mut cluster = Cluster::default();
+    let mut check = |pointer: &str, value: Value, expected: Value| {
+        *alice.spec.pointer_mut(pointer).unwrap() = value;
+        cluster.settle(&mut alice);
+        assert_eq!((json!(cluster.quotas), messages(&alice.status).concat()), (expected, String::new()));
+    };
+    check("/quotas", quotas, json!({"CN=alice": {"producer_byte_rate": 1024.0, "controller_mutation_rate": 2.5}}));
+    check("/quotas", json!({"requestPercentage": 50}), json!({"CN=alice": {"request_percentage": 50.0}}));
+    check("/authentication/type", json!("scram-sha-512"), json!({"alice": {"request_percentage": 50.0}}));
+    check("/quotas", json!({}), json!({}));
+}
+
+#[test]
+fn a_quota_of_zero_is_refused_as_brokers_would_refuse_it() {
+    let (mut cluster, mut alice) = (Cluster::default(), user("alice", json!({"quotas": {"consumerByteRate": 0}})));
+    cluster.settle(&mut alice);
+    assert_eq!(state(&alice.status), "NotReady InvalidResourceException");
+    assert!(messages(&alice.status)[0].starts_with("spec.quotas.consumerByteRate must be greater than 0"));
+}
+
+#[test]
+fn default_quotas_are_set_repaired_and_removed_without_a_restart() {
+    let (mut namespace, plain) = built(&smallest());
+    namespace.default_quotas.insert("request_percentage".to_owned(), 10.0);
+    namespace.converge(&mut plain.clone(), &mut []);
+    assert_eq!(namespace.default_quotas.len(), 1, "a cluster without the field keeps what was set by hand");
+
+    let mut kafka = with(&plain, "/kafka/quotas", json!({"type": "kafka", "producerByteRate": 1024}));
+    crash_after_any_action("default quotas", &namespace, &kafka, &[]);
+    let mut plans = namespace.converge(&mut kafka, &mut []);
+    assert_eq!(json!(namespace.default_quotas), json!({"producer_byte_rate": 1024.0}));
+    namespace.default_quotas.clear();
+    plans.extend(namespace.converge(&mut kafka, &mut []));
+    assert_eq!(json!(namespace.default_quotas), json!({"producer_byte_rate": 1024.0}));
+
+    let mut kafka = with(&kafka, "/kafka/quotas", Value::Null);
+    plans.extend(namespace.converge(&mut kafka, &mut []));
+    assert!(namespace.default_quotas.is_empty());
+    assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
+    namespace.silence = Some("nobody should ask".to_owned());
+    assert_eq!(namespace.plan(&kafka, &[]).status, kafka.status);
+}
