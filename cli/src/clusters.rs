@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use ottla_client::{Settings, Tls};
 use ottla_crds::{CustomResource, Kafka, resource::Marker};
@@ -22,17 +22,21 @@ pub(crate) fn view(state: &Path) -> Result<View> {
     view.with_context(|| format!("nothing was started in {} yet: `ottla up -f FILE` starts a cluster", state.display()))
 }
 
+/// The heading of the options that choose a cluster.
+pub(crate) const HEADING: &str = "Cluster";
+
 /// Which cluster a client speaks to.
 #[derive(Debug, Args)]
 pub(crate) struct Target {
     /// Brokers to begin with. Without this option they are those of the cluster that `ottla up` runs here.
-    #[arg(long, short, value_name = "HOST:PORT,…", value_delimiter = ',')]
+    #[arg(long, short, global = true, value_name = "HOST:PORT,…", value_delimiter = ',')]
+    #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING)]
     bootstrap_server: Vec<String>,
     /// Which cluster, where several run here.
-    #[arg(long, value_name = "NAME", conflicts_with = "bootstrap_server")]
+    #[arg(long, global = true, value_name = "NAME", help_heading = HEADING, conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
     /// How to log in: a file with properties, as Kafka's own tools take it.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, global = true, value_name = "FILE", env = "OTTLA_COMMAND_CONFIG", help_heading = HEADING)]
     command_config: Option<PathBuf>,
 }
 
@@ -51,7 +55,9 @@ impl Target {
             (false, _) => self.bootstrap_server.clone(),
             (true, false) => named,
             (true, true) => {
-                let kafka = self.cluster(state, topic)?;
+                let elsewhere =
+                    |error| anyhow!("{error:#}\nhint: for any other cluster, give --bootstrap-server HOST:PORT");
+                let kafka = self.cluster(state, topic).map_err(elsewhere)?;
                 if self.command_config.is_none() {
                     return own_way(state, &kafka);
                 }

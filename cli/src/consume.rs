@@ -1,39 +1,128 @@
 //! `ottla consume`: prints the records of a topic, a line for each.
 
+use std::collections::BTreeMap;
 use std::io::{BufWriter, ErrorKind, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::Result;
-use clap::Args;
-use ottla_client::{Consumer, ConsumerSettings, Edge, GroupConsumer, GroupSettings, Record};
+use anyhow::{Result, anyhow, ensure};
+use clap::{Args, ValueEnum};
+use ottla_client::{
+    Admin, ClientError, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation,
+    OffsetQuery, Record, Start,
+};
+use ottla_vocabulary::{Offset, Timestamp};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use serde_json::{Value, json};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clusters::{self, Target};
+use crate::help::Examples;
+use crate::output::{Output, bytes, cell};
+use crate::tell::complain;
+use crate::topics;
+use crate::values::{self, OneTopic};
+
+pub(crate) const EXAMPLES: Examples = &[
+    ("Print everything that is there, and end", "ottla consume orders --end"),
+    ("Print the last ten minutes with details", "ottla consume orders --end --since 10m --print timestamp,key,headers"),
+    ("Leave out aborted and open transactions", "ottla consume orders --end --isolation-level read_committed"),
+    (
+        "Read as a member of a group, which remembers how far it got",
+        "ottla consume orders --group billing --max-messages 2",
+    ),
+    ("The same with the newer group protocol", "ottla consume orders --group audit --group-protocol consumer -n 2"),
+];
 
 /// Options of `ottla consume`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// The topic.
-    topic: String,
+    #[command(flatten)]
+    topic: OneTopic,
     #[command(flatten)]
     target: Target,
     /// End after the last record that is there now, instead of waiting for more.
     #[arg(long, short = 'e', conflicts_with_all = ["group", "new"])]
     end: bool,
+    /// Begin with the oldest record (the default, unlike in Kafka's script).
+    #[arg(long, group = "start")]
+    from_beginning: bool,
     /// Only records that are written from now on.
-    #[arg(long, conflicts_with = "group")]
+    #[arg(long, group = "start", conflicts_with = "group")]
     new: bool,
+    /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or so long ago, such as 10m.
+    #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = since)]
+    since: Option<Timestamp>,
+    /// Begin at this offset of the partition.
+    #[arg(long, group = "start", requires = "partition")]
+    offset: Option<i64>,
+    /// Only this partition.
+    #[arg(long, short, value_name = "NUMBER", conflicts_with = "group")]
+    partition: Option<i32>,
     /// Share the topic with the other members of a group, and go on where it was.
     #[arg(long, short, value_name = "NAME")]
     group: Option<String>,
+    /// The protocol of the group.
+    #[arg(long, value_enum, value_name = "PROTOCOL", default_value = "classic", requires = "group")]
+    group_protocol: Protocol,
+    /// Which records of transactions are read.
+    #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
+    isolation_level: IsolationLevel,
     /// End after so many records.
-    #[arg(long, short = 'n', value_name = "COUNT")]
+    #[arg(long, short = 'n', visible_alias = "max-messages", value_name = "COUNT")]
     count: Option<usize>,
+    /// End when no record has come for this long.
+    #[arg(long, value_name = "MILLISECONDS")]
+    timeout_ms: Option<u64>,
     /// Print the key of a record before its value, with this in between.
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = clusters::separator)]
     key_separator: Option<String>,
+    /// Print these before the value, separated by tabs.
+    #[arg(long, value_enum, value_name = "FIELD,…", value_delimiter = ',')]
+    print: Vec<Field>,
+    #[command(flatten)]
+    output: Output,
+}
+
+/// Kafka's `isolation.level`.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+#[value(rename_all = "snake_case")]
+pub(crate) enum IsolationLevel {
+    #[value(alias = "read-uncommitted")]
+    ReadUncommitted,
+    #[value(alias = "read-committed")]
+    ReadCommitted,
+}
+
+impl From<IsolationLevel> for Isolation {
+    fn from(level: IsolationLevel) -> Isolation {
+        match level {
+            IsolationLevel::ReadUncommitted => Isolation::ReadUncommitted,
+            IsolationLevel::ReadCommitted => Isolation::ReadCommitted,
+        }
+    }
+}
+
+/// Kafka's `group.protocol`.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Protocol {
+    Classic,
+    Consumer,
+}
+
+/// A part of a record that can be printed before its value.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Field {
+    Partition,
+    Offset,
+    Timestamp,
+    Headers,
+    Key,
+}
+
+fn since(text: &str) -> Result<Timestamp> {
+    let time = values::duration(text).map(values::ago).or_else(|_| values::time(text));
+    time.map_err(|error| anyhow!("{error}, or a duration such as 10m"))
 }
 
 /// Prints records until there are enough, or nobody reads them.
@@ -41,16 +130,18 @@ pub(crate) struct Arguments {
 /// # Errors
 /// When the brokers do not give them.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
-    let (addresses, connection) = arguments.target.connection(state, &arguments.topic)?;
-    let settings = ConsumerSettings { connection, ..ConsumerSettings::default() };
+    let (addresses, connection) = arguments.target.connection(state, arguments.topic.name())?;
+    let settings = ConsumerSettings { connection, isolation: arguments.isolation_level.into(), ..Default::default() };
     let mut printer = Printer {
         output: BufWriter::new(std::io::stdout().lock()),
         separator: arguments.key_separator.as_deref(),
+        fields: &arguments.print,
+        is_json: arguments.output.is_json(),
         left: arguments.count.unwrap_or(usize::MAX),
     };
     clusters::runtime()?.block_on(async {
         match &arguments.group {
-            Some(group) => share((&addresses, settings), group, &arguments.topic, &mut printer).await,
+            Some(group) => share((&addresses, settings), group, arguments, &mut printer).await,
             None => tokio::select! {
                 done = read((&addresses, settings), arguments, &mut printer) => done,
                 () = reader_leaves() => Ok(()),
@@ -63,14 +154,23 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
 async fn share<W: Write>(
     (addresses, consumer): (&[String], ConsumerSettings),
     group: &str,
-    topic: &str,
+    arguments: &Arguments,
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
     let mut terminated = signal(SignalKind::terminate())?;
-    let settings = GroupSettings { consumer, ..GroupSettings::default() };
+    let topic = arguments.topic.name();
+    // A member would wait in silence for a topic whose name is misspelled.
+    if Admin::connect(addresses, consumer.connection.clone()).await?.topic(topic).await?.is_none() {
+        complain(&format!("there is no topic {topic} yet; waiting for it"));
+    }
+    let protocol = match arguments.group_protocol {
+        Protocol::Classic => GroupProtocol::Classic,
+        Protocol::Consumer => GroupProtocol::Consumer,
+    };
+    let settings = GroupSettings { consumer, protocol, ..GroupSettings::default() };
     let mut member = GroupConsumer::join(addresses, settings, group, &[topic]);
     let outcome = tokio::select! {
-        outcome = print_all(&mut member, printer) => outcome,
+        outcome = print_all(&mut member, arguments, printer) => outcome,
         _ = tokio::signal::ctrl_c() => Ok(()),
         _ = terminated.recv() => Ok(()),
         () = reader_leaves() => Ok(()),
@@ -83,9 +183,13 @@ async fn share<W: Write>(
     outcome.and(left.map_err(Into::into))
 }
 
-async fn print_all<W: Write>(member: &mut GroupConsumer, printer: &mut Printer<'_, W>) -> Result<()> {
+async fn print_all<W: Write>(
+    member: &mut GroupConsumer,
+    arguments: &Arguments,
+    printer: &mut Printer<'_, W>,
+) -> Result<()> {
     while 0 < printer.left {
-        let records = member.next().await?;
+        let Some(records) = in_time(arguments, member.next()).await? else { break };
         let printed = printer.print(&records);
         if let Some(unprinted) = records.get(*printed.as_ref().unwrap_or(&0)) {
             member.stop_before(unprinted);
@@ -100,13 +204,51 @@ async fn read<W: Write>(
     arguments: &Arguments,
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
-    let edge = if arguments.new { Edge::End } else { Edge::Beginning };
-    let mut consumer = Consumer::read_topic(addresses, settings, &arguments.topic, edge).await?;
+    let mut consumer = open(addresses, settings, arguments).await?;
     let ends = if arguments.end { Some(consumer.end_offsets().await?) } else { None };
     while 0 < printer.left && ends.as_ref().is_none_or(|ends| !consumer.has_reached(ends)) {
-        printer.print(&consumer.next().await?)?;
+        let Some(records) = in_time(arguments, consumer.next()).await? else { break };
+        printer.print(&records)?;
     }
     Ok(())
+}
+
+/// Returns a consumer at the start that the options ask for.
+async fn open(addresses: &[String], settings: ConsumerSettings, arguments: &Arguments) -> Result<Consumer> {
+    let (topic, edge) = (arguments.topic.name(), if arguments.new { Edge::End } else { Edge::Beginning });
+    if arguments.partition.is_none() && arguments.since.is_none() {
+        return Ok(Consumer::read_topic(addresses, settings, topic, edge).await?);
+    }
+    let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
+    let partitions = topics::select(&mut admin, topic, arguments.partition.as_slice()).await?;
+    let mut starts = partitions.iter().map(|name| (name.clone(), Start::Edge(edge))).collect::<BTreeMap<_, _>>();
+    if let Some(time) = arguments.since {
+        // The ends come first, so that a record that is written meanwhile is not skipped.
+        let mut offsets = admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?;
+        offsets.extend(admin.offsets(&partitions, OffsetQuery::Time(time)).await?);
+        starts.extend(offsets.into_iter().map(|(name, offset)| (name, Start::At(offset))));
+    }
+    if let Some(offset) = arguments.offset {
+        let [first, end] = [Edge::Beginning, Edge::End].map(OffsetQuery::Edge);
+        let (first, end) = (admin.offsets(&partitions, first).await?, admin.offsets(&partitions, end).await?);
+        for (first, end) in first.values().zip(end.values()) {
+            ensure!(
+                (first.0..=end.0).contains(&offset),
+                "--offset must be from {first} to {end} in this partition (got {offset})"
+            );
+        }
+        starts.values_mut().for_each(|start| *start = Start::At(Offset(offset)));
+    }
+    Ok(Consumer::read(addresses, settings, starts).await?)
+}
+
+/// Waits for the next records. Returns none when `--timeout-ms` has passed.
+async fn in_time(
+    arguments: &Arguments,
+    next: impl Future<Output = Result<Vec<Record>, ClientError>>,
+) -> Result<Option<Vec<Record>>, ClientError> {
+    let patience = arguments.timeout_ms.map_or(Duration::MAX, Duration::from_millis);
+    tokio::time::timeout(patience, next).await.ok().transpose()
 }
 
 /// Returns when whoever reads the output has gone, such as `head`. Writing would tell, but there may be nothing more to write.
@@ -124,6 +266,8 @@ async fn reader_leaves() {
 struct Printer<'a, W> {
     output: W,
     separator: Option<&'a str>,
+    fields: &'a [Field],
+    is_json: bool,
     /// How many more records are wanted.
     left: usize,
 }
@@ -145,6 +289,22 @@ impl<W: Write> Printer<'_, W> {
     }
 
     fn write(&mut self, record: &Record) -> std::io::Result<()> {
+        if self.is_json {
+            return writeln!(self.output, "{}", as_json(record));
+        }
+        for field in self.fields {
+            let header = |one: &ottla_client::Header| {
+                format!("{}={}", cell(&bytes(Some(&one.name))), cell(&bytes(one.value.as_deref())))
+            };
+            let value = match field {
+                Field::Partition => json!(record.partition),
+                Field::Offset => json!(record.offset.0),
+                Field::Timestamp => values::shown(record.timestamp),
+                Field::Headers => record.headers.iter().map(header).collect(),
+                Field::Key => bytes(record.key.as_deref()),
+            };
+            write!(self.output, "{}\t", cell(&value))?;
+        }
         if let Some(separator) = self.separator {
             self.output.write_all(record.key.as_deref().unwrap_or_default())?;
             self.output.write_all(separator.as_bytes())?;
@@ -154,10 +314,24 @@ impl<W: Write> Printer<'_, W> {
     }
 }
 
+fn as_json(record: &Record) -> Value {
+    let headers = record.headers.iter();
+    let headers =
+        headers.map(|header| json!({"key": bytes(Some(&header.name)), "value": bytes(header.value.as_deref())}));
+    json!({
+        "topic": &*record.topic,
+        "partition": record.partition,
+        "offset": record.offset.0,
+        "timestamp": values::shown(record.timestamp),
+        "key": bytes(record.key.as_deref()),
+        "value": bytes(record.value.as_deref()),
+        "headers": headers.collect::<Value>(),
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ottla_vocabulary::{Offset, Timestamp};
 
     #[test]
     fn no_more_records_are_printed_than_were_asked_for() {
@@ -170,7 +344,7 @@ mod tests {
             value: Some(value.into()),
             headers: Vec::new(),
         };
-        let mut printer = Printer { output: Vec::new(), separator: Some(":"), left: 3 };
+        let mut printer = Printer { output: Vec::new(), separator: Some(":"), fields: &[], is_json: false, left: 3 };
         assert_eq!(printer.print(&[record("a"), record("b")]).unwrap(), 2);
         assert_eq!(printer.print(&[record("c"), record("d")]).unwrap(), 1);
         assert_eq!(printer.left, 0);

@@ -1,24 +1,49 @@
-//! `ottla`: clusters from Strimzi's manifests as processes of this machine, and simple clients for them.
+//! `ottla`: clusters from Strimzi's manifests as processes of this machine, and the commands with which people use and administer
+//! any Kafka cluster.
 //!
 //! This file reads the command line; each command has a module of its own. What runs clusters is `ottla-local`, and nodes are this very
 //! program as `ottla broker`.
 
+mod advice;
 mod clusters;
+mod configs;
 mod consume;
 mod down;
+mod dump_log;
+mod features;
 mod get;
+mod groups;
+mod help;
+mod log_dirs;
 mod login;
 mod logs;
+mod output;
+mod perf;
 mod produce;
+mod quorum;
+mod quotas;
+mod reassign;
+mod sender;
+mod state;
 mod status;
 mod tell;
+mod topics;
+mod transactions;
 mod up;
+mod values;
 
-use std::path::PathBuf;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use anyhow::Result;
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap_complete::Shell;
+use ottla_client::Admin;
 use ottla_server::options::Options as Broker;
+
+use crate::clusters::Target;
+use crate::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -26,24 +51,17 @@ Examples:
   ottla produce orders            send lines of text to a topic
   ottla consume orders            print its records
   ottla status                    how everything is, and where clients connect
-  ottla down                      end it; the data stays for the next `ottla up`";
+  ottla down                      end it; the data stays for the next `ottla up`
+  ottla topics -b kafka:9092      list the topics of any other cluster
 
-/// Kafka clusters from Strimzi's manifests, on this machine and without Kubernetes.
+`ottla COMMAND --help` has examples for each command.";
+
+/// Runs Kafka clusters from Strimzi's manifests on this machine, and works with any Kafka cluster.
 #[derive(Debug, Parser)]
 #[command(name = "ottla", version, after_help = EXAMPLES)]
 struct Arguments {
-    #[command(flatten)]
-    place: Place,
     #[command(subcommand)]
     command: Command,
-}
-
-/// Where everything of the clusters lies.
-#[derive(Debug, Args)]
-struct Place {
-    /// The folder with the data and the state of the clusters. Others run beside them in folders of their own.
-    #[arg(long, global = true, value_name = "FOLDER", default_value = ".ottla", env = "OTTLA_STATE")]
-    state: PathBuf,
 }
 
 /// The subcommands.
@@ -51,10 +69,6 @@ struct Place {
 enum Command {
     /// Start the clusters of manifests, and follow the files while they change.
     Up(up::Arguments),
-    /// Send the lines of the input to a topic.
-    Produce(produce::Arguments),
-    /// Print the records of a topic.
-    Consume(consume::Arguments),
     /// Show clusters, nodes and topics, and where clients connect.
     Status,
     /// Show what a node writes about its work.
@@ -63,27 +77,145 @@ enum Command {
     Get(get::Arguments),
     /// End the clusters. Their data stays.
     Down(down::Arguments),
+    /// Send the lines of the input to a topic.
+    Produce(produce::Arguments),
+    /// Print the records of a topic.
+    Consume(consume::Arguments),
+    /// List, describe, create and delete topics.
+    Topics(Administration<topics::Action>),
+    /// Show consumer groups and their lag, and reset their offsets.
+    #[command(alias = "consumer-groups")]
+    Groups(Administration<groups::Action>),
+    /// Show and change the settings of topics, brokers and groups.
+    #[command(subcommand_required = true, arg_required_else_help = true)]
+    Configs(Administration<configs::Action>),
+    /// Show and change the limits of users, client ids and addresses.
+    Quotas(Administration<quotas::Action>),
+    /// Show transactions and producers, and abort transactions that hang.
+    Transactions(Administration<transactions::Action>),
+    /// Move partitions between brokers.
+    #[command(alias = "reassign-partitions")]
+    Reassign(Administration<reassign::Action>),
+    /// Show the space that partitions take on the brokers' disks.
+    LogDirs(Administration<log_dirs::Action>),
+    /// Show the controllers and how far each node has copied the metadata.
+    #[command(alias = "metadata-quorum")]
+    Quorum(Administration<quorum::Action>),
+    /// Show and change the levels of a cluster's features.
+    Features(Administration<features::Action>),
+    /// Verify and decode the files of a broker, without a cluster.
+    DumpLog(dump_log::Arguments),
+    /// Measure throughput and latency.
+    Perf(perf::Arguments),
+    /// Print the script that completes commands and options in a shell.
+    Completion {
+        /// The shell.
+        shell: Shell,
+    },
     /// Run a single broker by a server.properties, as `ottla-broker` does.
     Broker(Box<Broker>),
 }
 
+/// The options of a command that works through an administrator's connection.
+#[derive(Debug, Args)]
+struct Administration<Action: Subcommand> {
+    #[command(subcommand)]
+    action: Option<Action>,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: Output,
+}
+
+impl<Action: Subcommand> Administration<Action> {
+    fn run(self, state: &Path, run: impl AsyncFnOnce(&mut Admin, Option<Action>, Output) -> Result<()>) -> Result<()> {
+        let (addresses, settings) = self.target.connection(state, "")?;
+        clusters::runtime()?.block_on(async {
+            let mut admin = Admin::connect(&addresses, settings).await?;
+            run(&mut admin, self.action, self.output).await
+        })
+    }
+}
+
 fn main() -> ExitCode {
-    let Arguments { place: Place { state }, command } = Arguments::parse();
+    let (state, command) = parse();
     let done = match command {
         Command::Up(arguments) => up::run(&state, &arguments),
-        Command::Produce(arguments) => produce::run(&state, &arguments),
-        Command::Consume(arguments) => consume::run(&state, &arguments),
         Command::Status => status::run(&state),
         Command::Logs(arguments) => logs::run(&state, &arguments),
         Command::Get(arguments) => get::run(&state, &arguments),
         Command::Down(arguments) => down::run(&state, &arguments),
+        Command::Produce(arguments) => produce::run(&state, &arguments),
+        Command::Consume(arguments) => consume::run(&state, &arguments),
+        Command::Topics(arguments) => arguments.run(&state, topics::run),
+        Command::Groups(arguments) => arguments.run(&state, groups::run),
+        Command::Configs(arguments) => arguments.run(&state, configs::run),
+        Command::Quotas(arguments) => arguments.run(&state, quotas::run),
+        Command::Transactions(arguments) => arguments.run(&state, transactions::run),
+        Command::Reassign(arguments) => arguments.run(&state, reassign::run),
+        Command::LogDirs(arguments) => arguments.run(&state, log_dirs::run),
+        Command::Quorum(arguments) => arguments.run(&state, quorum::run),
+        Command::Features(arguments) => arguments.run(&state, features::run),
+        Command::DumpLog(arguments) => dump_log::run(&arguments),
+        Command::Perf(arguments) => perf::run(&state, &arguments),
+        Command::Completion { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut program(), "ottla", &mut script);
+            tell::say(String::from_utf8_lossy(&script).trim_end());
+            Ok(())
+        }
         Command::Broker(options) => return ottla_server::program::run(&options),
     };
-    match done {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            tell::complain(&format!("ottla: {error:#}"));
-            ExitCode::FAILURE
-        }
+    let Err(error) = done else { return ExitCode::SUCCESS };
+    tell::complain(&format!("ottla: {error:#}"));
+    if let Some(advice) = advice::after(&error) {
+        tell::complain(&format!("hint: {advice}"));
+    }
+    ExitCode::FAILURE
+}
+
+/// Reads the command line, in our spelling or in that of Kafka's scripts. Returns the folder of `--state` and the command. Ends the
+/// program if the line is wrong or asks for help.
+fn parse() -> (PathBuf, Command) {
+    let (mut program, words) = (program(), std::env::args_os().collect::<Vec<OsString>>());
+    let matches =
+        program.try_get_matches_from_mut(&words).or_else(|error| match help::with_action_first(&program, &words) {
+            Some(words) => program.try_get_matches_from_mut(words),
+            None => Err(error),
+        });
+    let matches = matches.unwrap_or_else(|error| error.exit());
+    let Arguments { command } = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    (state::folder(&matches), command)
+}
+
+/// Returns the definition of the command line, with the examples of each command.
+fn program() -> clap::Command {
+    state::with_option(Arguments::command()).mut_subcommands(|command| {
+        let examples = match command.get_name() {
+            "produce" => produce::EXAMPLES,
+            "consume" => consume::EXAMPLES,
+            "topics" => topics::EXAMPLES,
+            "groups" => groups::EXAMPLES,
+            "configs" => configs::EXAMPLES,
+            "quotas" => quotas::EXAMPLES,
+            "transactions" => transactions::EXAMPLES,
+            "reassign" => reassign::EXAMPLES,
+            "log-dirs" => log_dirs::EXAMPLES,
+            "quorum" => quorum::EXAMPLES,
+            "features" => features::EXAMPLES,
+            "dump-log" => dump_log::EXAMPLES,
+            "perf" => perf::EXAMPLES,
+            "completion" => &[("Complete in this session of bash", "source <(ottla completion bash)")],
+            _ => return command,
+        };
+        help::with_examples(command, examples)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_definition_of_the_command_line_is_consistent() {
+        super::program().debug_assert();
     }
 }

@@ -4,13 +4,28 @@
 use std::io::{BufRead, BufReader, IsTerminal, Read};
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use clap::Args;
-use ottla_client::{NewRecord, Producer, ProducerSettings};
+use indicatif::ProgressBar;
+use ottla_client::{Header, NewRecord};
+use serde_json::Value;
 use tokio::sync::mpsc;
 
 use crate::clusters::{self, Target};
+use crate::help::Examples;
+use crate::output::{Unit, count, progress};
+use crate::sender::{self, Sender};
 use crate::tell::complain;
+use crate::values::OneTopic;
+
+pub(crate) const EXAMPLES: Examples = &[
+    ("Send one record", "echo hello | ottla produce orders"),
+    ("Send a key, a value and a header", "echo 'alice:2 apples' | ottla produce orders -K : --header source=shop"),
+    ("Delete a key from a compacted topic", "echo 'alice:NULL' | ottla produce orders -K : --null-marker NULL"),
+    ("Send all lines or none", "seq 100 | ottla produce orders --transactional-id importer"),
+    ("Copy a topic with its keys and headers", "ottla consume orders --end --output json | ottla produce copy --json"),
+];
 
 /// How much is read at once, and how much of that may wait while records are under way: 4 MiB, enough for several batches.
 const CHUNK_BYTES_MAX: usize = 256 << 10;
@@ -19,13 +34,32 @@ const CHUNKS_MAX: usize = 16;
 /// Options of `ottla produce`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// The topic.
-    topic: String,
+    #[command(flatten)]
+    topic: OneTopic,
     #[command(flatten)]
     target: Target,
     /// What stands between key and value of a line, such as `:`. Without it lines are values, and records have no keys.
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = clusters::separator)]
     key_separator: Option<String>,
+    /// A key or value that is exactly this text is sent as null.
+    #[arg(long, value_name = "TEXT")]
+    null_marker: Option<String>,
+    /// Each line is JSON with `key`, `value` and `headers`, as `ottla consume --output json` prints it.
+    #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
+    json: bool,
+    /// A header for every record; may be repeated.
+    #[arg(long, short = 'H', value_name = "NAME=VALUE", value_parser = header)]
+    header: Vec<Header>,
+    /// The partition for all records [default: by the key].
+    #[arg(long, short, value_name = "NUMBER")]
+    partition: Option<i32>,
+    #[command(flatten)]
+    sending: sender::Options,
+}
+
+fn header(text: &str) -> Result<Header> {
+    let (name, value) = text.split_once('=').context("expected NAME=VALUE")?;
+    Ok(Header { name: name.into(), value: Some(value.into()) })
 }
 
 /// Sends the lines of the input, and returns once all are acknowledged.
@@ -33,33 +67,80 @@ pub(crate) struct Arguments {
 /// # Errors
 /// When a line has no key, or the brokers do not take a record.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
-    let (addresses, connection) = arguments.target.connection(state, &arguments.topic)?;
-    if std::io::stdin().is_terminal() {
-        complain("each line is a record; Ctrl-D ends");
-    }
+    let topic = arguments.topic.name();
+    let connection = arguments.target.connection(state, topic)?;
     clusters::runtime()?.block_on(async {
-        let settings = ProducerSettings { connection, ..ProducerSettings::default() };
-        let mut producer = Producer::connect(&addresses, settings).await?;
-        let mut lines = lines(std::io::stdin());
-        let mut sent = 0;
-        loop {
-            let mut chunks = Vec::new();
-            if lines.recv_many(&mut chunks, CHUNKS_MAX).await == 0 {
-                let noun = if sent == 1 { "record" } else { "records" };
-                complain(&format!("sent {sent} {noun} to {}", arguments.topic));
-                return Ok(());
-            }
-            let mut records = Vec::new();
-            for chunk in chunks {
-                for line in chunk.context("read the input")? {
-                    records.push(record(line, arguments.key_separator.as_deref(), sent + records.len() + 1)?);
-                }
-            }
-            let done = producer.send(&arguments.topic, &records).await;
-            done.with_context(|| format!("after {sent} records that were acknowledged"))?;
-            sent += records.len();
+        let mut sender = Sender::connect(connection, topic, &arguments.sending).await?;
+        let is_transactional = arguments.sending.transactional_id.is_some();
+        let sent = tokio::select! {
+            sent = send_all(&mut sender, arguments) => sent,
+            _ = tokio::signal::ctrl_c(), if is_transactional => Err(anyhow!("interrupted")),
+        };
+        if let Err(error) = sent {
+            return Err(error.context(sender.give_up().await));
         }
+        let verb = if is_transactional { "committed" } else { "sent" };
+        complain(&format!("{verb} {} to {topic}", count(sender.done, "record")));
+        Ok(())
     })
+}
+
+async fn send_all(sender: &mut Sender, arguments: &Arguments) -> Result<()> {
+    let bar = if std::io::stdin().is_terminal() {
+        complain("each line is a record; Ctrl-D ends");
+        ProgressBar::hidden()
+    } else {
+        progress(None, Unit::Items("records"))
+    };
+    let mut lines = lines(std::io::stdin());
+    let (mut chunks, mut number) = (Vec::new(), 0);
+    while 0 < lines.recv_many(&mut chunks, CHUNKS_MAX).await {
+        let mut records = Vec::new();
+        for chunk in chunks.drain(..) {
+            for line in chunk.context("read the input")? {
+                number += 1;
+                records.push(arguments.record(line, number)?);
+            }
+        }
+        sender.send(&records).await?;
+        bar.inc(records.len() as u64);
+    }
+    sender.finish().await
+}
+
+impl Arguments {
+    /// Returns the record for the line with this number.
+    fn record(&self, line: Vec<u8>, number: usize) -> Result<NewRecord> {
+        let mut record = match self.json {
+            true => json_record(&line).with_context(|| format!("line {number} is not a record in JSON"))?,
+            false => record(line, self.key_separator.as_deref(), number)?,
+        };
+        if let Some(marker) = &self.null_marker {
+            record.key.take_if(|key| key == marker.as_bytes());
+            record.value.take_if(|value| value == marker.as_bytes());
+        }
+        record.headers.extend_from_slice(&self.header);
+        Ok(NewRecord { partition: self.partition, ..record })
+    }
+}
+
+fn json_record(line: &[u8]) -> Result<NewRecord> {
+    let bytes = |field: &Value| match (field, field["base64"].as_str()) {
+        (Value::Null, _) => Ok(None),
+        (Value::String(text), _) => Ok(Some(text.clone().into_bytes())),
+        (_, Some(encoded)) => Ok(Some(BASE64_STANDARD.decode(encoded)?)),
+        (other, None) => bail!("expected text, null or {{\"base64\": …}} (got {other})"),
+    };
+    let fields: Value = serde_json::from_slice(line)?;
+    let value = fields.get("value").context("`value` is missing")?;
+    let header = |one: &Value| {
+        Ok(Header { name: bytes(&one["key"])?.context("a header has no `key`")?, value: bytes(&one["value"])? })
+    };
+    let headers = match &fields["headers"] {
+        Value::Null => Vec::new(),
+        headers => headers.as_array().context("`headers` must be a list")?.iter().map(header).collect::<Result<_>>()?,
+    };
+    Ok(NewRecord { key: bytes(&fields["key"])?, value: bytes(value)?, headers, ..NewRecord::default() })
 }
 
 /// Reads lines on a thread of its own, since a read may wait for ever. Gives those together that are there together.

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
-use comfy_table::{Table, presets};
 use ottla_local::View;
 use serde_json::Value;
 
@@ -85,15 +84,7 @@ fn troubles(view: &View, is_running: bool) -> Vec<String> {
 
 /// Columns without lines between them.
 pub(crate) fn table<const N: usize>(heads: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING).set_header(heads);
-    table.add_rows(rows);
-    for column in 0..N {
-        if let Some(column) = table.column_mut(column) {
-            column.set_padding((0, 2));
-        }
-    }
-    table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
+    crate::output::aligned(heads.map(str::to_owned).into(), rows.map(Vec::from))
 }
 
 /// How long ago something was, in its largest unit.

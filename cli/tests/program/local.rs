@@ -1,4 +1,4 @@
-//! The program itself, where it has nothing to run: what it says, and that it leaves nothing behind. Clusters are in `tests/local`.
+//! The program where it has nothing to run: what it says, and that it leaves nothing behind. Clusters are in `tests/local`.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,0 +1,128 @@
+//! Walks the batches of one file and verifies each: its frame, its checksum, its records and the order of its offsets.
+
+use std::fs::File;
+use std::io::{BufReader, Read, Write};
+use std::path::Path;
+
+use indicatif::ProgressBar;
+use ottla_records::{BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, HEADER_BYTES};
+use ottla_vocabulary::Offset;
+
+use super::decode::Printer;
+use super::indexes::Indexes;
+
+/// The most that one batch may decompress to. A few damaged bytes can claim gigabytes.
+const RECORDS_BYTES_MAX: usize = 1 << 30;
+/// The walk of a file ends after this many problems: the rest would say nothing new.
+const PROBLEMS_MAX: usize = 20;
+
+/// What a file holds.
+#[derive(Debug, Default)]
+pub(super) struct Summary {
+    /// The first and the last offset, unless the file is empty.
+    pub(super) offsets: Option<(Offset, Offset)>,
+    pub(super) batches: u64,
+    pub(super) records: u64,
+    pub(super) problems: Vec<String>,
+}
+
+/// Verifies a file whose offsets begin at `first_min` or later, together with its indexes.
+pub(super) fn walk(
+    path: &Path,
+    first_min: Offset,
+    mut indexes: Indexes,
+    printer: &mut Printer<impl Write>,
+    bar: &ProgressBar,
+) -> std::io::Result<Summary> {
+    let file = File::open(path)?;
+    let length = file.metadata()?.len();
+    let mut file = BufReader::with_capacity(1 << 20, file.take(length));
+    let (mut summary, mut bytes, mut decompressor) = (Summary::default(), Vec::new(), Decompressor::new());
+    let (mut position, mut next_min) = (0, first_min);
+    printer.begin(path)?;
+    while position < length && summary.problems.len() < PROBLEMS_MAX {
+        let batch = match read_batch(&mut file, length - position, &mut bytes)?.and_then(|()| BatchView::parse(&bytes))
+        {
+            Ok(batch) => batch,
+            // With `log.preallocate`, zeros follow the last batch.
+            Err(_) if bytes.iter().all(|byte| *byte == 0) && is_zeros(&mut file)? => break,
+            Err(error) => {
+                summary
+                    .problems
+                    .push(format!("position {position}: {error}; the last {} bytes are unreadable", length - position));
+                break;
+            }
+        };
+        let header = batch.header();
+        let last = Offset(header.base_offset.0.saturating_add(header.last_offset_delta.into()));
+        if header.base_offset < next_min || last < header.base_offset {
+            let first = header.base_offset;
+            summary.problems.push(format!(
+                "position {position}: offsets {first} to {last} are out of order; expected {next_min} or later"
+            ));
+        }
+        printer.batch(&batch, position, last)?;
+        let mut is_abort = false;
+        match visit_records(&batch, &mut decompressor, printer, &mut is_abort)? {
+            Ok(count) => summary.records += count,
+            Err(error) => summary.problems.push(format!("position {position}: {error}")),
+        }
+        indexes.see(position, header, last, is_abort);
+        summary.batches += 1;
+        summary.offsets = Some((summary.offsets.map_or(header.base_offset, |(first, _)| first), last));
+        next_min = Offset(last.0.saturating_add(1));
+        position += bytes.len() as u64;
+        bar.inc(bytes.len() as u64);
+    }
+    bar.inc(length - position);
+    // Indexes cannot be judged by a damaged segment.
+    if summary.problems.is_empty() {
+        summary.problems = indexes.problems(next_min);
+    }
+    printer.flush()?;
+    Ok(summary)
+}
+
+/// Reads the next batch into `bytes`. Its length is checked against the `left` bytes of the file before memory is taken for it.
+fn read_batch(file: &mut impl Read, left: u64, bytes: &mut Vec<u8>) -> std::io::Result<Result<(), BatchError>> {
+    bytes.clear();
+    file.by_ref().take(HEADER_BYTES as u64).read_to_end(bytes)?;
+    let need = match BatchHeader::parse(bytes) {
+        Ok(header) => header.batch_bytes(),
+        Err(error) => return Ok(Err(error)),
+    };
+    if left < need as u64 {
+        return Ok(Err(BatchError::Partial { have: left as usize, need }));
+    }
+    file.take((need - HEADER_BYTES) as u64).read_to_end(bytes)?;
+    Ok(Ok(()))
+}
+
+/// Checks and prints the records of a batch. Returns their number.
+fn visit_records(
+    batch: &BatchView<'_>,
+    decompressor: &mut Decompressor,
+    printer: &mut Printer<impl Write>,
+    is_abort: &mut bool,
+) -> std::io::Result<Result<u64, BatchError>> {
+    let records = match batch.check_crc().and_then(|()| batch.records(decompressor, RECORDS_BYTES_MAX)) {
+        Ok(records) => records,
+        Err(error) => return Ok(Err(error)),
+    };
+    let is_control = batch.header().attributes.is_control();
+    let mut count = 0;
+    for record in records {
+        let record = match record {
+            Ok(record) => record,
+            Err(error) => return Ok(Err(error)),
+        };
+        *is_abort |= is_control && ControlRecordType::of(&record) == Some(ControlRecordType::Abort);
+        printer.record(&record, is_control)?;
+        count += 1;
+    }
+    Ok(Ok(count))
+}
+
+fn is_zeros(file: &mut BufReader<impl Read>) -> std::io::Result<bool> {
+    file.bytes().find(|byte| !matches!(byte, Ok(0))).transpose().map(|other| other.is_none())
+}

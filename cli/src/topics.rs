@@ -1,0 +1,279 @@
+//! `ottla topics`: lists, describes, creates, grows and deletes topics, and shows and trims their logs.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail};
+use clap::{Args, Subcommand};
+use ottla_client::admin::members::PartitionName;
+use ottla_client::{Admin, ConfigSource, Edge, ErrorCode, NewTopic, OffsetQuery, Partition, Topic};
+use ottla_vocabulary::{NodeId, Offset, Timestamp};
+use serde_json::json;
+
+use crate::help::Examples;
+use crate::output::{Output, Table, cell, count, nodes};
+use crate::values::{self, OneTopic};
+
+pub(crate) const EXAMPLES: Examples = &[
+    ("Create a topic", "ottla topics create orders --partitions 3 --config retention.ms=86400000"),
+    ("List all topics", "ottla topics list"),
+    ("Show leaders and replicas", "ottla topics describe orders"),
+    ("Find partitions that lack a replica", "ottla topics describe --under-replicated-partitions"),
+    ("Add partitions", "ottla topics alter orders --partitions 6"),
+    ("Show where each partition begins and ends", "ottla topics offsets orders"),
+    ("Delete all records and keep the topic", "ottla topics delete-records orders --all"),
+    ("Delete a topic", "ottla topics delete old-orders --if-exists"),
+];
+
+/// What to do with topics.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Action {
+    /// List the topics (the default).
+    List {
+        /// Leave out the brokers' own topics.
+        #[arg(long)]
+        exclude_internal: bool,
+    },
+    /// Show the leader and the replicas of each partition.
+    Describe(Describe),
+    /// Create a topic.
+    Create(Create),
+    /// Add partitions to a topic. Keys then go to other partitions than before.
+    Alter {
+        #[command(flatten)]
+        topic: OneTopic,
+        /// The new number of partitions.
+        #[arg(long, value_name = "COUNT")]
+        partitions: i32,
+    },
+    /// Delete a topic with all its records.
+    Delete {
+        #[command(flatten)]
+        topic: OneTopic,
+        /// Succeed if there is no such topic.
+        #[arg(long)]
+        if_exists: bool,
+    },
+    /// Show the first and the next offset of each partition.
+    Offsets {
+        #[command(flatten)]
+        topic: OneTopic,
+        /// Also show the first offset at or after this time, such as 2026-03-01T14:30:00 (UTC).
+        #[arg(long, value_parser = values::time)]
+        time: Option<Timestamp>,
+    },
+    /// Delete the oldest records of a topic.
+    DeleteRecords(DeleteRecords),
+}
+
+/// Options of `ottla topics describe`.
+#[derive(Debug, Args)]
+pub(crate) struct Describe {
+    /// The topics; all if none is named. `--topic TOPIC` works too.
+    #[arg(value_name = "TOPIC")]
+    names: Vec<String>,
+    #[arg(long, hide = true)]
+    topic: Vec<String>,
+    /// Only partitions with a replica that is not in sync.
+    #[arg(long)]
+    under_replicated_partitions: bool,
+    /// Only partitions without a leader.
+    #[arg(long)]
+    unavailable_partitions: bool,
+}
+
+/// Options of `ottla topics create`.
+#[derive(Debug, Args)]
+pub(crate) struct Create {
+    #[command(flatten)]
+    topic: OneTopic,
+    /// The number of partitions [default: the brokers' num.partitions].
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i32).range(1..))]
+    partitions: Option<i32>,
+    /// The number of replicas of each partition [default: the brokers' default.replication.factor].
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i16).range(1..))]
+    replication_factor: Option<i16>,
+    /// A setting of the topic; may be repeated.
+    #[arg(long, value_name = "KEY=VALUE")]
+    config: Vec<String>,
+    /// Succeed if the topic exists, and leave it as it is.
+    #[arg(long)]
+    if_not_exists: bool,
+}
+
+/// Options of `ottla topics delete-records`.
+#[derive(Debug, Args)]
+pub(crate) struct DeleteRecords {
+    #[command(flatten)]
+    topic: OneTopic,
+    /// Only in this partition.
+    #[arg(long, value_name = "NUMBER")]
+    partition: Option<i32>,
+    /// Delete the records before this offset.
+    #[arg(long, value_name = "OFFSET", requires = "partition", value_parser = clap::value_parser!(i64).range(0..))]
+    before: Option<i64>,
+    /// Delete all records.
+    #[arg(long, required_unless_present = "before", conflicts_with = "before")]
+    all: bool,
+}
+
+/// Carries out an action.
+pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
+    match action.unwrap_or(Action::List { exclude_internal: false }) {
+        Action::List { exclude_internal } => list(admin, exclude_internal, output).await,
+        Action::Describe(options) => describe(admin, options, output).await,
+        Action::Create(options) => create(admin, options, output).await,
+        Action::Alter { topic, partitions } => {
+            let name = topic.name();
+            admin.create_partitions(name, partitions).await.with_context(|| format!("cannot grow topic {name}"))?;
+            await_partitions(admin, name, partitions as usize).await;
+            output.done(
+                &format!("topic {name} has {partitions} partitions now"),
+                &json!({"topic": name, "partitions": partitions}),
+            );
+            Ok(())
+        }
+        Action::Delete { topic, if_exists } => {
+            let name = topic.name();
+            let is_deleted = match admin.delete_topic(name).await {
+                Err(error) if error.is_unknown_topic() && if_exists => false,
+                Err(error) if error.is_unknown_topic() => return Err(missing(name)),
+                deleted => deleted.map(|()| true).with_context(|| format!("cannot delete topic {name}"))?,
+            };
+            let sentence =
+                if is_deleted { format!("deleted topic {name}") } else { format!("there is no topic {name}") };
+            output.done(&sentence, &json!({"topic": name, "deleted": is_deleted}));
+            Ok(())
+        }
+        Action::Offsets { topic, time } => offsets(admin, topic.name(), time, output).await,
+        Action::DeleteRecords(options) => delete_records(admin, options, output).await,
+    }
+}
+
+/// Returns these topics, or all if none is named.
+pub(crate) async fn named(admin: &mut Admin, names: &[impl AsRef<str>]) -> Result<Vec<Topic>> {
+    if names.is_empty() {
+        return Ok(admin.topics().await?);
+    }
+    let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
+    let found = admin.topics_named(&names).await?.into_iter();
+    let described = |(name, topic): (String, Result<Topic, ottla_client::ClientError>)| match topic {
+        Err(error) if error.is_unknown_topic() => Err(missing(&name)),
+        topic => topic.with_context(|| format!("cannot describe topic {name}")),
+    };
+    found.map(described).collect()
+}
+
+fn missing(topic: &str) -> anyhow::Error {
+    anyhow!("there is no topic {topic}; `ottla topics` lists the topics")
+}
+
+/// Returns the partitions of topics with their names.
+pub(crate) fn partitions(topics: &[Topic]) -> impl Iterator<Item = (PartitionName, &Partition)> {
+    topics
+        .iter()
+        .flat_map(|topic| (0..).zip(&topic.partitions).map(|(number, one)| ((topic.name.clone(), number), one)))
+}
+
+/// Returns the names of these partitions of a topic, or of all its partitions if none is named.
+pub(crate) async fn select(admin: &mut Admin, topic: &str, numbers: &[i32]) -> Result<BTreeSet<PartitionName>> {
+    let all: BTreeSet<PartitionName> = partitions(&named(admin, &[topic]).await?).map(|(name, _)| name).collect();
+    if let Some(number) = numbers.iter().find(|number| !all.contains(&(topic.to_owned(), **number))) {
+        bail!("topic {topic} has no partition {number}; it has {}, numbered from 0", count(all.len(), "partition"));
+    }
+    Ok(all.into_iter().filter(|(_, number)| numbers.is_empty() || numbers.contains(number)).collect())
+}
+
+fn is_under_replicated(partition: &Partition) -> bool {
+    partition.in_sync.len() < partition.replicas.len()
+}
+
+async fn list(admin: &mut Admin, exclude_internal: bool, output: Output) -> Result<()> {
+    let topics = admin.topics().await?;
+    let rows = topics.iter().filter(|topic| !(exclude_internal && topic.is_internal)).map(|topic| {
+        let replicas = topic.partitions.iter().map(|partition| partition.replicas.len()).min();
+        let lacking = topic.partitions.iter().filter(|partition| is_under_replicated(partition)).count();
+        json!([topic.name, topic.partitions.len(), replicas, lacking])
+    });
+    let table = Table::new("topic partitions replication-factor under-replicated", rows);
+    output.table(&table, "there are no topics; `ottla topics create NAME` creates one");
+    Ok(())
+}
+
+async fn describe(admin: &mut Admin, options: Describe, output: Output) -> Result<()> {
+    let topics = named(admin, &[options.names, options.topic].concat()).await?;
+    if let ([topic], false) = (topics.as_slice(), output.is_json()) {
+        // A user who may not read the configuration still sees the partitions.
+        let config = admin.topic_config(&topic.name).await.unwrap_or_default().into_iter();
+        let own = config.filter(|(_, entry)| entry.source == ConfigSource::Topic);
+        let own = own.map(|(key, entry)| format!("\n  {key}={}", cell(&json!(entry.value))));
+        output.remark(&format!("topic {} has the id {}{}", topic.name, topic.id, own.collect::<String>()));
+    }
+    let rows = partitions(&topics)
+        .filter(|(_, partition)| !options.under_replicated_partitions || is_under_replicated(partition))
+        .filter(|(_, partition)| !options.unavailable_partitions || partition.leader == NodeId::NONE)
+        .map(|((topic, number), partition)| {
+            let leader = Some(partition.leader.0).filter(|leader| 0 <= *leader);
+            json!([topic, number, leader, nodes(&partition.replicas), nodes(&partition.in_sync)])
+        });
+    output.table(&Table::new("topic partition leader replicas isr", rows), "there are no such partitions");
+    Ok(())
+}
+
+async fn create(admin: &mut Admin, options: Create, output: Output) -> Result<()> {
+    let Create { topic, partitions, replication_factor, config, if_not_exists } = options;
+    let name = topic.name();
+    let new = NewTopic { name: name.to_owned(), partitions, replication_factor, config: values::settings(&config)? };
+    let is_created = match admin.create_topic(&new).await {
+        Err(error) if if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => false,
+        created => created.map(|()| true).with_context(|| format!("cannot create topic {name}"))?,
+    };
+    await_partitions(admin, name, 1).await;
+    let sentence = if is_created { format!("created topic {name}") } else { format!("topic {name} exists already") };
+    output.done(&sentence, &json!({"topic": name, "created": is_created}));
+    Ok(())
+}
+
+/// Waits until the connected broker knows so many partitions of a topic, so that the next command of a script finds them. The change
+/// has been made either way, so this gives up in silence.
+async fn await_partitions(admin: &mut Admin, topic: &str, count: usize) {
+    const PAUSE: Duration = Duration::from_millis(20);
+    const WAIT_MAX: Duration = Duration::from_secs(10);
+    let waiting = async {
+        while admin.topic(topic).await.is_ok_and(|found| found.is_none_or(|found| found.partitions.len() < count)) {
+            tokio::time::sleep(PAUSE).await;
+        }
+    };
+    let _ = tokio::time::timeout(WAIT_MAX, waiting).await;
+}
+
+async fn offsets(admin: &mut Admin, topic: &str, time: Option<Timestamp>, output: Output) -> Result<()> {
+    let partitions = select(admin, topic, &[]).await?;
+    let starts = admin.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await?;
+    let ends = admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?;
+    let (columns, at_time) = match time {
+        Some(time) => (
+            "topic partition log-start-offset log-end-offset offset-at-time",
+            admin.offsets(&partitions, OffsetQuery::Time(time)).await?,
+        ),
+        None => ("topic partition log-start-offset log-end-offset", Default::default()),
+    };
+    let rows = partitions.iter().map(|name| {
+        let [start, end, at_time] = [&starts, &ends, &at_time].map(|offsets| offsets.get(name).map(|offset| offset.0));
+        json!([name.0, name.1, start, end, at_time])
+    });
+    output.table(&Table::new(columns, rows), "the topic has no partitions");
+    Ok(())
+}
+
+async fn delete_records(admin: &mut Admin, options: DeleteRecords, output: Output) -> Result<()> {
+    /// Kafka's number for "up to the high watermark".
+    const ALL: i64 = -1;
+    let topic = options.topic.name();
+    let partitions = select(admin, topic, options.partition.as_slice()).await?;
+    let before = partitions.into_iter().map(|name| (name, Offset(options.before.unwrap_or(ALL)))).collect();
+    let starts = admin.delete_records(&before).await.with_context(|| format!("cannot delete records of {topic}"))?;
+    let rows = starts.iter().map(|((topic, partition), start)| json!([topic, partition, start.0]));
+    output.table(&Table::new("topic partition log-start-offset", rows), "the topic has no partitions");
+    Ok(())
+}

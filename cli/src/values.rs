@@ -1,0 +1,158 @@
+//! Values of options that several commands share: topics, times, durations, codecs and lists of settings.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use jiff::{Span, SpanRelativeTo};
+use ottla_client::{Codec, Compression, Effect};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+/// One topic, named directly or as Kafka's scripts name it.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct OneTopic {
+    /// The topic. `--topic TOPIC` works too.
+    #[arg(id = "name", value_name = "TOPIC", required_unless_present = "topic", conflicts_with = "topic")]
+    name: Option<String>,
+    #[arg(long, hide = true)]
+    topic: Option<String>,
+}
+
+impl OneTopic {
+    /// Returns the topic's name.
+    pub(crate) fn name(&self) -> &str {
+        self.name.as_deref().or(self.topic.as_deref()).expect("one of the two is required")
+    }
+}
+
+/// Changes to a list of settings.
+#[derive(Debug, Args)]
+pub(crate) struct Changes {
+    /// Settings to set, separated by commas. A list may be put in brackets: `cleanup.policy=[compact,delete]`.
+    #[arg(long, value_name = "KEY=VALUE", required_unless_present = "delete_config")]
+    add_config: Vec<String>,
+    /// Settings to remove, separated by commas.
+    #[arg(long, value_name = "KEY", value_delimiter = ',')]
+    delete_config: Vec<String>,
+    /// Have the brokers check the change without making it.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl Changes {
+    /// Returns the new value of each key, or none for a key that is removed.
+    pub(crate) fn by_key(&self) -> Result<BTreeMap<String, Option<String>>> {
+        let mut changes: BTreeMap<_, _> = settings(&self.add_config)?.into_iter().map(|(k, v)| (k, Some(v))).collect();
+        for key in &self.delete_config {
+            if changes.insert(key.clone(), None).flatten().is_some() {
+                bail!("{key} is in both --add-config and --delete-config; leave one out");
+            }
+        }
+        Ok(changes)
+    }
+
+    /// Returns whether the change is made.
+    pub(crate) fn effect(&self) -> Effect {
+        effect(self.dry_run)
+    }
+
+    /// Returns a sentence that reports the change.
+    pub(crate) fn sentence(&self, subject: &str, changes: &BTreeMap<String, Option<String>>) -> String {
+        let change = |(key, value): (&String, &Option<String>)| match value {
+            Some(value) => format!("{key}={value}"),
+            None => format!("{key} removed"),
+        };
+        let changes = changes.iter().map(change).collect::<Vec<_>>().join(", ");
+        format!("{} {subject}: {changes}", if self.dry_run { "would change" } else { "changed" })
+    }
+}
+
+/// Returns the effect that `--dry-run` stands for.
+pub(crate) fn effect(is_dry_run: bool) -> Effect {
+    if is_dry_run { Effect::ValidateOnly } else { Effect::Apply }
+}
+
+/// Reads settings such as `a=1,b=[x,y]`. A comma that no `key=` follows belongs to the value, so brackets are rarely needed.
+pub(crate) fn settings(lists: &[String]) -> Result<BTreeMap<String, String>> {
+    let mut settings: Vec<(String, String)> = Vec::new();
+    for list in lists {
+        for (index, part) in list.split(',').enumerate() {
+            let last = settings.last_mut().filter(|_| 0 < index).map(|(_, value)| value);
+            let is_open = last.as_ref().is_some_and(|value| value.starts_with('[') && !value.ends_with(']'));
+            match (part.split_once('=').filter(|_| !is_open), last) {
+                (Some((key, value)), _) => settings.push((key.trim().to_owned(), value.to_owned())),
+                (None, Some(value)) => *value = format!("{value},{part}"),
+                (None, None) => bail!("`{part}` is not KEY=VALUE, such as retention.ms=3600000"),
+            }
+        }
+    }
+    let unbracketed =
+        |value: String| value.strip_prefix('[').and_then(|v| v.strip_suffix(']')).map_or(value.clone(), Into::into);
+    Ok(settings.into_iter().map(|(key, value)| (key, unbracketed(value))).collect())
+}
+
+/// Reads a date, or a date and time. Without an offset it is in UTC, as in Kafka's scripts.
+pub(crate) fn time(text: &str) -> Result<Timestamp> {
+    let in_utc = |_| text.parse::<DateTime>().and_then(|time| TimeZone::UTC.to_timestamp(time));
+    let time = text.parse::<jiff::Timestamp>().or_else(in_utc);
+    let time =
+        time.ok().context("expected a time such as 2026-03-01, 2026-03-01T14:30:00 (UTC) or 2026-03-01T14:30+01:00")?;
+    Ok(Timestamp(time.as_millisecond()))
+}
+
+/// Reads a duration such as `90s`, `2h` or `PT2H`.
+pub(crate) fn duration(text: &str) -> Result<Duration> {
+    let span = text.parse::<Span>().and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
+    span.and_then(Duration::try_from).ok().context("expected a duration such as 90s, 15m, 2h, 7d or PT2H")
+}
+
+/// Returns the parser of a codec's name.
+pub(crate) fn compression() -> impl TypedValueParser<Value = Compression> {
+    let named = |name: String| Codec::ALL.into_iter().find(|codec| codec.name() == name).expect("the name is listed");
+    PossibleValuesParser::new(Codec::ALL.map(Codec::name)).map(move |name| Compression::new(named(name)))
+}
+
+/// Returns the time that is so long ago.
+pub(crate) fn ago(duration: Duration) -> Timestamp {
+    let millis = i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+    Timestamp(jiff::Timestamp::now().as_millisecond().saturating_sub(millis))
+}
+
+/// Returns a timestamp as a cell: the time in UTC, or nothing for Kafka's -1.
+pub(crate) fn shown(time: Timestamp) -> Value {
+    match jiff::Timestamp::from_millisecond(time.0) {
+        _ if time.0 < 0 => Value::Null,
+        Ok(time) => json!(format!("{time:.3}")),
+        Err(_) => json!(time.0.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_in_settings_need_brackets_only_around_equals_signs() {
+        let read = |text: &str| settings(&[text.to_owned()]).map(|settings| json!(settings));
+        assert_eq!(read("a=1,b=x,y,c=").unwrap(), json!({"a": "1", "b": "x,y", "c": ""}));
+        assert_eq!(read("match=[id=a,name=b],c=[]").unwrap(), json!({"match": "id=a,name=b", "c": ""}));
+        assert!(read("a").is_err());
+    }
+
+    #[test]
+    fn times_and_durations_are_read_as_people_and_kafka_write_them() {
+        for text in ["1970-01-02", "1970-01-02T00:00:00.000", "1970-01-02T01:00+01:00", "1970-01-02 00:00:00Z"] {
+            assert_eq!(time(text).unwrap(), Timestamp(86_400_000), "{text}");
+        }
+        assert_eq!(shown(Timestamp(86_400_000)), "1970-01-02T00:00:00.000Z");
+        for text in ["P1DT0H0M0S", "1d", "24h", "1440m"] {
+            assert_eq!(duration(text).unwrap().as_secs(), 86_400, "{text}");
+        }
+        assert!(time("yesterday").is_err() && duration("-1h").is_err() && duration("5").is_err());
+    }
+}

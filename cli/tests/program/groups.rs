@@ -1,0 +1,53 @@
+//! Groups of both protocols: their lag, their members and the reset of their offsets.
+
+use ottla_harness::process::Process;
+use ottla_test_cluster::until;
+
+use crate::shell::Shell;
+
+#[test]
+fn offsets_are_previewed_and_reset_but_not_under_a_running_member() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run("seq 0 9 | ottla produce a");
+    for protocol in ["classic", "consumer"] {
+        let consume = format!("ottla consume a --group {protocol} --group-protocol {protocol}");
+        let reset = |how: &str| format!("ottla groups --reset-offsets --group {protocol} --topic a {how}");
+        let lag = || shell.cells(&format!("ottla groups describe {protocol}"), "currentOffset logEndOffset lag");
+        assert_eq!(shell.run(&format!("{consume} -n 4")), "0\n1\n2\n3\n");
+        for (how, expected) in [
+            ("--to-earliest", "0 -4 10"),
+            ("--to-latest", "10 6 0"),
+            ("--to-offset 7", "7 3 3"),
+            ("--to-offset 70", "10 6 0"),
+            ("--shift-by -30", "0 -4 10"),
+            ("--by-duration PT1H", "0 -4 10"),
+            ("--to-datetime 2999-01-01T00:00:00.000", "10 6 0"),
+        ] {
+            assert_eq!(shell.cells(&reset(how), "newOffset change newLag"), expected, "{how}");
+        }
+        assert_eq!(lag(), "4 10 6", "a preview changes nothing");
+        shell.run(&reset("--shift-by -2 --execute"));
+        assert_eq!(shell.run(&format!("{consume} -n 1")), "2\n");
+
+        let log = shell.folder.path().join(format!("{protocol}.log"));
+        let mut member = Process::start("consume", &mut shell.command(&format!("exec {consume}")), &log).unwrap();
+        let members = format!("ottla groups describe {protocol} --members");
+        shell.await_cells(&members, "assignment", r#"["a-0"]"#);
+        until("the last record", || Ok(member.output().contains("9\n").then_some(()))).unwrap();
+        assert_eq!(
+            shell.cells(&format!("ottla groups describe {protocol} --state"), "type members"),
+            format!("{protocol} 1")
+        );
+        shell.fails(&reset("--to-earliest --execute"), "stop its consumers first");
+        shell.fails(&format!("ottla groups delete {protocol}"), "hint: stop the group's consumers");
+        assert!(member.terminate(ottla_test_cluster::PATIENCE).unwrap().success());
+        assert_eq!(lag(), "10 10 0");
+    }
+    assert_eq!(shell.cells("ottla groups --list --state empty", "group type"), "classic classic; consumer consumer");
+    assert_eq!(shell.cells("ottla groups list --state stable", "group"), "");
+    shell.run("ottla groups delete-offsets consumer --topic a:0");
+    assert_eq!(shell.cells("ottla groups describe --all-groups", "group"), "classic");
+    shell.run("ottla groups delete classic");
+    shell.fails("ottla groups describe classic", "there is no consumer group classic");
+    shell.fails("ottla groups reset new --topic a --shift-by 1", "no offset to shift in a-0");
+}

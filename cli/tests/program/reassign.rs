@@ -1,0 +1,42 @@
+//! Partitions move between brokers.
+
+use ottla_test_cluster::{Cluster, Shape, until};
+
+use crate::shell::Shell;
+
+#[test]
+fn a_plan_is_started_cancelled_and_completed_and_leaves_no_throttle() {
+    let mut cluster = Cluster::start(Shape::Separate { controllers: 1, brokers: 2 }).unwrap();
+    cluster.create("all-brokers-are-there", 1, 2, 1).unwrap();
+    let shell = Shell::new(&cluster.brokers()[&2]);
+    shell.run("ottla topics create a --partitions 2 --replication-factor 1");
+    shell.run("seq 100 | ottla produce a --partition 0");
+    shell.run("ottla reassign generate --topic a --broker-list 2 > first.json && ottla reassign execute first.json");
+    shell.run("ottla reassign --generate --topic a --broker-list 3 > second.json");
+    shell.fails("ottla reassign generate --topic a --replication-factor 3", "needs 3 brokers");
+    shell.fails("ottla reassign verify second.json", "other replicas than planned");
+
+    // Nothing is copied to a broker that is down.
+    cluster.end_node(3).unwrap();
+    until("broker 3 is fenced", || Ok(shell.command("ottla log-dirs").output()?.status.success().then_some(())))
+        .unwrap();
+    shell.run("ottla reassign --execute --reassignment-json-file second.json --no-wait --throttle 1MiB");
+    assert_eq!(shell.cells("ottla reassign list", "partition adding removing"), "0 [3] [2]; 1 [3] [2]");
+    shell.await_cells("ottla configs describe --topic a", "value", "0:3,1:3; 0:2,1:2");
+    shell.await_cells("ottla configs describe --broker 2", "value", "1048576; 1048576");
+    shell.fails("ottla reassign verify second.json", "still moving");
+    shell.run("ottla reassign cancel second.json");
+    shell.await_cells("ottla topics describe a", "replicas", "[2]; [2]");
+
+    cluster.start_node(3).unwrap();
+    cluster.wait_until_in_sync("all-brokers-are-there").unwrap();
+    shell.await_cells("ottla log-dirs", "broker", "2; 3");
+    assert_eq!(
+        shell.cells("ottla reassign execute second.json --throttle 1MiB", "state replicas"),
+        "Complete [3]; Complete [3]"
+    );
+    assert_eq!(shell.run("ottla consume a --end | wc -l"), "100\n");
+    for resource in ["--topic a", "--broker 2", "--broker 3"] {
+        shell.await_cells(&format!("ottla configs describe {resource}"), "key", "");
+    }
+}

@@ -1,0 +1,77 @@
+//! Transactions are written, shown and ended from outside.
+
+use std::io::Write;
+use std::process::Stdio;
+
+use ottla_client::socket::{Bounds, Socket};
+use ottla_records::{BatchBuilder, BatchOptions};
+use ottla_test_cluster::PATIENCE;
+use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use ottla_wire::{ProduceResponse, Records};
+
+use crate::shell::Shell;
+
+const COMMITTED: &str = "ottla consume a --isolation-level read_committed";
+
+#[test]
+fn an_open_transaction_is_shown_and_terminated() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run("seq 3 | ottla produce a --transactional-id t --transaction-size 2");
+    let mut open = shell.command("ottla produce a --transactional-id t");
+    let mut open = open.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    open.stdin.as_mut().unwrap().write_all(b"open\n").unwrap();
+    assert_eq!(shell.run("ottla consume a -n 4"), "1\n2\n3\nopen\n");
+    assert_eq!(shell.cells("ottla transactions describe t", "state partitions"), r#"Ongoing ["a-0"]"#);
+    assert_eq!(shell.cells("ottla transactions list --state Ongoing", "transactionalId coordinator"), "t 1");
+    assert_eq!(shell.cells("ottla transactions list --older-than 1h", "transactionalId"), "");
+    assert_eq!(shell.cells("ottla transactions producers a", "transactionStartOffset"), "5");
+    assert_eq!(shell.cells("ottla transactions find-hanging --max-transaction-timeout 0", "topic"), "");
+    shell.fails("ottla transactions abort a --partition 0 --start-offset 5", "force-terminate t");
+
+    shell.run("ottla transactions force-terminate t");
+    let ended = open.wait_with_output().unwrap();
+    assert!(!ended.status.success() && String::from_utf8_lossy(&ended.stderr).contains("fenced"), "{ended:?}");
+    shell.run("echo last | ottla produce a");
+    assert_eq!(shell.run(&format!("{COMMITTED} -n 4")), "1\n2\n3\nlast\n");
+    shell.fails("ottla transactions describe other", "there is no transactional id other");
+}
+
+/// Writes a record in a transaction that no coordinator knows.
+async fn write_hanging(bootstrap: &str) {
+    let mut batch = BatchBuilder::new(BatchOptions {
+        producer_id: ProducerId(4711),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: Sequence(0),
+        is_transactional: true,
+        ..BatchOptions::default()
+    });
+    batch.push(Timestamp(jiff::Timestamp::now().as_millisecond() - 3_600_000), None, Some(b"hanging"), &[]);
+    let batch = batch.finish().unwrap();
+    let partition = PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) };
+    let topic = TopicProduceData { name: "a".into(), partition_data: vec![partition].into(), ..Default::default() };
+    let request = ProduceRequest {
+        transactional_id: Some("lost".into()),
+        acks: -1,
+        timeout_ms: 30_000,
+        topic_data: vec![topic].into(),
+    };
+    let mut socket = Socket::connect(bootstrap, &Default::default()).await.unwrap();
+    let asked = socket.ask_within(Bounds { version_max: 11, patience: PATIENCE }, &request).await.unwrap();
+    let response: ProduceResponse<'_> = socket.answer(asked).unwrap();
+    assert_eq!(response.responses.iter().next().unwrap().partition_responses.iter().next().unwrap().error_code, 0);
+}
+
+#[tokio::test]
+async fn a_hanging_transaction_is_found_and_aborted_by_the_command_that_is_suggested() {
+    let (shell, _broker) = Shell::with_broker(&["transaction.partition.verification.enable=false"]);
+    shell.run("echo before | ottla produce a");
+    write_hanging(&shell.bootstrap).await;
+    shell.run("echo after | ottla produce a");
+    assert_eq!(shell.run(&format!("{COMMITTED} --end")), "before\n");
+    assert_eq!(shell.cells("ottla transactions find-hanging", "producerId transactionStartOffset"), "4711 1");
+    shell.fails("ottla transactions abort a --partition 0 --start-offset 0", "no open transaction starts at offset 0");
+    shell.run(&shell.run("ottla transactions find-hanging 2>&1 | sed -n 's/^to abort: //p'"));
+    assert_eq!(shell.run(&format!("{COMMITTED} -n 2")), "before\nafter\n");
+    assert_eq!(shell.cells("ottla transactions find-hanging", "topic"), "");
+}
