@@ -16,6 +16,7 @@ pub mod mutant;
 pub mod records;
 pub mod scenario;
 mod sent;
+mod table;
 pub mod trouble;
 mod votes;
 

@@ -246,6 +246,7 @@ impl Member {
         if self.mutant == Some(Mutant::MetadataUnsynced) {
             self.disk.set_dishonest(Some(DishonestSyncs::Skipped("__cluster_metadata")));
         }
+        self.disk.set_drops_markers(self.mutant == Some(Mutant::MarkersDropped));
     }
 
     /// Notes the file with the votes, once a second.

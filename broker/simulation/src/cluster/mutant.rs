@@ -43,11 +43,13 @@ pub enum Mutant {
     LogsNotCompared,
     /// Voters say that they have records of the metadata log before these are on disk.
     MetadataUnsynced,
+    /// Compaction drops the markers of transactions whose records it keeps (KAFKA-14055).
+    MarkersDropped,
 }
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Mutant; 12] = [
+    pub const ALL: [Mutant; 13] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -60,6 +62,7 @@ impl Mutant {
         Mutant::VotesUnsynced,
         Mutant::LogsNotCompared,
         Mutant::MetadataUnsynced,
+        Mutant::MarkersDropped,
     ];
 
     /// As it is named on the command line.
@@ -77,6 +80,7 @@ impl Mutant {
             Mutant::VotesUnsynced => "votes-unsynced",
             Mutant::LogsNotCompared => "logs-not-compared",
             Mutant::MetadataUnsynced => "metadata-unsynced",
+            Mutant::MarkersDropped => "markers-dropped",
         }
     }
 

@@ -99,7 +99,17 @@ impl Ledger {
     /// # Errors
     /// When the nodes contradict each other.
     pub fn relocate(cluster: &mut Cluster, broker: usize, partition: i32, directory: &'static str) -> Kept {
-        let topic = AlterReplicaLogDirTopic { name: TOPIC.into(), partitions: vec![partition].into() };
+        Ledger::relocate_of(cluster, broker, TOPIC, partition, directory)
+    }
+
+    pub(super) fn relocate_of(
+        cluster: &mut Cluster,
+        broker: usize,
+        topic: &str,
+        partition: i32,
+        directory: &str,
+    ) -> Kept {
+        let topic = AlterReplicaLogDirTopic { name: topic.into(), partitions: vec![partition].into() };
         let directory = AlterReplicaLogDir { path: directory.into(), topics: vec![topic].into() };
         let request = AlterReplicaLogDirsRequest { dirs: vec![directory].into() };
         cluster.ask(broker, &request, 2, 1000).map(drop)
@@ -113,8 +123,12 @@ impl Ledger {
 
     /// Whom a client that knows what this node knows takes for the leader.
     fn leader(cluster: &Cluster, place: usize, partition: i32) -> Option<(usize, Uuid)> {
+        Ledger::leader_of(cluster, place, TOPIC, partition)
+    }
+
+    pub(super) fn leader_of(cluster: &Cluster, place: usize, topic: &str, partition: i32) -> Option<(usize, Uuid)> {
         let image = cluster.image(place)?;
-        let topic = image.topics.by_text(TOPIC)?;
+        let topic = image.topics.by_text(topic)?;
         let NodeId(leader) = topic.partition(PartitionIndex(partition))?.leader?;
         Some((usize::try_from(leader - 1).ok()?, topic.id.0))
     }

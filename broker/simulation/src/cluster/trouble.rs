@@ -17,6 +17,7 @@ use super::member::DIRECTORIES;
 use super::mutant::Mutant;
 use super::records::{Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
+use super::table::Table;
 use super::{Cluster, Death, MailFaults, Voting};
 use crate::broken;
 use crate::model::{Kept, Violation};
@@ -29,6 +30,11 @@ const SERVED_WITHIN_MS: u64 = 120_000;
 /// Every so many seeds have a group of consumers, and fewer steps, because each step gives the group time.
 const CONSUMERS_EVERY: u64 = 5;
 const CONSUMERS_STEPS: u32 = 80;
+
+/// One seed in so many also has a compacted topic. Its writes and passes make a run several times as expensive.
+const COMPACTED_EVERY: u64 = 40;
+/// The first of these seeds. None of them has another workload, since their brokers do not verify transactions.
+const COMPACTED_FIRST: u64 = 15;
 
 /// Counters of a run. They show that it tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -51,6 +57,8 @@ pub struct Tally {
     pub voters: u64,
     /// Leaders that were elected.
     pub leaders: u64,
+    /// Records that compaction removed.
+    pub compacted: u64,
     /// Virtual time, in milliseconds.
     pub millis: u64,
     /// The checksum of [`Cluster::trace`].
@@ -73,6 +81,7 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         told: BTreeSet::new(),
         mail: MailFaults::default(),
         ledger: Ledger::default(),
+        table: None,
         tally: Tally::default(),
     };
     if let Some(mutant) = mutant {
@@ -86,9 +95,14 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         consumers = Some(Consumers::begin(&mut run.cluster, brokers, random)?);
         run.scenario.steps = CONSUMERS_STEPS;
     }
+    if seed % COMPACTED_EVERY == COMPACTED_FIRST {
+        let (broker, replicas) = (run.brokers().start, run.scenario.layout.brokers.min(3) as i16);
+        run.table = Some(Table::begin(&mut run.cluster, broker, replicas)?);
+    }
     for step in 0..run.scenario.steps {
         run.step(step)?;
         consumers.iter_mut().try_for_each(|consumers| consumers.step(&mut run.cluster))?;
+        run.use_table()?;
     }
     run.heal()?;
     if let Some(mut consumers) = consumers {
@@ -111,6 +125,7 @@ struct Run {
     ledger: Ledger,
     /// Absent where a loss of power may take from two replicas what coordinators write.
     commits: Option<Commits>,
+    table: Option<Table>,
     tally: Tally,
 }
 
@@ -190,6 +205,13 @@ impl Run {
             }
         }
         Ok(())
+    }
+
+    fn use_table(&mut self) -> Kept {
+        let brokers = self.brokers();
+        let Some(table) = &mut self.table else { return Ok(()) };
+        let asked = brokers.start + self.random.index(brokers.len());
+        table.act(&mut self.cluster, asked, &mut self.random)
     }
 
     /// Lets something go wrong.
@@ -353,6 +375,10 @@ impl Run {
                 broken!("nobody coordinates the group of a healed cluster");
             }
             self.cluster.pass(200)?;
+        }
+        if let Some(table) = &mut self.table {
+            table.audit(&mut self.cluster, asked, &mut self.random)?;
+            self.tally.compacted = table.removed;
         }
         self.tally.acknowledged = self.ledger.acknowledged;
         Ok(())

@@ -5,7 +5,8 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use ottla_commit_log::{Act, FileError};
-use ottla_vocabulary::Instant;
+use ottla_records::{BatchView, HEADER_BYTES};
+use ottla_vocabulary::{Instant, ProducerId};
 
 /// Something that goes wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +39,8 @@ pub(crate) struct Faults {
     pub(crate) syncs_fail: bool,
     /// Syncs do not do what they say.
     pub(crate) dishonest: Option<DishonestSyncs>,
+    /// What compaction writes loses its markers.
+    pub(crate) drops_markers: bool,
 }
 
 /// An operation that the disk refused.
@@ -58,6 +61,23 @@ impl Refusal {
 }
 
 impl Faults {
+    /// Takes the producer from each marker that is written to a compacted segment, so that it ends nothing and the file keeps its size.
+    pub(crate) fn tamper(&self, path: &Path, bytes: &mut [u8]) {
+        if !self.drops_markers || !path.to_string_lossy().ends_with(".log.cleaned") {
+            return;
+        }
+        let mut position = 0;
+        while let Ok(batch) = BatchView::parse(&bytes[position..]) {
+            let mut header = *batch.header();
+            if header.attributes.is_control() {
+                header.producer_id = ProducerId::NONE;
+                header.seal(batch.records_bytes());
+                bytes[position..][..HEADER_BYTES].copy_from_slice(&header.to_bytes());
+            }
+            position += header.batch_bytes();
+        }
+    }
+
     pub(crate) fn is_unopenable(&self, path: &Path) -> bool {
         self.unopenable.is_some_and(|end| path.to_string_lossy().ends_with(end))
     }

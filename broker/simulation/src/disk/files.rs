@@ -172,6 +172,11 @@ impl SimulatedDisk {
         self.state.lock().faults.dishonest = dishonest;
     }
 
+    /// Plants the bug that compaction drops markers, or takes it away.
+    pub fn set_drops_markers(&self, drops: bool) {
+        self.state.lock().faults.drops_markers = drops;
+    }
+
     /// Sets the date of what is written or refused from now on.
     pub fn set_now(&self, now: Now) {
         self.state.lock().now = now;
@@ -477,9 +482,10 @@ impl LogFile for SimulatedFile {
     }
 
     fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError> {
-        let bytes: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
+        let mut bytes: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
         self.disk.change(Act::Write, &self.path, |state, fault| {
             let inode = state.image.inode(&self.path).ok_or(FileFault::NotFound)?;
+            state.faults.tamper(&self.path, &mut bytes);
             state.write(inode, position, &bytes, fault)
         })
     }

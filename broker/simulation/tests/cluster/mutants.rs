@@ -12,6 +12,9 @@ use ottla_wire::ApiKey;
 
 use crate::directories::{partition, started_apart, write};
 
+/// Any change to a node shifts what a seed does, so the seeds after the named one may find its bug instead.
+const FOUND_WITHIN: u64 = 50;
+
 /// The seed that finds a bug. Two of them take coincidences that no seed has met so far: the tests below bring those about.
 fn seed(mutant: Mutant) -> Option<u64> {
     match mutant {
@@ -21,6 +24,7 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared | Mutant::LastEpochsIgnored => Some(0),
         Mutant::StaleCommitsAccepted | Mutant::RevocationsNotAwaited => Some(17),
         Mutant::StaleEndsTold => Some(43),
+        Mutant::MarkersDropped => Some(15),
     }
 }
 
@@ -30,7 +34,9 @@ fn every_planted_bug_is_found_and_nothing_without_it() {
     for mutant in Mutant::ALL {
         let Some(seed) = seed(mutant) else { continue };
         let name = mutant.name();
-        assert!(breaks(seed, Some(mutant)), "seed {seed} does not find {name}");
+        let found = (seed..seed + FOUND_WITHIN).find(|seed| breaks(*seed, Some(mutant)));
+        let seed = found.unwrap_or_else(|| panic!("{FOUND_WITHIN} seeds from {seed} on do not find {name}"));
+        println!("{name} is found by seed {seed}");
         assert!(!breaks(seed, None), "seed {seed} fails without {name}, too");
     }
 }

@@ -22,6 +22,7 @@ struct Sum {
     ends: u64,
     leaders: u64,
     reassigned: u64,
+    compacted: u64,
     broken: Vec<String>,
 }
 
@@ -31,6 +32,7 @@ impl Sum {
             Ok(Ok(tally)) => {
                 (self.created, self.ends) = (self.created + tally.created, self.ends + tally.ends);
                 (self.leaders, self.reassigned) = (self.leaders + tally.leaders, self.reassigned + tally.reassigned);
+                self.compacted += tally.compacted;
             }
             Ok(Err(violation)) => self.broken.push(format!("seed {seed}: {}", violation.0)),
             Err(_) => self.broken.push(format!("seed {seed}: a node panicked")),
@@ -61,6 +63,8 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
     let broken: Vec<&str> = sums.iter().flat_map(|sum| &sum.broken).map(String::as_str).collect();
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     assert!(0 < created && 0 < ends && 0 < leaders && 0 < reassigned, "nothing happened");
+    println!("{} records removed by compaction", all(|sum| sum.compacted));
+    assert!(seeds() != SEEDS || 100 < all(|sum| sum.compacted), "compaction did too little");
 }
 
 #[test]

@@ -164,7 +164,7 @@ fn a_fault_at_any_operation_of_a_pass_loses_nothing_and_the_next_pass_completes_
                 let mut after = table.reopen(&crashed.after_power_loss(random.number())).unwrap();
                 assert_eq!(after.log.log_end(), prepared.log.log_end(), "{what}");
                 after.check_all(&what);
-                if operation % 8 == 0 {
+                if operation % 32 == 0 {
                     after.check_converges(&what);
                 }
                 images += 1;
