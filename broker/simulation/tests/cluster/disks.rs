@@ -71,7 +71,7 @@ fn deleted_records_do_not_come_back_with_another_leader() {
     others.into_iter().for_each(|other| cluster.cut(other, first, true));
     assert_eq!(delete_first(&mut cluster, first), ErrorCode::RequestTimedOut, "the others have it still");
     others.into_iter().for_each(|other| cluster.cut(other, first, false));
-    cluster.pass(10_000).unwrap();
+    cluster.pass(35_000).unwrap(); // a follower waits 30 s for the answer to a fetch that was lost
     let leads = leader(&cluster, others[0]);
     assert_eq!(delete_first(&mut cluster, leads), ErrorCode::None);
     cluster.end(leads, Death::Kill);
