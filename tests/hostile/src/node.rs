@@ -25,7 +25,9 @@ controller.quorum.bootstrap.servers=127.0.0.1:9093
 connections.max.reauth.ms=60000
 group.initial.rebalance.delay.ms=0
 offsets.topic.replication.factor=1
-offsets.topic.num.partitions=1";
+offsets.topic.num.partitions=1
+transaction.state.log.replication.factor=1
+transaction.state.log.num.partitions=1";
 
 /// A running node with the topic [`TARGET`] and a group coordinator.
 pub(crate) struct TestNode {

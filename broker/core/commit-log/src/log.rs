@@ -187,6 +187,11 @@ impl<F: Files> Log<F> {
         self.producers.expire(wall, self.settings.producer_expiration_ms)
     }
 
+    /// Forgets producers that were silent for a shorter time, to save memory.
+    pub fn expire_producers_early(&mut self, wall: Timestamp, expiration_ms: i64) -> usize {
+        self.producers.expire(wall, expiration_ms)
+    }
+
     /// Closes files that were not used since the last call. To be called now and then, so that idle partitions hold no
     /// descriptors.
     pub fn rest(&mut self) {

@@ -17,6 +17,12 @@ use crate::replicas::Replicas;
 /// How often a directory is looked at.
 const INTERVAL: Duration = Duration::from_secs(1);
 
+/// How many producers the replicas of a log directory remember before some expire early: about 200 MiB.
+const PRODUCERS_MAX: usize = 1_000_000;
+/// The shortest is far longer than a producer retries a batch by default, so no duplicate comes of it.
+const EARLY_EXPIRATIONS: [Duration; 3] =
+    [Duration::from_secs(4 * 3600), Duration::from_secs(3600), Duration::from_secs(900)];
+
 /// When each kind of work is next due.
 #[derive(Debug)]
 struct Schedule {
@@ -122,9 +128,8 @@ impl<F: Files> Replicas<F> {
 
     fn upkeep(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
         if tasks.producers {
-            for partition in self.of_directory(place) {
-                partition.expire_producers(now);
-            }
+            let partitions = self.of_directory(place);
+            expire_producers(|early| partitions.iter().map(|partition| partition.expire_producers(now, early)).sum());
         }
         if tasks.retention {
             self.writable(place).iter().for_each(|partition| retain(partition, expires, now));
@@ -173,6 +178,18 @@ impl<F: Files> Replicas<F> {
     }
 }
 
+/// Expires producers, and while too many are left, those that have been silent for ever shorter times. `expire` returns how many are left.
+fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
+    let mut left = expire(None);
+    for silence in EARLY_EXPIRATIONS {
+        if left <= PRODUCERS_MAX {
+            return;
+        }
+        tracing::warn!(producers = left, "too many producer ids: expiring those that were silent for {silence:?}");
+        left = expire(Some(silence));
+    }
+}
+
 /// Removes the segments of a log that have had their time, or without `expires` only those that are too many.
 fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
     let Some((retained, work)) = partition.with_log(|log| {
@@ -194,5 +211,23 @@ fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
             tracing::error!(partition = %partition.name, "remove old segments: {error}");
             partition.directory().health.on_refusal(&error);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn producers_expire_early_only_as_far_as_their_number_demands() {
+        let silences = |per_second: u64| {
+            let mut asked = Vec::new();
+            expire_producers(|early| {
+                asked.extend(early.map(|silence| silence.as_secs()));
+                (early.map_or(24 * 3600, |silence| silence.as_secs()) * per_second) as usize
+            });
+            asked
+        };
+        assert_eq!([10, 100, 1000].map(silences), [vec![], vec![14_400, 3600], vec![14_400, 3600, 900]]);
     }
 }

@@ -217,12 +217,93 @@ impl<F: Files> Partition<F> {
         self.append(disks, batch, appender, now).map(|(appended, _)| appended).map_err(|refused| refused.code)
     }
 
-    /// Forgets the producers that have been silent for `producer.id.expiration.ms`, and guards that were never used.
-    pub(crate) fn expire_producers(&self, now: Now) {
+    /// Forgets the producers that have been silent for `producer.id.expiration.ms` or for `early`, and guards that were never used.
+    /// Returns how many producers are left.
+    pub(crate) fn expire_producers(&self, now: Now, early: Option<Duration>) -> usize {
         let _woken = self.log.with(|slot| {
             let kept = slot.as_mut()?;
             kept.guards.by_producer.retain(|_, issued| now.instant.since(issued.at) < GUARD_LIFETIME);
-            (0 < kept.log.expire_producers(now.wall)).then(|| self.show(kept).1)
+            let expired = match early {
+                Some(silence) => kept.log.expire_producers_early(now.wall, silence.as_millis() as i64),
+                None => kept.log.expire_producers(now.wall),
+            };
+            (0 < expired).then(|| self.show(kept).1)
         });
+        self.standing().producers
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_records::BatchBuilder;
+    use ottla_vocabulary::Timestamp;
+
+    use super::*;
+
+    const LED: LeaderEpoch = LeaderEpoch(3);
+    const ORIGINAL: TransactionVersion = TransactionVersion::ORIGINAL;
+    const EPOCH_BUMP: TransactionVersion = TransactionVersion::EPOCH_BUMP;
+    const REVOKED: Result<(), ErrorCode> = Err(ErrorCode::NotEnoughReplicas);
+
+    fn header(epoch: i16, sequence: i32, is_control: bool) -> BatchHeader {
+        let mut builder = BatchBuilder::new(BatchOptions {
+            producer_id: ProducerId(0),
+            producer_epoch: ProducerEpoch(epoch),
+            base_sequence: Sequence(sequence),
+            is_transactional: true,
+            is_control,
+            ..BatchOptions::default()
+        });
+        builder.push(Timestamp(1), None, None, &[]);
+        *BatchView::parse(&builder.finish().unwrap()).unwrap().header()
+    }
+
+    fn issue(guards: &mut Guards, producer: i64, sequence: i32, version: TransactionVersion) -> Guard {
+        let first = FirstBatch { producer: Producer::new(producer, 5), sequence: Sequence(sequence), version };
+        guards.issue(first, LED, Instant::from_millis(producer as u64))
+    }
+
+    fn admit(guards: &Guards, guard: Guard, sequence: i32, led_since: LeaderEpoch) -> Result<(), ErrorCode> {
+        let (header, producers) = (header(5, sequence, false), ProducerState::default());
+        guards.admit(Admission::Guarded(guard), &header, &producers, led_since).map_err(|refused| refused.code)
+    }
+
+    #[test]
+    fn a_guard_does_not_outlive_its_transaction_or_its_leadership() {
+        let mut guards = Guards::default();
+        let guard = issue(&mut guards, 0, 0, ORIGINAL);
+        assert_eq!((admit(&guards, guard, 0, LED), admit(&guards, guard, 0, LeaderEpoch(5))), (Ok(()), REVOKED));
+        guards.on_appended(&header(5, -1, true));
+        let next = issue(&mut guards, 0, 0, ORIGINAL);
+        assert_eq!((admit(&guards, guard, 0, LED), admit(&guards, next, 0, LED)), (REVOKED, Ok(())));
+    }
+
+    #[test]
+    fn with_epoch_bumps_the_marker_of_the_previous_transaction_leaves_the_guard() {
+        let mut guards = Guards::default();
+        let guard = issue(&mut guards, 0, 0, EPOCH_BUMP);
+        guards.on_appended(&header(5, -1, true));
+        assert_eq!(admit(&guards, guard, 0, LED), Ok(()));
+        guards.on_appended(&header(6, -1, true));
+        assert_eq!(admit(&guards, guard, 0, LED), REVOKED);
+    }
+
+    #[test]
+    fn a_second_batch_does_not_overtake_the_first() {
+        for (version, first) in [(ORIGINAL, 7), (EPOCH_BUMP, 0)] {
+            let mut guards = Guards::default();
+            issue(&mut guards, 0, first, version);
+            let guard = issue(&mut guards, 0, first + 1, version);
+            assert_eq!(admit(&guards, guard, first + 1, LED), Err(ErrorCode::OutOfOrderSequenceNumber));
+            assert_eq!(admit(&guards, guard, first, LED), Ok(()));
+        }
+    }
+
+    #[test]
+    fn unverified_producers_take_bounded_memory() {
+        let mut guards = Guards::default();
+        let issued: Vec<Guard> =
+            (0..=GUARDS_MAX as i64).map(|producer| issue(&mut guards, producer, 0, ORIGINAL)).collect();
+        assert_eq!((guards.by_producer.len(), admit(&guards, issued[0], 0, LED)), (GUARDS_MAX, REVOKED));
     }
 }
