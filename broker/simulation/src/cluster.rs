@@ -17,6 +17,7 @@ pub mod records;
 pub mod scenario;
 mod sent;
 mod table;
+mod transactions;
 pub mod trouble;
 mod votes;
 

@@ -143,6 +143,7 @@ struct Totals {
     sum: u64,
     topics: u64,
     leaders: u64,
+    transactions: u64,
 }
 
 impl Totals {
@@ -151,6 +152,7 @@ impl Totals {
         self.acknowledged += tally.acknowledged;
         self.topics += tally.created;
         self.leaders += tally.leaders;
+        self.transactions += tally.transactions;
         self.ends[0] += tally.ends;
         self.millis += tally.millis;
         self.sum = self.sum.rotate_left(1) ^ tally.trace;
@@ -174,12 +176,12 @@ impl std::fmt::Display for Totals {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let [kills, power, stops, refused] = self.ends;
         if 0 < self.leaders {
-            let Totals { seeds, topics, leaders, failed, acknowledged, .. } = self;
+            let Totals { seeds, topics, leaders, failed, acknowledged, transactions, .. } = self;
             let hours = self.millis as f64 / 3_600_000.0;
             return write!(
                 f,
-                "{seeds} clusters kept all promises: {topics} topics created, {acknowledged} batches acknowledged, {kills} processes ended, {leaders} leaders \
-                 elected, {hours:.1} virtual hours, trace {:016x}, {failed} failed",
+                "{seeds} clusters kept all promises: {topics} topics created, {acknowledged} batches acknowledged, {transactions} transactions \
+                 committed, {kills} processes ended, {leaders} leaders elected, {hours:.1} virtual hours, trace {:016x}, {failed} failed",
                 self.sum
             );
         }

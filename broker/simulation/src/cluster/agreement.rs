@@ -13,6 +13,7 @@ use super::committed::{Belief, Committed, Replica};
 use super::groups::OFFSETS;
 use super::member::Member;
 use super::records::TOPIC;
+use super::transactions::{OUTPUT, TRANSACTIONS};
 use super::{Layout, Voting};
 use crate::broken;
 use crate::model::Kept;
@@ -88,7 +89,7 @@ impl Agreement {
         if IN_SYNC_MIN - 1 <= lossy {
             return false;
         }
-        let topics = [TOPIC, OFFSETS].into_iter().filter_map(|topic| image.topics.by_text(topic));
+        let topics = [TOPIC, OFFSETS, TRANSACTIONS, OUTPUT].into_iter().filter_map(|topic| image.topics.by_text(topic));
         let may_lose = topics.flat_map(|topic| topic.partitions.values()).all(|partition| {
             let mut others = candidates(partition).filter(|other| other.0 != node);
             others.any(|other| !self.lossy.contains_key(&other.0))

@@ -151,7 +151,8 @@ fn config(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32], la
     let text = format!(
         "process.roles={}\nnode.id={id}\nlisteners={}\ncontroller.listener.names=CONTROLLER\n{quorum}\n\
          log.dirs={},{}\ncontroller.quorum.fetch.max.bytes=1000\noffsets.topic.replication.factor={replicas}\n\
-         offsets.topic.num.partitions=2\n\
+         offsets.topic.num.partitions=2\ntransaction.state.log.replication.factor={replicas}\n\
+         transaction.state.log.num.partitions=1\n\
          metadata.log.max.record.bytes.between.snapshots=4000\nbroker.rack=rack-{id}\n\
          group.initial.rebalance.delay.ms=300\ngroup.consumer.session.timeout.ms={session_ms}\n\
          group.consumer.min.session.timeout.ms={session_ms}\ngroup.consumer.heartbeat.interval.ms=1000\n\

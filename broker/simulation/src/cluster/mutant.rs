@@ -45,11 +45,15 @@ pub enum Mutant {
     MetadataUnsynced,
     /// Compaction drops the markers of transactions whose records it keeps (KAFKA-14055).
     MarkersDropped,
+    /// Brokers take the requests of a producer that a newer one has fenced.
+    FencedEpochsAccepted,
+    /// A delayed EndTxn ends the transaction that is open when it arrives (what KIP-890 mended).
+    LateEndsAccepted,
 }
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Mutant; 13] = [
+    pub const ALL: [Mutant; 15] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -63,6 +67,8 @@ impl Mutant {
         Mutant::LogsNotCompared,
         Mutant::MetadataUnsynced,
         Mutant::MarkersDropped,
+        Mutant::FencedEpochsAccepted,
+        Mutant::LateEndsAccepted,
     ];
 
     /// As it is named on the command line.
@@ -81,6 +87,8 @@ impl Mutant {
             Mutant::LogsNotCompared => "logs-not-compared",
             Mutant::MetadataUnsynced => "metadata-unsynced",
             Mutant::MarkersDropped => "markers-dropped",
+            Mutant::FencedEpochsAccepted => "fenced-epochs-accepted",
+            Mutant::LateEndsAccepted => "late-ends-accepted",
         }
     }
 

@@ -3,7 +3,7 @@
 //! While processes end, ways are cut and letters are lost, clients create topics, produce, consume and commit offsets, and an
 //! administrator moves partitions between brokers and between their disks. Then all of that ends, and within a bound every node must serve again, decide again, know
 //! every topic that somebody was told of, and have completed every move; and every batch that was acknowledged is where its
-//! producer was told.
+//! producer was told. In some runs copiers also run transactions.
 
 use std::collections::BTreeSet;
 
@@ -18,6 +18,7 @@ use super::mutant::Mutant;
 use super::records::{Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
 use super::table::Table;
+use super::transactions::Copiers;
 use super::{Cluster, Death, MailFaults, Voting};
 use crate::broken;
 use crate::model::{Kept, Violation};
@@ -36,6 +37,10 @@ const COMPACTED_EVERY: u64 = 40;
 /// The first of these seeds. None of them has another workload, since their brokers do not verify transactions.
 const COMPACTED_FIRST: u64 = 15;
 
+/// Every so many seeds have copiers, and fewer steps, so that their runs take no longer than the others.
+const COPIERS_EVERY: u64 = 5;
+const COPIERS_STEPS: u32 = 80;
+
 /// Counters of a run. They show that it tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
@@ -45,6 +50,8 @@ pub struct Tally {
     pub acknowledged: u64,
     /// Offsets whose commit was acknowledged.
     pub committed: u64,
+    /// Transactions whose commit was acknowledged.
+    pub transactions: u64,
     /// Moves of partitions to other brokers that were acknowledged.
     pub reassigned: u64,
     /// What the group of consumers did.
@@ -76,6 +83,7 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
     let mut run = Run {
         cluster: Cluster::new(scenario.layout, seed),
         commits: (!scenario.syncs).then(Commits::default),
+        copiers: None,
         scenario,
         random,
         told: BTreeSet::new(),
@@ -84,6 +92,11 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         table: None,
         tally: Tally::default(),
     };
+    if run.commits.is_some() && seed % COPIERS_EVERY == 1 {
+        let delays = |trouble: &Trouble| matches!(trouble, Trouble::HeldLetters | Trouble::RepeatedLetters);
+        run.copiers = Some(Copiers::new(seed, run.brokers(), run.scenario.troubles.iter().any(delays)));
+        run.scenario.steps = COPIERS_STEPS;
+    }
     if let Some(mutant) = mutant {
         run.cluster.plant(mutant);
     }
@@ -103,6 +116,9 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         run.step(step)?;
         consumers.iter_mut().try_for_each(|consumers| consumers.step(&mut run.cluster))?;
         run.use_table()?;
+        if let Some(copiers) = &mut run.copiers {
+            copiers.step(&mut run.cluster)?;
+        }
     }
     run.heal()?;
     if let Some(mut consumers) = consumers {
@@ -126,6 +142,7 @@ struct Run {
     /// Absent where a loss of power may take from two replicas what coordinators write.
     commits: Option<Commits>,
     table: Option<Table>,
+    copiers: Option<Copiers>,
     tally: Tally,
 }
 
@@ -146,6 +163,14 @@ impl Run {
         while self.commits.is_some() && !Commits::begin(&mut self.cluster, broker)? {
             if until <= self.cluster.now().instant {
                 broken!("a new cluster coordinates no group");
+            }
+            self.cluster.pass(100)?;
+        }
+        while let Some(copiers) = &self.copiers
+            && !copiers.begin(&mut self.cluster)?
+        {
+            if until <= self.cluster.now().instant {
+                broken!("a new cluster coordinates no transaction");
             }
             self.cluster.pass(100)?;
         }
@@ -379,6 +404,10 @@ impl Run {
         if let Some(table) = &mut self.table {
             table.audit(&mut self.cluster, asked, &mut self.random)?;
             self.tally.compacted = table.removed;
+        }
+        if let Some(copiers) = &mut self.copiers {
+            copiers.audit(&mut self.cluster)?;
+            self.tally.transactions = copiers.committed() as u64;
         }
         self.tally.acknowledged = self.ledger.acknowledged;
         Ok(())

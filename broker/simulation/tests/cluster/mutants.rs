@@ -21,10 +21,12 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored => None,
         Mutant::UncleanStopsForgiven | Mutant::MetadataUnsynced => Some(9),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
-        Mutant::FollowersNotAwaited | Mutant::LogsNotCompared | Mutant::LastEpochsIgnored => Some(0),
+        Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),
+        Mutant::LastEpochsIgnored => Some(4),
         Mutant::StaleCommitsAccepted | Mutant::RevocationsNotAwaited => Some(17),
         Mutant::StaleEndsTold => Some(43),
         Mutant::MarkersDropped => Some(15),
+        Mutant::FencedEpochsAccepted | Mutant::LateEndsAccepted => Some(51),
     }
 }
 

@@ -23,6 +23,7 @@ struct Sum {
     leaders: u64,
     reassigned: u64,
     compacted: u64,
+    transactions: u64,
     broken: Vec<String>,
 }
 
@@ -33,6 +34,7 @@ impl Sum {
                 (self.created, self.ends) = (self.created + tally.created, self.ends + tally.ends);
                 (self.leaders, self.reassigned) = (self.leaders + tally.leaders, self.reassigned + tally.reassigned);
                 self.compacted += tally.compacted;
+                self.transactions += tally.transactions;
             }
             Ok(Err(violation)) => self.broken.push(format!("seed {seed}: {}", violation.0)),
             Err(_) => self.broken.push(format!("seed {seed}: a node panicked")),
@@ -60,9 +62,12 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
     println!(
         "{created} topics created, {ends} ends of a process, {leaders} leaders elected, {reassigned} partitions reassigned"
     );
+    let transactions = all(|sum| sum.transactions);
+    println!("{transactions} transactions committed");
     let broken: Vec<&str> = sums.iter().flat_map(|sum| &sum.broken).map(String::as_str).collect();
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     assert!(0 < created && 0 < ends && 0 < leaders && 0 < reassigned, "nothing happened");
+    assert!(seeds() != SEEDS || 100 < transactions, "too few transactions were committed");
     println!("{} records removed by compaction", all(|sum| sum.compacted));
     assert!(seeds() != SEEDS || 100 < all(|sum| sum.compacted), "compaction did too little");
 }

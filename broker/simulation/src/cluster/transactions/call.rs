@@ -1,0 +1,215 @@
+//! The requests of a transactional producer, as values that can be sent again later.
+
+use ottla_records::{BatchBuilder, BatchOptions};
+use ottla_vocabulary::group::coordinator_partition;
+use ottla_vocabulary::{PartitionIndex, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
+use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
+use ottla_wire::txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
+use ottla_wire::{
+    AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
+    EndTxnRequest, EndTxnResponse, ErrorCode, InitProducerIdRequest, InitProducerIdResponse, OffsetFetchRequest,
+    OffsetFetchResponse, ProduceRequest, ProduceResponse, Records, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+};
+
+use super::{OUTPUT, PARTITIONS, TRANSACTIONS};
+use crate::broken;
+use crate::cluster::Cluster;
+use crate::cluster::groups::{Commits, OFFSETS};
+use crate::cluster::records::TOPIC;
+use crate::model::Kept;
+
+/// The transactional id, and the group whose offset says how far the input is copied.
+pub(super) const NAME: &str = "copier";
+/// How long a transaction may be open.
+const TIMEOUT_MS: i32 = 10_000;
+/// How long a client waits for a response.
+const PATIENCE_MS: u64 = 1000;
+
+/// A producer id and its epoch.
+pub(super) type Producer = (i64, i16);
+
+/// A request without its producer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Call {
+    Init,
+    FetchOffset,
+    AddPartitions,
+    AddOffsets,
+    /// Writes the copy of an input, marked with the number of its transaction.
+    Produce {
+        input: i64,
+        transaction: i64,
+        sequence: i32,
+    },
+    CommitOffset(i64),
+    End {
+        commits: bool,
+    },
+}
+
+/// A successful response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Response {
+    Done,
+    Producer(Producer),
+    Offset(i64),
+}
+
+/// A response, or an error code. A request without a response has timed out.
+pub(super) type Answer = Result<Response, ErrorCode>;
+
+const UNANSWERED: Kept<Answer> = Ok(Err(ErrorCode::RequestTimedOut));
+
+/// Returns the broker that leads a partition according to the node `asked`.
+pub(super) fn leader(cluster: &Cluster, asked: usize, topic: &str, partition: Option<i32>) -> Option<usize> {
+    let image = cluster.image(asked)?;
+    let topic = image.topics.by_text(topic)?;
+    let index = partition.map_or_else(|| coordinator_partition(NAME, topic.partitions.len() as i32), PartitionIndex);
+    usize::try_from(topic.partition(index)?.leader?.0 - 1).ok()
+}
+
+/// Sends calls in the name of a producer.
+pub(super) struct Caller<'c> {
+    pub(super) cluster: &'c mut Cluster,
+    /// The node whose metadata says where a request goes.
+    pub(super) asked: usize,
+    pub(super) producer: Producer,
+    /// Whether the protocol is that of KIP-890.
+    pub(super) bumps_epoch: bool,
+}
+
+/// Sends a request and makes an [`Answer`] of the response.
+macro_rules! exchange {
+    ($caller:ident, $to:expr, $request:expr, $version:expr, |$response:ident: $type:ty| $read:expr) => {{
+        let Some(bytes) = $caller.cluster.ask($to, &$request, $version, PATIENCE_MS)? else { return UNANSWERED };
+        let $response: $type = $caller.cluster.read(&bytes, $version)?;
+        let read = $read;
+        let Some((code, response)) = read else { broken!("a response names no partition: {:?}", $response) };
+        Ok(if code == 0 { Ok(response) } else { Err(ErrorCode::from_code(code)) })
+    }};
+}
+
+impl Caller<'_> {
+    pub(super) fn call(&mut self, call: Call) -> Kept<Answer> {
+        let (topic, partition) = match call {
+            Call::Init | Call::AddPartitions | Call::AddOffsets | Call::End { .. } => (TRANSACTIONS, None),
+            Call::FetchOffset | Call::CommitOffset(_) => (OFFSETS, None),
+            Call::Produce { input, .. } => (OUTPUT, Some((input % PARTITIONS) as i32)),
+        };
+        let Some(to) = leader(self.cluster, self.asked, topic, partition) else { return UNANSWERED };
+        match call {
+            Call::Init => self.init(to),
+            Call::FetchOffset => self.fetch_offset(to),
+            Call::AddPartitions => self.add_partitions(to),
+            Call::AddOffsets => self.add_offsets(to),
+            Call::Produce { input, transaction, sequence } => self.produce(to, input, transaction, sequence),
+            Call::CommitOffset(offset) => self.commit_offset(to, offset),
+            Call::End { commits } => self.end(to, commits),
+        }
+    }
+
+    fn init(&mut self, to: usize) -> Kept<Answer> {
+        let transactional_id = Some(NAME.into());
+        let request =
+            InitProducerIdRequest { transactional_id, transaction_timeout_ms: TIMEOUT_MS, ..Default::default() };
+        exchange!(self, to, request, 5, |response: InitProducerIdResponse| {
+            Some((response.error_code, Response::Producer((response.producer_id, response.producer_epoch))))
+        })
+    }
+
+    fn fetch_offset(&mut self, to: usize) -> Kept<Answer> {
+        // A coordinator that has not heard of its successor tells what it knows, as in Kafka.
+        if !Commits::knows_latest(self.cluster, to) {
+            return UNANSWERED;
+        }
+        let topics =
+            Some(vec![OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0].into() }].into());
+        let request = OffsetFetchRequest { group_id: NAME.into(), topics, require_stable: true, ..Default::default() };
+        exchange!(self, to, request, 7, |response: OffsetFetchResponse<'_>| {
+            let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+            told.map(|told| (told.error_code, Response::Offset(told.committed_offset.max(0))))
+                .or(Some((response.error_code, Response::Done)))
+        })
+    }
+
+    fn add_partitions(&mut self, to: usize) -> Kept<Answer> {
+        let topic = AddPartitionsToTxnTopic { name: OUTPUT.into(), partitions: (0..PARTITIONS as i32).collect() };
+        let request = AddPartitionsToTxnRequest {
+            v3_and_below_transactional_id: NAME.into(),
+            v3_and_below_producer_id: self.producer.0,
+            v3_and_below_producer_epoch: self.producer.1,
+            v3_and_below_topics: vec![topic].into(),
+            ..Default::default()
+        };
+        exchange!(self, to, request, 3, |response: AddPartitionsToTxnResponse<'_>| {
+            let topic = response.results_by_topic_v3_and_below.iter().next();
+            let told = topic.and_then(|topic| topic.results_by_partition.iter().next());
+            told.map(|told| (told.partition_error_code, Response::Done))
+        })
+    }
+
+    fn add_offsets(&mut self, to: usize) -> Kept<Answer> {
+        let (producer_id, producer_epoch) = self.producer;
+        let request = AddOffsetsToTxnRequest {
+            transactional_id: NAME.into(),
+            producer_id,
+            producer_epoch,
+            group_id: NAME.into(),
+        };
+        exchange!(self, to, request, 3, |response: AddOffsetsToTxnResponse| Some((response.error_code, Response::Done)))
+    }
+
+    fn produce(&mut self, to: usize, input: i64, transaction: i64, sequence: i32) -> Kept<Answer> {
+        let mut builder = BatchBuilder::new(BatchOptions {
+            producer_id: ProducerId(self.producer.0),
+            producer_epoch: ProducerEpoch(self.producer.1),
+            base_sequence: Sequence(sequence),
+            is_transactional: true,
+            ..BatchOptions::default()
+        });
+        builder.push(Timestamp(1_700_000_000_000), Some(&transaction.to_be_bytes()), Some(&input.to_be_bytes()), &[]);
+        let batch = builder.finish().expect("a batch of some bytes");
+        let data = PartitionProduceData { index: (input % PARTITIONS) as i32, records: Some(Records::Bytes(&batch)) };
+        let topic = TopicProduceData { name: OUTPUT.into(), partition_data: vec![data].into(), ..Default::default() };
+        let request = ProduceRequest {
+            transactional_id: Some(NAME.into()),
+            acks: -1,
+            timeout_ms: 2000,
+            topic_data: vec![topic].into(),
+        };
+        let version = if self.bumps_epoch { 12 } else { 11 };
+        exchange!(self, to, request, version, |response: ProduceResponse<'_>| {
+            let told = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
+            told.map(|told| (told.error_code, Response::Done))
+        })
+    }
+
+    fn commit_offset(&mut self, to: usize, committed_offset: i64) -> Kept<Answer> {
+        let partitions = vec![TxnOffsetCommitRequestPartition { committed_offset, ..Default::default() }].into();
+        let request = TxnOffsetCommitRequest {
+            transactional_id: NAME.into(),
+            group_id: NAME.into(),
+            producer_id: self.producer.0,
+            producer_epoch: self.producer.1,
+            topics: vec![TxnOffsetCommitRequestTopic { name: TOPIC.into(), partitions, ..Default::default() }].into(),
+            ..Default::default()
+        };
+        let version = if self.bumps_epoch { 5 } else { 4 };
+        exchange!(self, to, request, version, |response: TxnOffsetCommitResponse<'_>| {
+            let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+            told.map(|told| (told.error_code, Response::Done))
+        })
+    }
+
+    fn end(&mut self, to: usize, committed: bool) -> Kept<Answer> {
+        let (producer_id, producer_epoch) = self.producer;
+        let request = EndTxnRequest { transactional_id: NAME.into(), producer_id, producer_epoch, committed };
+        let version = if self.bumps_epoch { 5 } else { 4 };
+        exchange!(self, to, request, version, |response: EndTxnResponse| {
+            let next = Response::Producer((response.producer_id, response.producer_epoch));
+            Some((response.error_code, if self.bumps_epoch { next } else { Response::Done }))
+        })
+    }
+}
