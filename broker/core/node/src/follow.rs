@@ -124,11 +124,14 @@ impl<F: Files> Broker<F> {
             match self.replicas.place(&config, &image, topic, index, described) {
                 Some(partition) => {
                     self.check_assigned(&image, topic.id, &partition, described);
-                    self.coordinate(&partition);
+                    self.coordinate(&image, &partition);
                 }
                 // Its replica here may have been the leader until now.
                 None => self.resign(&topic.name, index),
             }
+        }
+        if !self.is_registered(before) && self.is_registered(&image) {
+            self.coordinate_all(&image);
         }
         self.check_all_assigned(before, &image);
         self.copy_what_others_lead();
@@ -175,13 +178,31 @@ impl<F: Files> Broker<F> {
     }
 
     /// Runs the coordinator of a partition of an internal topic while it is led here.
-    fn coordinate(&self, partition: &Arc<Partition<F>>) {
+    ///
+    /// Until this process has registered, the image shows the leaderships of the previous one, whose logs may have lost their ends
+    /// since. A coordinator would then write the markers of a transaction that is long complete, and so end the next one.
+    fn coordinate(&self, image: &Image, partition: &Arc<Partition<F>>) {
+        let leads = partition.standing().role.is_leader && self.is_registered(image);
         match partition.name.topic.as_str() {
-            _ if !partition.standing().role.is_leader => self.resign(&partition.name.topic, partition.index()),
+            _ if !leads => self.resign(&partition.name.topic, partition.index()),
             OFFSETS_TOPIC => self.groups.lead(partition),
             TRANSACTIONS_TOPIC => self.transactions.coordinators.lead(partition),
             _ => {}
         }
+    }
+
+    /// Starts the coordinators that have waited for the registration.
+    fn coordinate_all(&self, image: &Image) {
+        for topic in [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].into_iter().filter_map(|name| image.topics.by_text(name)) {
+            for partition in topic.partitions.keys().filter_map(|index| self.replicas.get(topic.id, *index).ok()) {
+                self.coordinate(image, &partition);
+            }
+        }
+    }
+
+    /// Returns whether an image shows the registration of this process.
+    fn is_registered(&self, image: &Image) -> bool {
+        image.cluster.broker(self.identity.node_id).is_some_and(|own| own.incarnation == self.incarnation)
     }
 
     /// Stops the coordinator of a partition, if it has one.

@@ -7,6 +7,7 @@
 )]
 
 mod configs;
+mod coordinators;
 mod directories;
 mod disks;
 mod history;
