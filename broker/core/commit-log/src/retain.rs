@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use ottla_vocabulary::{Now, Offset, Timestamp};
 
 use crate::files::{FileError, Files};
-use crate::layout::DELETED;
+use crate::layout::{DELETED, TRANSACTION_INDEX, segment_path};
 use crate::log::{Doomed, Log};
 
 /// What retention wants to do.
@@ -135,9 +135,7 @@ impl<F: Files> Log<F> {
             self.roll_to_remove(now)?;
         }
         self.start_at(self.segments[choice.segments].base())?;
-        for _ in 0..choice.segments {
-            self.doom_first_segment(now).map_err(|error| self.noted(error))?;
-        }
+        self.doom_segments(choice.segments, now).map_err(|error| self.noted(error))?;
         Ok(choice.segments)
     }
 
@@ -208,6 +206,23 @@ impl<F: Files> Log<F> {
         }
     }
 
+    /// Dooms the oldest segments. Their transaction indexes go only when the records cannot come back: nothing would rebuild such an
+    /// index, and consumers would take aborted records for committed ones. The next start removes one that is left over.
+    fn doom_segments(&mut self, count: usize, now: Now) -> Result<(), FileError> {
+        let mut transaction_indexes = Vec::new();
+        for _ in 0..count {
+            let path = segment_path(&self.folder, self.segments[0].base(), TRANSACTION_INDEX);
+            if self.files.facts(&path)?.is_some() {
+                transaction_indexes.push(path);
+            }
+            self.doom_first_segment(now)?;
+        }
+        if !transaction_indexes.is_empty() {
+            self.files.sync_folder(&self.folder)?;
+        }
+        transaction_indexes.iter().try_for_each(|path| self.doom(path, now))
+    }
+
     fn doom_first_segment(&mut self, now: Now) -> Result<(), FileError> {
         let base = self.segments[0].base();
         // Its snapshot and those before it: no recovery begins there any more.
@@ -217,9 +232,9 @@ impl<F: Files> Log<F> {
             let path = self.snapshot_path(offset);
             self.doom(&path, now)?;
         }
-        // The records last: a log without its indexes is whole, and the other way round is not.
-        let [log, offset_index, time_index, transactions] = self.segments[0].paths(&self.folder);
-        for path in [offset_index, time_index, transactions, log] {
+        // The records last: a log without these two indexes is whole, and the other way round is not.
+        let [log, offset_index, time_index, _] = self.segments[0].paths(&self.folder);
+        for path in [offset_index, time_index, log] {
             self.doom(&path, now)?;
         }
         let removed = self.segments.remove(0);

@@ -9,6 +9,7 @@
 mod check;
 mod compaction;
 mod model;
+mod retention;
 mod script;
 
 use ottla_simulation::{Fault, Random, SimulatedDisk};

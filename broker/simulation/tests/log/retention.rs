@@ -1,0 +1,58 @@
+//! Retention that a crash interrupts.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use ottla_commit_log::{Checkpointed, Log, LogDirectory, LogSettings, NewBatch, Origin};
+use ottla_records::control::control_batch;
+use ottla_records::{BatchBuilder, BatchOptions, BatchView, ControlRecordType, EndTransactionMarker};
+use ottla_simulation::{Fault, SimulatedDisk};
+use ottla_vocabulary::{LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TopicId, Uuid};
+
+use crate::script::partition;
+
+/// The offset after the aborted transaction.
+const END: Offset = Offset(2);
+
+/// Returns a synced log whose only sealed segment holds an aborted transaction and is due for removal.
+fn aborted(disk: &SimulatedDisk) -> Log<SimulatedDisk> {
+    let (settings, now) = (Arc::new(LogSettings::default()), Now::default());
+    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut log = directory.create_log(&partition(), TopicId(Uuid::ONE), settings, now).unwrap();
+    let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(0));
+    let options = BatchOptions { producer_id, producer_epoch, is_transactional: true, ..BatchOptions::default() };
+    let mut records = BatchBuilder::new(BatchOptions { base_sequence: Sequence(0), ..options });
+    records.push(Timestamp(1000), None, Some(b"a flight"), &[]);
+    let value = EndTransactionMarker { coordinator_epoch: 0 }.to_bytes();
+    for bytes in [records.finish(), control_batch(options, ControlRecordType::Abort, Timestamp(1000), &value)] {
+        let bytes = bytes.unwrap();
+        let batch = BatchView::parse(&bytes).unwrap();
+        let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
+        log.append(batch, LeaderEpoch(0), Origin::Coordinator, now).unwrap();
+    }
+    log.roll(now).unwrap();
+    log.advance_high_watermark(END);
+    log.delete_records(END).unwrap();
+    log.flush().unwrap();
+    log
+}
+
+#[test]
+fn aborted_records_do_not_come_back_without_their_index() {
+    for operation in 0.. {
+        let disk = SimulatedDisk::new(1);
+        let mut log = aborted(&disk);
+        disk.plan(disk.operations() + operation, Fault::PowerLoss);
+        let removed = log.retain(true, Now::default());
+        for after in (0..8).map(|seed| disk.after_power_loss(seed)).chain([disk.after_kill(0)]) {
+            let checkpointed = Checkpointed { recovery_point: END, ..Checkpointed::default() };
+            let opened = Log::open(after, log.folder().to_owned(), Arc::default(), checkpointed, Now::default());
+            let (mut log, _) = opened.unwrap();
+            let is_known = !log.aborted_transactions(Offset(0), END).unwrap().is_empty();
+            assert!(is_known || log.log_start() == END, "after a crash at operation {operation}");
+        }
+        if disk.has_power() {
+            return assert_eq!(removed, Ok(1));
+        }
+    }
+}
