@@ -141,13 +141,15 @@ impl Guards {
     }
 
     /// Revokes the guard of a producer whose transaction has begun or ended.
-    pub(super) fn on_appended(&mut self, header: &BatchHeader) {
+    pub(super) fn on_appended(&mut self, header: &BatchHeader, admission: Admission) {
         if !header.attributes.is_transactional() {
             return;
         }
         // With KIP-890 a marker has the epoch of the next transaction, whose first batch may be waiting for this very marker.
         let is_for_next = |issued: &Issued| {
-            header.attributes.is_control() && issued.version.bumps_epoch() && issued.epoch == header.producer_epoch
+            admission == Admission::BumpedMarker
+                && issued.version.bumps_epoch()
+                && issued.epoch == header.producer_epoch
         };
         if !self.by_producer.get(&header.producer_id).is_some_and(is_for_next) {
             self.by_producer.remove(&header.producer_id);
@@ -273,7 +275,7 @@ mod tests {
         let mut guards = Guards::default();
         let guard = issue(&mut guards, 0, 0, ORIGINAL);
         assert_eq!((admit(&guards, guard, 0, LED), admit(&guards, guard, 0, LeaderEpoch(5))), (Ok(()), REVOKED));
-        guards.on_appended(&header(5, -1, true));
+        guards.on_appended(&header(5, -1, true), Admission::Unchecked);
         let next = issue(&mut guards, 0, 0, ORIGINAL);
         assert_eq!((admit(&guards, guard, 0, LED), admit(&guards, next, 0, LED)), (REVOKED, Ok(())));
     }
@@ -282,9 +284,17 @@ mod tests {
     fn with_epoch_bumps_the_marker_of_the_previous_transaction_leaves_the_guard() {
         let mut guards = Guards::default();
         let guard = issue(&mut guards, 0, 0, EPOCH_BUMP);
-        guards.on_appended(&header(5, -1, true));
+        guards.on_appended(&header(5, -1, true), Admission::BumpedMarker);
         assert_eq!(admit(&guards, guard, 0, LED), Ok(()));
-        guards.on_appended(&header(6, -1, true));
+        guards.on_appended(&header(6, -1, true), Admission::BumpedMarker);
+        assert_eq!(admit(&guards, guard, 0, LED), REVOKED);
+    }
+
+    #[test]
+    fn a_marker_without_an_epoch_bump_revokes_every_guard() {
+        let mut guards = Guards::default();
+        let guard = issue(&mut guards, 0, 0, EPOCH_BUMP);
+        guards.on_appended(&header(5, -1, true), Admission::Unchecked);
         assert_eq!(admit(&guards, guard, 0, LED), REVOKED);
     }
 

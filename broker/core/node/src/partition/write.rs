@@ -153,7 +153,7 @@ impl<F: Files> Partition<F> {
                     return Err(self.not_appended(&error, log_start));
                 }
             };
-            kept.guards.on_appended(&batch.header);
+            kept.guards.on_appended(&batch.header, admission);
             kept.rolled |= appended.rolled;
             kept.unsynced_since.get_or_insert(now.instant);
             let append_time = match settings.rules.timestamp_type {
