@@ -113,20 +113,7 @@ impl<T: Batched> Batcher<T> {
     fn next_batch(&self, to: &Address) -> Option<Vec<Queued<T>>> {
         self.queues.with(|queues| {
             let queue = queues.get_mut(to)?;
-            let (mut batch, mut keys, mut partitions) = (Vec::new(), BTreeSet::new(), 0);
-            while partitions < BATCH_PARTITIONS_MAX
-                && let Some((one, reply)) = queue.waiting.pop_front()
-            {
-                if reply.is_canceled() {
-                    continue;
-                }
-                if !keys.insert(one.key()) {
-                    queue.waiting.push_front((one, reply));
-                    break;
-                }
-                partitions += one.partitions().len();
-                batch.push((one, reply));
-            }
+            let batch = take_batch(&mut queue.waiting);
             if !batch.is_empty() {
                 return Some(batch);
             }
@@ -136,5 +123,47 @@ impl<T: Batched> Batcher<T> {
             }
             None
         })
+    }
+}
+
+/// Takes the oldest request of each key. Further ones keep their places, and do not hold up the requests behind them.
+fn take_batch<T: Batched>(waiting: &mut VecDeque<Queued<T>>) -> Vec<Queued<T>> {
+    let (mut batch, mut passed, mut keys, mut partitions) = (Vec::new(), Vec::new(), BTreeSet::new(), 0);
+    while partitions < BATCH_PARTITIONS_MAX
+        && let Some((one, reply)) = waiting.pop_front()
+    {
+        if reply.is_canceled() {
+            continue;
+        }
+        if keys.insert(one.key()) {
+            partitions += one.partitions().len();
+            batch.push((one, reply));
+        } else {
+            passed.push((one, reply));
+        }
+    }
+    passed.into_iter().rev().for_each(|queued| waiting.push_front(queued));
+    batch
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_transactions::{Producer, TransactionalId};
+
+    use super::*;
+    use crate::transactions::Enlistment;
+
+    #[test]
+    fn requests_of_one_transaction_do_not_hold_up_those_of_others() {
+        let queue = |(number, id)| {
+            let (id, producer) = (TransactionalId::new(id), Producer::new(number, 0));
+            let (reply, replied) = oneshot::channel();
+            ((Enlistment { id, producer, partitions: Vec::new(), adds: None }, reply), replied)
+        };
+        let (mut waiting, _replied): (VecDeque<_>, Vec<_>) = (0..).zip(["a", "a", "a", "b"]).map(queue).unzip();
+        for expected in [vec![0, 3], vec![1], vec![2], vec![]] {
+            let numbers: Vec<i64> = take_batch(&mut waiting).iter().map(|(one, _)| one.producer.id.0).collect();
+            assert_eq!(numbers, expected);
+        }
     }
 }
