@@ -15,7 +15,7 @@ use crate::init::decide_init;
 use crate::record::Record;
 use crate::request::{Circumstances, Decision, Reply, Request};
 use crate::settings::Settings;
-use crate::table::{Table, bytes_of};
+use crate::table::{Table, bytes_of_id, bytes_of_partitions};
 use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersion, TransactionalId};
 
 /// How many requests may wait for one transaction. A producer causes one for each broker that it writes to.
@@ -207,27 +207,24 @@ impl<To> Shard<To> {
     }
 
     /// Keeps the table within its memory. A new id displaces idle ones. Transactions of known ids may take as much again, so a
-    /// flood of new ids does not stop the producers that are there.
+    /// flood of new ids does not stop the producers that are there, and large transactions displace no ids.
     fn make_room(
         &mut self,
         host: &mut impl Host<To>,
         id: &TransactionalId,
         next: &Transaction,
     ) -> Result<(), ErrorCode> {
-        let (limit, growth) = match self.table.get(id) {
-            None => (self.settings.bytes_max, bytes_of(id, 0)),
-            Some(current) if next.partitions.len() <= current.partitions.len() => return Ok(()),
-            Some(current) => {
-                let growth = bytes_of(id, next.partitions.len()) - bytes_of(id, current.partitions.len());
-                (self.settings.bytes_max.saturating_mul(2), growth)
-            }
-        };
-        let mut excess = (self.table.counts().bytes + growth).saturating_sub(limit);
+        if let Some(current) = self.table.get(id) {
+            let growth = bytes_of_partitions(next).saturating_sub(bytes_of_partitions(current));
+            let fits = growth == 0 || self.table.partition_bytes() + growth <= self.settings.bytes_max;
+            return if fits { Ok(()) } else { Err(ErrorCode::CoordinatorNotAvailable) };
+        }
+        let mut excess = (self.table.id_bytes() + bytes_of_id(id)).saturating_sub(self.settings.bytes_max);
         let mut displaced = Vec::new();
-        let mut idle = self.table.idle_since(ago(host.now(), IDLE_MIN)).filter(|other| *other != id);
+        let mut idle = self.table.idle_since(ago(host.now(), IDLE_MIN));
         while 0 < excess {
             let oldest = idle.next().ok_or(ErrorCode::CoordinatorNotAvailable)?;
-            excess = excess.saturating_sub(bytes_of(oldest, 0));
+            excess = excess.saturating_sub(bytes_of_id(oldest));
             displaced.push(oldest.clone());
         }
         drop(idle);
@@ -260,7 +257,7 @@ impl<To> Shard<To> {
     fn forget(&mut self, host: &mut impl Host<To>, ids: Vec<TransactionalId>) -> Result<(), ErrorCode> {
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for id in ids {
-            bytes += bytes_of(&id, 0);
+            bytes += bytes_of_id(&id);
             batch.push(Record { id, transaction: None });
             if TOMBSTONES_BYTES_MAX <= bytes {
                 self.append(host, &std::mem::take(&mut batch))?;

@@ -23,7 +23,9 @@ pub struct Table {
     ongoing: BTreeSet<(Timestamp, TransactionalId)>,
     /// Ids without a transaction, by the time of their last change.
     idle: BTreeSet<(Timestamp, TransactionalId)>,
-    bytes: usize,
+    /// The memory of the ids, and that of the partitions of their transactions.
+    id_bytes: usize,
+    partition_bytes: usize,
 }
 
 /// The size of a table.
@@ -53,7 +55,17 @@ impl Table {
     /// Returns the size.
     pub fn counts(&self) -> Counts {
         let (ids, ongoing) = (self.by_id.len(), self.ongoing.len());
-        Counts { ids, ongoing, prepared: ids - ongoing - self.idle.len(), bytes: self.bytes }
+        Counts { ids, ongoing, prepared: ids - ongoing - self.idle.len(), bytes: self.id_bytes + self.partition_bytes }
+    }
+
+    /// Returns the memory of the ids.
+    pub(crate) fn id_bytes(&self) -> usize {
+        self.id_bytes
+    }
+
+    /// Returns the memory of the partitions of all transactions.
+    pub(crate) fn partition_bytes(&self) -> usize {
+        self.partition_bytes
     }
 
     /// Returns the ids whose transactions have been open for too long. One that began far in the future, by another broker's
@@ -84,9 +96,15 @@ impl Table {
     }
 }
 
-/// Estimates the memory of an id whose transaction has this many partitions.
-pub(crate) fn bytes_of(id: &TransactionalId, partitions: usize) -> usize {
-    ID_BYTES + id.as_str().len() + partitions.min(1) * PARTITION_SET_BYTES + partitions * PARTITION_BYTES
+/// Estimates the memory of an id without a transaction.
+pub(crate) fn bytes_of_id(id: &TransactionalId) -> usize {
+    ID_BYTES + id.as_str().len()
+}
+
+/// Estimates the memory of the partitions of a transaction.
+pub(crate) fn bytes_of_partitions(transaction: &Transaction) -> usize {
+    let count = transaction.partitions.len();
+    count.min(1) * PARTITION_SET_BYTES + count * PARTITION_BYTES
 }
 
 impl Machine for Table {
@@ -96,13 +114,15 @@ impl Machine for Table {
     fn replay(&mut self, _offset: Offset, record: &Record) -> Result<(), Self::Refusal> {
         let id = &record.id;
         if let Some(former) = self.by_id.remove(id) {
-            self.bytes -= bytes_of(id, former.partitions.len());
+            self.id_bytes -= bytes_of_id(id);
+            self.partition_bytes -= bytes_of_partitions(&former);
             if let Some((index, time)) = self.index_of(&former) {
                 index.remove(&(time, id.clone()));
             }
         }
         if let Some(transaction) = &record.transaction {
-            self.bytes += bytes_of(id, transaction.partitions.len());
+            self.id_bytes += bytes_of_id(id);
+            self.partition_bytes += bytes_of_partitions(transaction);
             if let Some((index, time)) = self.index_of(transaction) {
                 index.insert((time, id.clone()));
             }
