@@ -26,6 +26,9 @@ use crate::peers::{PeerAnswer, Unanswered};
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
+/// How long markers may be missing before that is logged: longer than it takes to replace a broker that has failed.
+const OVERDUE: Duration = Duration::from_secs(60);
+
 /// How many markers of one request wait for their commits together. Each takes memory meanwhile.
 const WRITTEN_AT_ONCE: usize = 2000;
 
@@ -51,7 +54,8 @@ impl<F: Files> Transactions<F> {
         }
         let Ending { id, producer, outcome, version, partitions: mut left } = ending;
         let marker = Marker { producer, outcome, version, coordinator_epoch: coordinator.led_since.0 };
-        let mut backoff = BACKOFF_MIN;
+        let now = || self.broker.disks.runtime().now().instant;
+        let (mut backoff, mut warn_at) = (BACKOFF_MIN, Some(now() + OVERDUE));
         while !coordinator.has_resigned() {
             let image = self.broker.image.load_full();
             // A coordinator starts just before its image is published. The one before may lack topics, which would look deleted.
@@ -67,6 +71,12 @@ impl<F: Files> Transactions<F> {
                 if !matches!(completed.get().await, Some(Some(Err(_)))) {
                     return;
                 }
+            }
+            if let Some(partition) = left.first()
+                && warn_at.take_if(|at| *at <= now()).is_some()
+            {
+                let (transactional_id, partitions) = (id.as_str(), left.len());
+                tracing::warn!(?transactional_id, partitions, "a transaction cannot end: {partition} takes no marker");
             }
             let known = image.end;
             let has_news = self.broker.life.until(known, |_, end| (known < end).then_some(()));
