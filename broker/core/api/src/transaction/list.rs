@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_groups::Pattern;
 use ottla_transactions::{State, Transaction, TransactionalId};
 use ottla_vocabulary::ProducerId;
 use ottla_wire::list_transactions_response::TransactionState;
 use ottla_wire::{Budget, ErrorCode, ListTransactionsRequest, ListTransactionsResponse};
-use regex_lite::{Regex, RegexBuilder};
+use regex_lite::RegexBuilder;
 
 use crate::answer::{Answered, Failure, now};
 use crate::apis::Apis;
@@ -19,8 +20,10 @@ use crate::response::Encoded;
 /// States that Kafka knows as filters, though it never lists an id in them.
 const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 
-/// The size of a compiled pattern. Matching takes time in proportion to it, for every id.
-const PATTERN_BYTES_MAX: usize = 16 << 10;
+/// The largest program for ids that are not ASCII.
+const PROGRAM_BYTES_MAX: usize = 64 << 10;
+/// Bounds the work for those ids, in bytes of the program times bytes of ids, to a few tenths of a second.
+const WORK_MAX: usize = 1 << 30;
 
 type Listed = (TransactionalId, ProducerId, State);
 
@@ -31,7 +34,7 @@ pub(crate) fn handle<F: Files>(
     budget: &mut Budget,
 ) -> Answered<F> {
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
-    let Ok(pattern) = pattern.map(compile).transpose() else {
+    let Ok(pattern) = pattern.map(|text| IdPattern::compile(text).ok_or(())).transpose() else {
         return answer(context, Vec::new(), None, Err(ErrorCode::InvalidRegularExpression)).map(now::<F>);
     };
     budget.charge::<String>(request.state_filters.len())?;
@@ -54,26 +57,47 @@ pub(crate) fn handle<F: Files>(
     Ok(apis.answer_later(context, listed, move |context, listed| answer(context, unknown, pattern.as_ref(), listed)))
 }
 
-/// Compiles a pattern that must match a whole id.
-fn compile(pattern: &str) -> Result<Regex, regex_lite::Error> {
-    let build = |pattern: &str| RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build();
-    // By itself first: `a)(b` is valid only within parentheses.
-    build(pattern).and_then(|_| build(&format!("^(?:{pattern})$")))
+/// A regular expression that must match a whole id.
+struct IdPattern {
+    text: String,
+    ascii: Pattern,
+}
+
+impl IdPattern {
+    fn compile(text: &str) -> Option<IdPattern> {
+        Some(IdPattern { ascii: Pattern::compile(text).ok()?, text: text.to_owned() })
+    }
+
+    /// Returns the entries whose ids match, or `None` if matching is too much work.
+    fn select(&self, listed: &[Listed]) -> Option<Vec<Listed>> {
+        let (ascii, others): (Vec<&str>, Vec<&str>) =
+            listed.iter().map(|(id, ..)| id.as_str()).partition(|id| id.is_ascii());
+        let mut matching: BTreeSet<&str> = self.ascii.select(ascii.into_iter()).ok()?.into_iter().collect();
+        // The matcher of topic names knows only ASCII. The others need a slower one.
+        if let Some(room) = WORK_MAX.checked_div(others.iter().map(|id| id.len()).sum()) {
+            let whole = format!("^(?:{})$", self.text);
+            let slow = RegexBuilder::new(&whole).size_limit(room.min(PROGRAM_BYTES_MAX)).build().ok()?;
+            matching.extend(others.into_iter().filter(|id| slow.is_match(id)));
+        }
+        Some(listed.iter().filter(|(id, ..)| matching.contains(id.as_str())).cloned().collect())
+    }
 }
 
 /// Matches the pattern here, where no coordinator's lock is held.
 fn answer(
     context: &Context<'_>,
     unknown_states: Vec<String>,
-    pattern: Option<&Regex>,
+    pattern: Option<&IdPattern>,
     listed: Result<Vec<Listed>, ErrorCode>,
 ) -> Result<Encoded, Failure> {
     let mut response = ListTransactionsResponse { throttle_time_ms: context.head.throttle(), ..Default::default() };
+    let listed = listed.and_then(|mut listed| {
+        listed.retain(|(id, ..)| context.allows_quietly(Operation::Describe, Resource::TransactionalId(id.as_str())));
+        let Some(pattern) = pattern else { return Ok(listed) };
+        pattern.select(&listed).ok_or(ErrorCode::InvalidRegularExpression)
+    });
     match listed {
-        Ok(mut listed) => {
-            listed
-                .retain(|(id, ..)| context.allows_quietly(Operation::Describe, Resource::TransactionalId(id.as_str())));
-            listed.retain(|(id, ..)| pattern.is_none_or(|pattern| pattern.is_match(id.as_str())));
+        Ok(listed) => {
             let states = listed.into_iter().map(|(id, producer_id, state)| TransactionState {
                 transactional_id: id.to_string().into(),
                 producer_id: producer_id.0,

@@ -10,6 +10,7 @@ use ottla_wire::{
 };
 
 use self::client::*;
+use crate::configs;
 use crate::world::{World, read};
 
 const CONFIG: &str = "offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1\n";
@@ -96,6 +97,17 @@ fn a_write_after_the_end_of_its_transaction_opens_no_other() {
 }
 
 #[test]
+fn a_transaction_ends_even_if_its_last_records_exceed_the_size_limit() {
+    in_both_protocols(|mut world, mut producer, _| {
+        write(&mut world, &mut producer, "a", 1);
+        let limit = [("max.message.bytes", configs::SET, "70")];
+        assert_eq!(configs::alter(&mut world, configs::TOPIC, "__transaction_state", &limit).0, OK);
+        assert_eq!(producer.end(&mut world, true), OK);
+        assert_eq!((committed(&mut world).as_str(), world.node.measure().transactions.prepared), ("a", 0));
+    });
+}
+
+#[test]
 fn a_delayed_marker_does_not_end_the_next_transaction() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = begin(folder.path(), "");
@@ -171,6 +183,27 @@ fn transactions_are_described_and_listed_by_filters() {
     assert_eq!(list(&|it| it.duration_filter = 500), "idle", "as in Kafka, an id without a start passes");
     assert_eq!(list(&|it| it.transactional_id_pattern = Some("op.n|dle".into())), "open");
     assert_eq!(list(&|it| it.transactional_id_pattern = Some("a)(b".into())), "INVALID_REGULAR_EXPRESSION");
+}
+
+#[test]
+fn a_pattern_that_takes_too_long_for_the_ids_is_refused() {
+    for letter in ["a", "ä"] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut world = begin(folder.path(), "");
+        let list = |world: &mut World, pattern: &str| {
+            let transactional_id_pattern = Some(pattern.into());
+            let bytes = world.ask(&ListTransactionsRequest { transactional_id_pattern, ..Default::default() }, 2);
+            let response = read::<ListTransactionsResponse<'_>>(&bytes, 2);
+            (ErrorCode::from_code(response.error_code), response.transaction_states.len())
+        };
+        // Digits without a period, so that the fast matcher meets ever new states.
+        let digits: String = (0..2500u32).map(|number| format!("{number:b}")).collect();
+        for number in 0..16 {
+            Producer::init(&mut world, &format!("{letter}{number}{digits}"), true, 60_000);
+        }
+        assert_eq!(list(&mut world, &format!("{letter}7.*")), (OK, 1));
+        assert_eq!(list(&mut world, ".*1.{20}|b{200}"), (ErrorCode::InvalidRegularExpression, 0));
+    }
 }
 
 #[test]

@@ -54,7 +54,12 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
 
     /// Appends records as one batch, and returns the offset of the first.
     pub(crate) fn append(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
-        self.append_batch(BatchOptions::default(), records, Admission::Unchecked)
+        self.append_batch(BatchOptions::default(), records, self.batch_bytes_max(), Admission::Unchecked)
+    }
+
+    /// Appends records even if they exceed `max.message.bytes`. The caller must bound their size.
+    pub(crate) fn append_of_any_size(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
+        self.append_batch(BatchOptions::default(), records, usize::MAX, Admission::Unchecked)
     }
 
     /// Appends records as one batch of a producer's transaction.
@@ -71,7 +76,7 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
             is_transactional: true,
             ..BatchOptions::default()
         };
-        self.append_batch(options, records, admission)
+        self.append_batch(options, records, self.batch_bytes_max(), admission)
     }
 
     /// Appends a transaction's marker. An error is the partition's own, which the transaction's coordinator expects.
@@ -84,10 +89,10 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
         &self,
         options: BatchOptions,
         records: impl Iterator<Item = Encoded>,
+        bytes_max: usize,
         admission: Admission,
     ) -> Result<Offset, ErrorCode> {
         let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
-        let bytes_max = self.batch_bytes_max();
         let bytes = build_batch(options, self.now, records, bytes_max).map_err(|code| {
             if code == ErrorCode::MessageTooLarge {
                 tracing::warn!(

@@ -7,7 +7,7 @@ use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::image::features::TRANSACTION_VERSION;
 use ottla_transactions::table::{Counts, Table};
-use ottla_transactions::{Ending, Host, Record, Reply, Settings, Shard, TransactionVersion};
+use ottla_transactions::{Ending, Host, Record, Reply, Settings, Shard, State, TransactionVersion};
 use ottla_vocabulary::{Instant, Now, Offset, ProducerId};
 use ottla_wire::ErrorCode;
 
@@ -131,7 +131,13 @@ impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
 
     fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode> {
         let version = self.version();
-        self.journal.append(records.iter().map(|record| record.to_bytes(version)))
+        let encoded = records.iter().map(|record| record.to_bytes(version));
+        // An open transaction must be able to end. Its last records exceed one that was admitted by a few bytes at most.
+        let mut states = records.iter().filter_map(|record| record.transaction.as_ref()).map(|one| one.state);
+        if states.any(|state| matches!(state, State::Prepare(_) | State::Complete(_))) {
+            return self.journal.append_of_any_size(encoded);
+        }
+        self.journal.append(encoded)
     }
 
     fn reply(&mut self, to: To<Reply>, reply: Reply) {
