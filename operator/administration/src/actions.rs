@@ -68,7 +68,10 @@ async fn relocate(access: &Access, partitions: &BTreeMap<String, BTreeSet<String
     let parsed = |names: &BTreeSet<String>| names.iter().filter_map(|name| parsed(name)).collect();
     let targets = partitions.iter().map(|(directory, names)| (directory.clone(), parsed(names)));
     let refused = connect_for_plan(access).await?.move_replicas(&targets.collect()).await?;
-    let mut refused = refused.into_values().filter(|error| !is_refused_as(error, ErrorCode::ReplicaNotAvailable));
+    let is_gone = |error: &ClientError| {
+        is_refused_as(error, ErrorCode::ReplicaNotAvailable) || is_refused_as(error, ErrorCode::UnknownTopicOrPartition)
+    };
+    let mut refused = refused.into_values().filter(|error| !is_gone(error));
     refused.next().map_or(Ok(()), Err)
 }
 

@@ -36,8 +36,9 @@ pub(crate) fn handle<'a, F: Files>(
     for ((topic, index), path) in wanted {
         let moved = match TopicName::new(&topic) {
             _ if !is_allowed => Err(ErrorCode::ClusterAuthorizationFailed),
-            Ok(name) => apis.node.relocate(&TopicPartition::new(name, PartitionIndex(index)), &path),
-            Err(_) => Err(ErrorCode::ReplicaNotAvailable),
+            Ok(name) if 0 <= index => apis.node.relocate(&TopicPartition::new(name, PartitionIndex(index)), &path),
+            Err(_) if TopicName::LENGTH_MAX < topic.len() => Err(ErrorCode::InvalidTopicException),
+            _ => Err(ErrorCode::UnknownTopicOrPartition),
         };
         let error_code = moved.err().unwrap_or_default().code();
         let result = AlterReplicaLogDirPartitionResult { partition_index: index, error_code };

@@ -21,7 +21,7 @@ const KRAFT_LEVEL: i16 = 1;
 pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>) -> Result<Encoded, Failure> {
     let refusal = if 3 <= context.version() && !is_valid(request) {
         Some(ErrorCode::InvalidRequest)
-    } else if 5 <= context.version() && is_meant_for_another(context, request) {
+    } else if 5 <= context.version() && !context.is_at_controller() && is_meant_for_another(context, request) {
         Some(ErrorCode::RebootstrapRequired)
     } else {
         None
@@ -57,6 +57,7 @@ pub(crate) fn unknown_version(context: &Context<'_>) -> Result<Encoded, Failure>
 }
 
 /// Letters, digits, dots and dashes, and at both ends a letter or digit. Anything else would end up in metric names.
+/// Cluster id and node id come together or not at all.
 fn is_valid(request: &ApiVersionsRequest<'_>) -> bool {
     let is_word = |text: &str| {
         let ends = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
@@ -64,7 +65,8 @@ fn is_valid(request: &ApiVersionsRequest<'_>) -> bool {
         let inner = bytes.iter().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-'));
         inner && ends(bytes.first()) && ends(bytes.last())
     };
-    is_word(&request.client_software_name) && is_word(&request.client_software_version)
+    let names_both_or_none = request.cluster_id.is_some() == (request.node_id != -1);
+    is_word(&request.client_software_name) && is_word(&request.client_software_version) && names_both_or_none
 }
 
 fn is_meant_for_another(context: &Context<'_>, request: &ApiVersionsRequest<'_>) -> bool {

@@ -141,7 +141,16 @@ fn created(head: Head, result: Result<(Token, Vec<u8>), ErrorCode>) -> Result<En
     let empty = CreateDelegationTokenResponse { throttle_time_ms: head.throttle(), ..Default::default() };
     let (token, hmac) = match result {
         Ok(created) => created,
-        Err(code) => return head.encode(&CreateDelegationTokenResponse { error_code: code.code(), ..empty }),
+        Err(code) => {
+            let (issue_timestamp_ms, expiry_timestamp_ms, max_timestamp_ms) = (-1, -1, -1);
+            return head.encode(&CreateDelegationTokenResponse {
+                error_code: code.code(),
+                issue_timestamp_ms,
+                expiry_timestamp_ms,
+                max_timestamp_ms,
+                ..empty
+            });
+        }
     };
     let (requester_type, requester_name) = requester(head, &token);
     head.encode(&CreateDelegationTokenResponse {
@@ -170,7 +179,12 @@ fn expired(head: Head, result: Result<Timestamp, ErrorCode>) -> Result<Encoded, 
 }
 
 fn code_and_time(result: Result<Timestamp, ErrorCode>) -> (i16, i64) {
-    (result.err().unwrap_or(ErrorCode::None).code(), result.unwrap_or(Timestamp::NONE).0)
+    match result {
+        Ok(expires) => (ErrorCode::None.code(), expires.0),
+        // Beside an error the time means nothing. These are the values that Kafka sends.
+        Err(code @ ErrorCode::DelegationTokenRequestNotAllowed) => (code.code(), Timestamp::NONE.0),
+        Err(code) => (code.code(), 0),
+    }
 }
 
 fn described(head: Head, code: ErrorCode, tokens: Vec<DescribedDelegationToken<'_>>) -> Result<Encoded, Failure> {

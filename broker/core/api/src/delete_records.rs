@@ -60,7 +60,7 @@ pub(crate) fn handle<'a, F: Files>(
 
 /// Tells the new start of each log.
 fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<Offset>>>) -> Result<Encoded, Failure> {
-    let topics = topics.into_iter().map(|topic| {
+    let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
         let partitions = topic.partitions.into_iter().map(|partition| DeleteRecordsPartitionResult {
             partition_index: partition.index.0,
             low_watermark: partition.work.map_or(-1, |start| start.0),

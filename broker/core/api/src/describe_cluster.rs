@@ -38,7 +38,9 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &DescribeClusterRequest
                 let message = format!(
                     "The request was sent to an endpoint of type {here}, but we wanted an endpoint of type {there}"
                 );
-                refuse(ErrorCode::MismatchedEndpointType, message)
+                // The code came with version 1 (KIP-919).
+                let is_known = 1 <= context.version();
+                refuse(if is_known { ErrorCode::MismatchedEndpointType } else { ErrorCode::InvalidRequest }, message)
             }
             other => refuse(ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")),
         }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_commit_log::producer_state::ProducerEntry;
-use ottla_vocabulary::ProducerId;
+use ottla_vocabulary::{ProducerId, TopicName};
 use ottla_wire::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use ottla_wire::{Budget, DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
 
@@ -35,7 +35,10 @@ pub(crate) fn handle<'a, F: Files>(
     budget.charge::<PartitionWork<Job<()>>>(count)?;
     for (place, name) in names.into_iter().enumerate() {
         budget.charge::<TopicWork<'_, ()>>(1)?;
-        let known = topics::of_name(context, Operation::Read, &name);
+        let known = match TopicName::new(&name) {
+            Ok(_) => topics::of_name(context, Operation::Read, &name),
+            Err(_) => Err(ErrorCode::InvalidTopicException),
+        };
         let works = partitions.of_topic(place).map(|index| {
             let work = known.and_then(|found| topics::has_partition(found, index));
             PartitionWork { index, work }

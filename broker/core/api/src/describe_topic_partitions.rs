@@ -36,7 +36,7 @@ pub(crate) fn handle<'a>(
         Some(cursor) => (cursor.topic_name.as_ref(), cursor.partition_index),
         None => ("", 0),
     };
-    if from_partition < 0 {
+    if from_partition < 0 || (request.cursor.is_some() && !asks_all && !names.contains(from_topic)) {
         let code = ErrorCode::InvalidRequest;
         return refuse(context, code, &names);
     }
@@ -62,7 +62,11 @@ pub(crate) fn handle<'a>(
                     break;
                 }
             }
-            Err(code) => topics.push(failed(code, name)),
+            Err(code @ ErrorCode::TopicAuthorizationFailed) => topics.push(failed(code, name)),
+            Err(code) => topics.push(DescribeTopicPartitionsResponseTopic {
+                topic_authorized_operations: context.operations_on(Resource::Topic(name)),
+                ..failed(code, name)
+            }),
         }
     }
     let throttle_time_ms = context.head.throttle();
@@ -107,9 +111,9 @@ fn describe<'a>(
     let mut partitions = Vec::new();
     for (index, partition) in rest.by_ref().take(count_max) {
         let leader = partition.leader.filter(|leader| topics::endpoint(context, *leader).is_some());
-        let code = if leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable };
         partitions.push(DescribeTopicPartitionsResponsePartition {
-            error_code: code.code(),
+            // Unlike in Metadata, a partition without a leader is no error.
+            error_code: ErrorCode::None.code(),
             partition_index: index.0,
             leader_id: leader.unwrap_or(NodeId::NONE).0,
             leader_epoch: partition.leader_epoch.0,

@@ -172,8 +172,10 @@ pub(crate) fn handle<F: Files>(
     if apis.node.controller.active() != ActiveController::Here {
         return refuse(ErrorCode::NotController);
     }
-    let (api, _) = RequestHeader::read_frame(&mut Reader::new(&request.request_data))?;
-    if !is_forwarded(api) {
+    let Ok((api, _)) = RequestHeader::read_frame(&mut Reader::new(&request.request_data)) else {
+        return refuse(ErrorCode::UnsupportedVersion);
+    };
+    if !is_forwarded(api) || !matches!(request.client_host_address.len(), 4 | 16) {
         return refuse(ErrorCode::InvalidRequest);
     }
     let Ok(client) = client_of(context.peer, request) else {

@@ -257,7 +257,7 @@ pub(crate) fn handle_metadata<F: Files>(
             let read = controller.ask(move |controller, config, now| {
                 (controller.fetch(config, replica, &of, bytes_max, now), controller.leader_endpoint())
             });
-            let Some((read, leader)) = read.await else { return Answer::Close(Close::NoController) };
+            let Some((mut read, leader)) = read.await else { return Answer::Close(Close::NoController) };
             let has_news = has_news(&read.read) || known < read.read.high_watermark;
             // Only replicas read uncommitted records.
             let end = if fetch.is_follower() { asked.offset } else { Offset(i64::MAX) };
@@ -268,6 +268,8 @@ pub(crate) fn handle_metadata<F: Files>(
             }
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
+            // The metadata log has no transactions.
+            (read.read.last_stable, read.read.aborted) = (Offset::NONE, Some(Vec::new()));
             let reply = answer(&context, 0, vec![read], leader);
             return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);
         }
@@ -295,8 +297,9 @@ fn asked_partitions(
             offset: Offset(partition.fetch_offset),
             log_start: Offset(partition.log_start_offset),
             bytes_max: u32::try_from(partition.partition_max_bytes).unwrap_or(0),
-            current_epoch: LeaderEpoch(partition.current_leader_epoch),
-            last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch),
+            // Any negative epoch stands for none.
+            current_epoch: LeaderEpoch(partition.current_leader_epoch).max(LeaderEpoch::NONE),
+            last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch).max(LeaderEpoch::NONE),
         }));
     }
     Ok(topics::once(asked, |one: &PartitionRequest, other| one.place.cmp(&other.place), budget)?)

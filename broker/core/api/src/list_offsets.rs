@@ -80,7 +80,7 @@ fn spec_of(version: i16, timestamp: i64) -> Result<OffsetSpec, ErrorCode> {
 }
 
 fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<ListedOffset>>>) -> Result<Encoded, Failure> {
-    let topics = topics.into_iter().map(|topic| {
+    let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
         let partitions = topic.partitions.into_iter().map(|partition| {
             let (code, found) = match partition.work {
                 Ok(found) => (ErrorCode::None, found),

@@ -74,8 +74,8 @@ pub(crate) fn handle<'a, F: Files>(
                     },
                     (_, id) => match topics::of_id(context, Operation::Describe, TopicId(id)) {
                         Ok(topic) => describe(context, topic, with_operations),
-                        // Whoever may not see it is not told that the id exists.
-                        Err(_) => failed(version, ErrorCode::UnknownTopicId, None, TopicId(id)),
+                        // Whoever may not see the topic is not told its name.
+                        Err(code) => failed(version, code, None, TopicId(id)),
                     },
                 });
             }

@@ -206,7 +206,7 @@ fn bound(written: &mut [TopicWork<'_, Outcome>]) {
 fn answer(context: &Context<'_>, mut topics: Vec<TopicWork<'_, Outcome>>) -> Result<Encoded, Failure> {
     bound(&mut topics);
     let mut leaders: Vec<NodeId> = Vec::new();
-    let responses = topics.into_iter().map(|topic| {
+    let responses = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
         let partition_responses = topic.partitions.into_iter().map(|partition| {
             if let Err(NotWritten { leader: Some((leader, _)), .. }) = partition.work
                 && !leaders.contains(&leader)
@@ -270,7 +270,6 @@ fn partition_response(version: i16, partition: PartitionWork<Outcome>) -> Partit
 /// Translates codes that older clients do not know.
 fn told_code(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
-        ErrorCode::InvalidRecord if version < 8 => ErrorCode::CorruptMessage,
         ErrorCode::TransactionAbortable if version < 11 => ErrorCode::InvalidTxnState,
         code => code,
     }

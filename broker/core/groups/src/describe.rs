@@ -77,7 +77,7 @@ impl<To> Shard<To> {
             client_id: member.client_id.clone(),
             client_host: member.client_host.clone(),
             metadata: if is_stable { member.metadata(&protocol).to_vec() } else { Vec::new() },
-            assignment: if is_stable { member.assignment.clone() } else { Vec::new() },
+            assignment: member.assignment.clone(),
         });
         Description {
             error: ErrorCode::None,

@@ -161,7 +161,7 @@ impl<F: Files> Broker<F> {
         }
         let image = self.image.load();
         let topic = image.topics.by_text(name.topic.as_str()).filter(|topic| topic.partition(name.partition).is_some());
-        let topic = topic.ok_or(ErrorCode::ReplicaNotAvailable)?;
+        let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let Ok(partition) = self.replicas.get(topic.id, name.partition) else {
             self.replicas.prefer(name.clone(), to.place);
             return Err(ErrorCode::ReplicaNotAvailable);

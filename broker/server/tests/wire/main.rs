@@ -167,12 +167,14 @@ async fn versions_are_told_to_whoever_asks_in_whatever_version() {
             assert_eq!(produce, (address == broker.address).then_some((0, 13)), "version {version}");
             assert_eq!(told.error_code, 0);
         }
+        // As in Kafka, only the broker checks whom the client meant.
+        let misdirected = if address == broker.address { ErrorCode::RebootstrapRequired } else { ErrorCode::None };
         let cases: [(&str, &str, Option<&str>, i32, ErrorCode); 5] = [
             ("", "1", None, -1, ErrorCode::InvalidRequest),
             ("a b", "1", None, -1, ErrorCode::InvalidRequest),
             ("-a", "1", None, -1, ErrorCode::InvalidRequest),
-            ("a", "1", Some("another-cluster"), -1, ErrorCode::RebootstrapRequired),
-            ("a", "1", None, 77, ErrorCode::RebootstrapRequired),
+            ("a", "1", Some("another-cluster"), 1, misdirected),
+            ("a", "1", None, 77, ErrorCode::InvalidRequest),
         ];
         for (name, software, cluster, node_id, code) in cases {
             let request = ApiVersionsRequest {

@@ -82,8 +82,10 @@ fn describe_selected<'a>(
     resource: &DescribeConfigsResource<'a>,
     budget: &mut Budget,
 ) -> Result<Result<Vec<Described<'a>>, Undescribed>, WireError> {
+    // An empty list asks for all keys, like none: some clients cannot send null.
+    let keys = resource.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
     let selection = Selection {
-        names: resource.configuration_keys.as_ref().map(|keys| keys.collect(budget)).transpose()?,
+        names: keys.map(|keys| keys.collect(budget)).transpose()?,
         synonyms: request.include_synonyms,
         documentation: request.include_documentation && 3 <= context.version(),
     };

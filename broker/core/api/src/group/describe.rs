@@ -82,7 +82,7 @@ fn describe<'a>(
         member_assignment: member.assignment.into(),
     });
     let authorized_operations =
-        if operations { context.operations_on(Resource::Group(&id)) } else { OPERATIONS_NOT_ASKED };
+        if operations && !tells_missing { context.operations_on(Resource::Group(&id)) } else { OPERATIONS_NOT_ASKED };
     DescribedGroup {
         error_code: error.code(),
         error_message: tells_missing.then(|| format!("Group {id} {reason}.").into()),

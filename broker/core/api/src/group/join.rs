@@ -24,6 +24,7 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     let member = MemberId::new(&request.member_id);
     if let Err(code) = may(context, Operation::Read, &request.group_id) {
+        let member = if code == ErrorCode::GroupAuthorizationFailed { MemberId::new("") } else { member };
         return answer(context, member, Err(code)).map(now::<F>);
     }
     budget.charge::<Protocol>(request.protocols.len())?;

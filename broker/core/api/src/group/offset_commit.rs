@@ -135,7 +135,7 @@ pub(super) fn codes(
         Ok(_) => (Vec::new().into_iter(), ErrorCode::UnknownServerError),
         Err(code) => (Vec::new().into_iter(), code),
     };
-    topics.into_iter().map(move |topic| {
+    topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(move |topic| {
         let partitions = topic.partitions.into_iter().map(|(index, refusal)| {
             (index, refusal.unwrap_or_else(|| codes.next().map_or(otherwise, |(_, code)| code)))
         });

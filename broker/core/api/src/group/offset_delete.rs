@@ -59,7 +59,8 @@ fn answer(context: &Context<'_>, topics: Topics, reply: GroupReply) -> Result<En
     };
     let mut codes = answers.into_iter().map(|(_, code)| code);
     // A refusal as a whole names no topics.
-    let topics = topics.into_iter().filter(|_| code == ErrorCode::None).map(|(name, partitions)| {
+    let topics = topics.into_iter().filter(|(_, partitions)| code == ErrorCode::None && !partitions.is_empty());
+    let topics = topics.map(|(name, partitions)| {
         let partitions = partitions.into_iter().map(|(index, refusal)| {
             let code = refusal.unwrap_or_else(|| codes.next().unwrap_or(ErrorCode::UnknownServerError));
             OffsetDeleteResponsePartition { partition_index: index.0, error_code: code.code() }

@@ -170,7 +170,8 @@ fn find(context: &Context<'_>, name: &str, id: Uuid) -> Result<(TopicName, Topic
     if !context.allows(Operation::Describe, Resource::Topic(name)) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
-    let name = TopicName::new(name).map_err(|_| ErrorCode::UnknownTopicOrPartition)?;
+    // No offset can have been committed under an invalid name, which for Kafka is no error.
+    let name = TopicName::new(name).map_err(|_| ErrorCode::None)?;
     Ok((name, TopicId::default()))
 }
 

@@ -20,15 +20,13 @@ use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head};
 
-type Encode = fn(Head, Option<&Refusal>) -> Result<Encoded, Failure>;
-
 pub(crate) fn add<F: Files>(
     controller: &mut Controller<F>,
     context: &Context<'_>,
     request: &AddRaftVoterRequest<'_>,
     budget: &mut Budget,
 ) -> Result<Decided<F>, Failure> {
-    let encode: Encode = |head, refusal| {
+    let encode = |head: Head, refusal: Option<&Refusal>| {
         let (error_code, error_message) = told(refusal);
         head.encode(&AddRaftVoterResponse { throttle_time_ms: head.throttle(), error_code, error_message })
     };
@@ -46,12 +44,18 @@ pub(crate) fn update<F: Files>(
     request: &UpdateRaftVoterRequest<'_>,
     budget: &mut Budget,
 ) -> Result<Decided<F>, Failure> {
-    let encode: Encode = |head, refusal| {
+    let (leader, epoch) = controller.standing();
+    let (host, port) =
+        controller.leader_endpoint().map(|(_, address)| (address.host, address.port)).unwrap_or_default();
+    let leader_id = leader.unwrap_or(NodeId::NONE).0;
+    let leader = CurrentLeader { leader_id, leader_epoch: epoch.0, host: host.into(), port: port.into() };
+    let encode = move |head: Head, refusal: Option<&Refusal>| {
+        let is_denied = refusal.is_some_and(|refusal| refusal.code == ErrorCode::ClusterAuthorizationFailed);
         let error_code = refusal.map_or(0, |refusal| refusal.code.code());
         head.encode(&UpdateRaftVoterResponse {
             throttle_time_ms: head.throttle(),
             error_code,
-            current_leader: CurrentLeader::default(),
+            current_leader: if is_denied { CurrentLeader::default() } else { leader.clone() },
         })
     };
     let endpoints = request.listeners.collect(budget)?.into_iter();
@@ -73,7 +77,7 @@ pub(crate) fn remove<F: Files>(
     context: &Context<'_>,
     request: &RemoveRaftVoterRequest<'_>,
 ) -> Result<Decided<F>, Failure> {
-    let encode: Encode = |head, refusal| {
+    let encode = |head: Head, refusal: Option<&Refusal>| {
         let (error_code, error_message) = told(refusal);
         head.encode(&RemoveRaftVoterResponse { throttle_time_ms: head.throttle(), error_code, error_message })
     };
@@ -89,7 +93,7 @@ fn decide<F: Files>(
     (sender, cluster_id): (Sender, Option<&str>),
     change: &VoterChange,
     timeout: Option<Duration>,
-    encode: Encode,
+    encode: impl Fn(Head, Option<&Refusal>) -> Result<Encoded, Failure> + Send + 'static,
 ) -> Result<Decided<F>, Failure> {
     let head = context.head;
     if let Some(code) = refusal(context, sender, cluster_id) {

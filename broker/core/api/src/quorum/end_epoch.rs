@@ -5,10 +5,10 @@ use ottla_node::METADATA_TOPIC;
 use ottla_node::controller::Controller;
 use ottla_quorum::{Answer, Event, ReplicaKey};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Uuid};
-use ottla_wire::end_quorum_epoch_response::{PartitionData, TopicData};
+use ottla_wire::end_quorum_epoch_response::{NodeEndpoint, PartitionData, TopicData};
 use ottla_wire::{Budget, EndQuorumEpochRequest, EndQuorumEpochResponse, ErrorCode};
 
-use super::{Sender, code_of, refusal, told};
+use super::{Sender, code_of, leader_endpoint, only, refusal, told};
 use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
@@ -21,8 +21,8 @@ pub(crate) fn handle<F: Files>(
 ) -> Result<Decided<F>, Failure> {
     let refuse =
         |code: ErrorCode| EndQuorumEpochResponse { error_code: code.code(), ..EndQuorumEpochResponse::default() };
-    let topic = request.topics.iter().next().filter(|topic| topic.topic_name == METADATA_TOPIC);
-    let asked = topic.and_then(|topic| topic.partitions.iter().next().filter(|one| one.partition_index == 0));
+    let topic = only(request.topics.iter()).filter(|topic| topic.topic_name == METADATA_TOPIC);
+    let asked = topic.and_then(|topic| only(topic.partitions.iter()).filter(|one| one.partition_index == 0));
     let sender = asked.as_ref().map_or(Sender::Unnamed, |asked| Sender::Node(NodeId(asked.leader_id)));
     if let Some(code) = refusal(context, sender, request.cluster_id.as_deref()) {
         return context.head.encode(&refuse(code)).map(Decided::from);
@@ -44,6 +44,12 @@ pub(crate) fn handle<F: Files>(
     let (leader_id, leader_epoch) = told(standing);
     let partition = PartitionData { partition_index: 0, error_code: code_of(refusal), leader_id, leader_epoch };
     let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![partition].into() };
-    let answer = EndQuorumEpochResponse { topics: vec![topic].into(), ..EndQuorumEpochResponse::default() };
-    context.head.encode(&answer).map(Decided::from)
+    let endpoint = leader_endpoint(controller, context);
+    let endpoint =
+        endpoint.map(|(node, address)| NodeEndpoint { node_id: node.0, host: address.host.into(), port: address.port });
+    let (topics, node_endpoints) = (vec![topic].into(), endpoint.into_iter().collect());
+    context
+        .head
+        .encode(&EndQuorumEpochResponse { error_code: ErrorCode::None.code(), topics, node_endpoints })
+        .map(Decided::from)
 }

@@ -11,7 +11,7 @@ use ottla_wire::fetch_snapshot_response::{
 };
 use ottla_wire::{ErrorCode, FetchSnapshotRequest, FetchSnapshotResponse, Records};
 
-use super::{Sender, refusal};
+use super::{Sender, leader_endpoint, only, refusal};
 use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
@@ -26,7 +26,7 @@ pub(crate) fn handle<F: Files>(
     if let Some(code) = refusal(context, Sender::of_fetch(NodeId(request.replica_id)), request.cluster_id.as_deref()) {
         return context.head.encode(&refuse(code)).map(Decided::from);
     }
-    let asked = request.topics.iter().next().and_then(|topic| Some((topic.name, topic.partitions.iter().next()?)));
+    let asked = only(request.topics.iter()).and_then(|topic| Some((topic.name, only(topic.partitions.iter())?)));
     let Some((name, asked)) = asked else {
         return context.head.encode(&refuse(ErrorCode::InvalidRequest)).map(Decided::from);
     };
@@ -56,7 +56,7 @@ pub(crate) fn handle<F: Files>(
         }
         Err(code) => told.error_code = code.code(),
     }
-    let endpoint = controller.leader_endpoint().filter(|_| 1 <= context.version());
+    let endpoint = leader_endpoint(controller, context);
     let endpoint =
         endpoint.map(|(node, address)| NodeEndpoint { node_id: node.0, host: address.host.into(), port: address.port });
     let topic = TopicSnapshot { name, partitions: vec![told].into() };

@@ -7,6 +7,9 @@ pub(crate) mod end_epoch;
 pub(crate) mod fetch_snapshot;
 pub(crate) mod vote;
 
+use ottla_commit_log::Files;
+use ottla_node::controller::Controller;
+use ottla_node::network::Address;
 use ottla_quorum::{Refusal, Standing};
 use ottla_vocabulary::{NodeId, Uuid};
 use ottla_wire::ErrorCode;
@@ -49,6 +52,16 @@ pub(crate) fn refusal(context: &Context<'_>, sender: Sender, cluster_id: Option<
 /// Returns the replica that a request is addressed to. Requests of older versions do not name it.
 fn addressee(voter: i32, directory: Uuid) -> Option<ottla_quorum::ReplicaKey> {
     (0 <= voter).then(|| ottla_quorum::ReplicaKey::new(NodeId(voter), directory))
+}
+
+/// Returns the element of a list that must have exactly one.
+fn only<T>(mut elements: impl Iterator<Item = T>) -> Option<T> {
+    elements.next().filter(|_| elements.next().is_none())
+}
+
+/// Returns the leader and its address, by which a node whose list of voters is stale finds it. Version 0 cannot carry them.
+fn leader_endpoint<F: Files>(controller: &Controller<F>, context: &Context<'_>) -> Option<(NodeId, Address)> {
+    controller.leader_endpoint().filter(|_| 1 <= context.version())
 }
 
 /// Returns leader and epoch in the form of the responses.

@@ -5,10 +5,10 @@ use ottla_node::METADATA_TOPIC;
 use ottla_node::controller::Controller;
 use ottla_quorum::{Answer, Event, LogEnd, ReplicaKey, VoteRequest as Asked};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
-use ottla_wire::vote_response::{PartitionData, TopicData};
+use ottla_wire::vote_response::{NodeEndpoint, PartitionData, TopicData};
 use ottla_wire::{ErrorCode, VoteRequest, VoteResponse};
 
-use super::{Sender, addressee, code_of, refusal, told};
+use super::{Sender, addressee, code_of, leader_endpoint, only, refusal, told};
 use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
@@ -19,8 +19,8 @@ pub(crate) fn handle<F: Files>(
     request: &VoteRequest<'_>,
 ) -> Result<Decided<F>, Failure> {
     let refuse = |code: ErrorCode| VoteResponse { error_code: code.code(), ..VoteResponse::default() };
-    let topic = request.topics.iter().next().filter(|topic| topic.topic_name == METADATA_TOPIC);
-    let asked = topic.and_then(|topic| topic.partitions.iter().next().filter(|one| one.partition_index == 0));
+    let topic = only(request.topics.iter()).filter(|topic| topic.topic_name == METADATA_TOPIC);
+    let asked = topic.and_then(|topic| only(topic.partitions.iter()).filter(|one| one.partition_index == 0));
     let sender = asked.as_ref().map_or(Sender::Unnamed, |asked| Sender::Node(NodeId(asked.replica_id)));
     if let Some(code) = refusal(context, sender, request.cluster_id.as_deref()) {
         return context.head.encode(&refuse(code)).map(Decided::from);
@@ -47,5 +47,9 @@ pub(crate) fn handle<F: Files>(
         vote_granted: answer.granted,
     };
     let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![partition].into() };
-    context.head.encode(&VoteResponse { topics: vec![topic].into(), ..VoteResponse::default() }).map(Decided::from)
+    let endpoint = leader_endpoint(controller, context);
+    let endpoint =
+        endpoint.map(|(node, address)| NodeEndpoint { node_id: node.0, host: address.host.into(), port: address.port });
+    let (topics, node_endpoints) = (vec![topic].into(), endpoint.into_iter().collect());
+    context.head.encode(&VoteResponse { error_code: ErrorCode::None.code(), topics, node_endpoints }).map(Decided::from)
 }

@@ -172,7 +172,7 @@ fn only_directories_that_take_replicas_are_moved_to() {
     let mut moving = Moving::begin("1000");
     let second = moving.disks.path(NAMES[1]).display().to_string();
     assert_eq!(moving.relocate(moving.topic, "/elsewhere"), ErrorCode::LogDirNotFound);
-    assert_eq!(moving.relocate("unknown", &second), ErrorCode::ReplicaNotAvailable);
+    assert_eq!(moving.relocate("unknown", &second), ErrorCode::UnknownTopicOrPartition);
     assert_eq!(moving.relocate(&"t".repeat(249), &second), ErrorCode::InvalidTopicException);
     assert!(is_fine(&alter(&mut moving.world, BROKER, "1", &[("cordoned.log.dirs", SET, &second)])));
     moving.world.pass(1000);

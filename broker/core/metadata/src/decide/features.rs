@@ -79,6 +79,9 @@ fn update_feature(
     if let Some(why) = why_not_supported(context, name, *level) {
         return refuse(&why);
     }
+    if feature(name).is_none() {
+        return refuse(&format!("Feature {name} not found."));
+    }
     let current = match name.as_str() {
         KRAFT_VERSION => context.kraft_version,
         name => context.image.features.level(name),

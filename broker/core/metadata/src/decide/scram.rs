@@ -68,6 +68,9 @@ fn set(context: Context<'_>, upsertion: &ScramCredentialUpsertion<'_>) -> Result
         Ok(iterations) if ITERATIONS_MIN <= iterations => iterations,
         _ => return refuse("Too few iterations"),
     };
+    if upsertion.salted_password.is_empty() {
+        return refuse("The salted password must not be empty");
+    }
     let (salted, salt) = (&upsertion.salted_password, upsertion.salt.to_vec());
     let credential = Credential::of_salted_password(mechanism, salted, salt, iterations);
     Ok(credential_record(&Account::new(&upsertion.name, mechanism), &credential).into())

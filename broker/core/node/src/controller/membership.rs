@@ -11,7 +11,7 @@ use ottla_config::BrokerConfig;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::log::{Control, encode_voters};
 use ottla_quorum::{Endpoint, ReplicaKey, ReplicaState, Voter, Voters};
-use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Now, Timestamp};
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Now, Timestamp, Uuid};
 use ottla_wire::ErrorCode;
 
 use super::{Controller, Replied, voters_record};
@@ -84,19 +84,22 @@ impl<F: Files> Controller<F> {
         let voters = &electorate.voters;
         let (joining, leaving) = match change {
             VoterChange::Leave(key) => {
+                check_key(*key)?;
                 if !voters.contains(key) {
                     return refuse(ErrorCode::VoterNotFound, format!("{} does not vote with this directory", key.id));
                 }
                 if voters.len() == 1 {
+                    // Not Kafka's VOTER_NOT_FOUND, which a caller takes to mean that the voter is gone.
                     return refuse(ErrorCode::InvalidRequest, format!("{} is the only voter", key.id));
                 }
                 (None, Some(key.id))
             }
             VoterChange::Join(key, endpoints) => {
+                check_key(*key)?;
+                self.check_listeners(*key, endpoints)?;
                 if voters.get(key.id).is_some() {
                     return refuse(ErrorCode::DuplicateVoter, format!("{} votes already", key.id));
                 }
-                self.check_listeners(*key, endpoints)?;
                 let registered = leading.state.image().cluster.controllers.get(&key.id);
                 let Some(registered) = registered else {
                     let why = format!("{} has not registered as a controller yet: try again soon", key.id);
@@ -124,12 +127,13 @@ impl<F: Files> Controller<F> {
                     Ordering::Greater => return Err(Refusal::of(ErrorCode::UnknownLeaderEpoch)),
                     Ordering::Equal => {}
                 }
-                if !voters.contains(&key) {
-                    return refuse(ErrorCode::VoterNotFound, format!("{} does not vote with this directory", key.id));
-                }
+                check_key(key)?;
                 self.check_listeners(key, &voter.endpoints)?;
                 let levels = (voter.kraft_version_min, voter.kraft_version_max);
                 check_levels(key, levels, electorate.kraft_version)?;
+                if !voters.contains(&key) {
+                    return refuse(ErrorCode::VoterNotFound, format!("{} does not vote with this directory", key.id));
+                }
                 (Some(voter.clone()), Some(key.id))
             }
         };
@@ -164,8 +168,15 @@ impl<F: Files> Controller<F> {
     }
 }
 
+fn check_key(key: ReplicaKey) -> Result<(), Refusal> {
+    if 0 <= key.id.0 && key != ReplicaKey::new(key.id, Uuid::ZERO) {
+        return Ok(());
+    }
+    Err(Refusal::new(ErrorCode::InvalidRequest, "a voter needs a node id that is not negative, and a directory id"))
+}
+
 fn check_levels(key: ReplicaKey, (min, max): (i16, i16), level: i16) -> Result<(), Refusal> {
-    if (min..=max).contains(&level) {
+    if 0 <= min && (min..=max).contains(&level) {
         return Ok(());
     }
     Err(Refusal::new(ErrorCode::InvalidRequest, format!("{} does not support kraft.version {level}", key.id)))

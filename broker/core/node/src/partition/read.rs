@@ -292,7 +292,9 @@ impl<F: Files> Partition<F> {
                 OffsetSpec::Latest => Ok(at(end, role.epoch)),
                 OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
                     let start = log.log_start();
-                    Ok(at(start, log.epoch_of(start).unwrap_or(LeaderEpoch::NONE)))
+                    // The first record of an empty log will be written in the current epoch.
+                    let of_empty_log = (start == log.log_end()).then_some(role.epoch);
+                    Ok(at(start, log.epoch_of(start).or(of_empty_log).unwrap_or(LeaderEpoch::NONE)))
                 }
                 OffsetSpec::LatestTiered | OffsetSpec::EarliestPendingUpload => Ok(ListedOffset::NOTHING),
                 OffsetSpec::Time(time) => {

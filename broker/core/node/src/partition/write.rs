@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, NewBatch, Origin, ProducerRefusal};
-use ottla_records::{Decompressor, ProduceRules, Refusal, validate_produce};
+use ottla_records::validate::Problem;
+use ottla_records::{BatchError, Decompressor, ProduceRules, Refusal, Rejection, validate_produce};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartition};
 use ottla_waiting::{Disks, Work};
 use ottla_wire::ErrorCode;
@@ -101,7 +102,10 @@ impl<F: Files> Partition<F> {
                 let ProduceOptions { acks, admission, .. } = options;
                 self.append(disks, batch, Appender { origin: Origin::Client, acks, led_since: None, admission }, now)
             }
-            Err(refusal) => Err(refused(&refusal, &self.name, refusals, now)),
+            Err(refusal) => {
+                let log_start = tells_log_start(&refusal).then(|| self.standing().log_start);
+                Err(NotWritten { log_start, ..refused(&refusal, &self.name, refusals, now) })
+            }
         };
         match &appended {
             Ok((_, records)) => self.counts.produced(bytes.len() as u64, *records),
@@ -263,4 +267,16 @@ fn refused(refusal: &Refusal, name: &TopicPartition, log: &RefusalLog, now: Now)
         records,
         ..NotWritten::default()
     }
+}
+
+/// Returns whether Kafka's answer names the start of the log: for a whole batch with invalid records or timestamps.
+fn tells_log_start(refusal: &Refusal) -> bool {
+    let is_one_batch = !matches!(
+        refusal.problem,
+        Problem::NoBatch { .. }
+            | Problem::ManyBatches { .. }
+            | Problem::Magic { .. }
+            | Problem::Unreadable(BatchError::Partial { .. } | BatchError::Legacy { .. })
+    );
+    is_one_batch && matches!(refusal.rejection(), Rejection::InvalidRecord | Rejection::InvalidTimestamp)
 }

@@ -408,7 +408,8 @@ pub(super) fn unregister_controller(world: &mut World) -> String {
 }
 
 pub(super) fn remove_voter(world: &mut World) -> String {
-    let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: 9, ..Default::default() };
+    let request =
+        RemoveRaftVoterRequest { cluster_id: None, voter_id: 9, voter_directory_id: ottla_vocabulary::Uuid([9; 16]) };
     codes_of!(world, request, RemoveRaftVoterResponse, 0)
 }
 
