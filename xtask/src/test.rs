@@ -24,6 +24,7 @@ const SLOW: &[&str] = &[
     "ottla-client",
     "ottla-test-clients",
     "ottla-test-cluster",
+    "ottla-test-differential",
     "ottla-test-hostile",
     "ottla-test-local",
     "ottla-test-kubernetes",

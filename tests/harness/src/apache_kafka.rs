@@ -16,7 +16,7 @@ pub const CLUSTER_ID: &str = "vPeOCWypqUOSepEvx0cbog";
 /// How a node is set up before it starts.
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// Lines added to `server.properties`; a later line wins over an earlier one.
+    /// Lines added to `server.properties`; a later line wins over an earlier one. `listeners+=…` adds listeners.
     pub properties: Vec<String>,
     /// Further arguments of the storage tool's `format`.
     pub format_arguments: Vec<String>,
@@ -119,10 +119,12 @@ pub struct Formatted {
 
 /// `server.properties` of a combined node on loopback whose internal topics have one replica.
 pub fn render_properties(broker: u16, controller: u16, data: &Path, setup: &Setup) -> String {
+    let added = |line: &String| line.strip_prefix("listeners+=").map(|listeners| format!(",{listeners}"));
+    let further: String = setup.properties.iter().filter_map(added).collect();
     let mut lines = vec![
         "process.roles=broker,controller".to_owned(),
         "node.id=1".to_owned(),
-        format!("listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}"),
+        format!("listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}{further}"),
         "controller.listener.names=CONTROLLER".to_owned(),
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned(),
         format!("controller.quorum.bootstrap.servers=127.0.0.1:{controller}"),
@@ -133,7 +135,7 @@ pub fn render_properties(broker: u16, controller: u16, data: &Path, setup: &Setu
         "share.coordinator.state.topic.replication.factor=1".to_owned(),
         "share.coordinator.state.topic.min.isr=1".to_owned(),
     ];
-    lines.extend(setup.properties.iter().cloned());
+    lines.extend(setup.properties.iter().filter(|line| added(line).is_none()).cloned());
     lines.join("\n") + "\n"
 }
 

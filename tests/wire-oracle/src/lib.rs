@@ -4,9 +4,10 @@
 //! The tests themselves are in `tests/`: against Java's own classes, against the crate `kafka-protocol`, against
 //! mutated bytes, and against the memory that decoding may take. The fuzz targets use the table too.
 //!
-//! Reading order: [`codec`], [`random`], [`value`], [`draw`], [`render`], [`encode`](mod@encode), [`schema`].
+//! Reading order: [`codec`], [`random`], [`value`], [`draw`], [`render`], [`encode`](mod@encode), [`decode`](mod@decode), [`schema`].
 
 pub mod codec;
+pub mod decode;
 pub mod draw;
 pub mod encode;
 pub mod random;
