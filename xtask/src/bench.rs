@@ -18,8 +18,8 @@ pub struct Arguments {
     /// A tenth of the load, and nothing is written: proves that everything runs.
     #[arg(long)]
     brief: bool,
-    /// Only this scenario (load, idle, waiting, stalled, replicated, tls, acls, acl-changes), and nothing is written; may be given
-    /// several times. Those that take minutes run only like this: partitions, recovery, kills, restarts, compaction.
+    /// Only this scenario (load, idle, waiting, coordinators, stalled, replicated, tls, acls, acl-changes), and nothing is written;
+    /// may be given several times. Those that take minutes run only like this: partitions, recovery, kills, restarts, compaction.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
     /// How many leaders the scenario `kills` kills. Each takes some seconds.

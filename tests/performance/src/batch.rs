@@ -11,8 +11,7 @@ use ottla_vocabulary::Timestamp;
 /// # Errors
 /// When the clock stands before 1970.
 pub fn of(kibibytes: usize, record_bytes: usize) -> Result<Vec<u8>> {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).context("read the clock")?;
-    let now = Timestamp(i64::try_from(now.as_millis()).context("the clock fits")?);
+    let now = now()?;
     let mut builder = BatchBuilder::new(BatchOptions::default());
     let mut number: u64 = 0;
     while builder.is_empty() || builder.bytes() + record_bytes < kibibytes * 1024 {
@@ -26,4 +25,13 @@ pub fn of(kibibytes: usize, record_bytes: usize) -> Result<Vec<u8>> {
         builder.push(now, Some(key.as_bytes()), Some(&value.as_bytes()[..record_bytes]), &[]);
     }
     builder.finish().context("finish the batch")
+}
+
+/// Returns the timestamp for a record that is written now.
+///
+/// # Errors
+/// When the clock stands before 1970.
+pub fn now() -> Result<Timestamp> {
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).context("read the clock")?;
+    Ok(Timestamp(i64::try_from(now.as_millis()).context("the clock fits")?))
 }

@@ -1,8 +1,8 @@
 //! `cargo xtask bench`: Apache Kafka and Ottla side by side on this machine, alternating, several rounds, and their figures
 //! as the table of `docs/performance.md`.
 //!
-//! Reading order: [`scenario`], [`crowd`], [`stalled`], [`replicated`], [`large`], [`compaction`], [`tls`] and [`acls`] what is measured,
-//! [`server`] against whom, [`load`] and
+//! Reading order: [`scenario`], [`crowd`], [`coordinators`], [`stalled`], [`replicated`], [`large`], [`compaction`], [`tls`] and
+//! [`acls`] what is measured, [`server`] against whom, [`load`] and
 //! [`mod@batch`] with which requests, [`connection`] over what, [`statistics`] and [`report`] how it is told.
 
 // A command: printing is its output.
@@ -13,6 +13,7 @@ mod acls;
 mod batch;
 mod compaction;
 mod connection;
+mod coordinators;
 mod crowd;
 mod large;
 mod load;

@@ -12,6 +12,7 @@ use crate::acls;
 use crate::batch;
 use crate::compaction;
 use crate::connection::Connection;
+use crate::coordinators;
 use crate::crowd;
 use crate::large;
 use crate::load;
@@ -71,6 +72,8 @@ pub enum Scenario {
     Idle,
     /// Fetches that wait beside producers.
     Waiting,
+    /// Small transactions, offset commits, and a group that settles.
+    Coordinators,
     /// A log directory that does not answer.
     Stalled,
     /// Three nodes and three replicas.
@@ -99,6 +102,7 @@ impl Scenario {
         Scenario::Load,
         Scenario::Idle,
         Scenario::Waiting,
+        Scenario::Coordinators,
         Scenario::Stalled,
         Scenario::Replicated,
         Scenario::Tls,
@@ -115,6 +119,7 @@ impl Scenario {
             Scenario::Load => under_load(whose, folder, extent, report),
             Scenario::Idle => crowd::idle(whose, folder, report),
             Scenario::Waiting => crowd::waiting(whose, folder, extent, report),
+            Scenario::Coordinators => coordinators::measure(whose, folder, extent, report),
             Scenario::Stalled => stalled::measure(whose, folder, extent, report),
             Scenario::Replicated => replicated::measure(whose, extent, report),
             Scenario::Tls => tls::measure(whose, folder, extent, report),
