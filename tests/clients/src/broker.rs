@@ -57,6 +57,6 @@ impl Broker {
 
 /// Apache Kafka with the features that ours serves: what they change must not make the two differ.
 fn features() -> Vec<String> {
-    let not_served = ["group", "share", "streams"];
+    let not_served = ["share", "streams"];
     not_served.iter().flat_map(|feature| ["--feature".to_owned(), format!("{feature}.version=0")]).collect()
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::install;
 
 /// The tools by the names of Kafka's scripts (`kafka-topics.sh` is `topics`), and their main classes.
-const TOOLS: [(&str, &str); 25] = [
+const TOOLS: [(&str, &str); 27] = [
     ("topics", "org.apache.kafka.tools.TopicCommand"),
     ("acls", "org.apache.kafka.tools.AclCommand"),
     ("configs", "kafka.admin.ConfigCommand"),
@@ -30,6 +30,8 @@ const TOOLS: [(&str, &str); 25] = [
     ("cluster", "org.apache.kafka.tools.ClusterTool"),
     ("broker-api-versions", "org.apache.kafka.tools.BrokerApiVersionsCommand"),
     ("transactions", "org.apache.kafka.tools.TransactionsCommand"),
+    ("client-metrics", "org.apache.kafka.tools.ClientMetricsCommand"),
+    ("streams-application-reset", "org.apache.kafka.tools.StreamsResetter"),
     ("console-producer", "org.apache.kafka.tools.ConsoleProducer"),
     ("console-consumer", "org.apache.kafka.tools.consumer.ConsoleConsumer"),
     ("producer-perf-test", "org.apache.kafka.tools.ProducerPerformance"),

@@ -39,7 +39,7 @@ impl Case {
 
     /// What may be asked twice.
     fn is_question(&self) -> bool {
-        ["--describe", "--list", "describe", "get-offsets", "cluster-id"].iter().any(|word| self.command.contains(word))
+        ["describe", "list", "get-offsets", "cluster-id"].iter().any(|word| self.command.contains(word))
     }
 
     fn render(&self) -> String {
@@ -235,6 +235,10 @@ fn check_with(name: &str, properties: &[&str]) {
     for case in cases {
         let deadline = Instant::now() + PATIENCE;
         let mut printed = stage.run(&case);
+        if is_transcribed {
+            // Nothing is expected yet, so there is no answer to wait for.
+            std::thread::sleep(if case.mark.contains('&') { PATIENCE } else { Duration::from_millis(200) });
+        }
         while !is_transcribed && printed != case.expected && case.is_question() && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(200));
             printed = stage.run(&case);
@@ -270,6 +274,21 @@ fn groups_are_described_reset_and_removed() {
 #[test]
 fn members_share_leave_and_come_back() {
     check("members");
+}
+
+#[test]
+fn members_of_both_protocols_share_a_group() {
+    check("consumers");
+}
+
+#[test]
+fn an_open_transaction_is_found_and_aborted() {
+    check("transactions");
+}
+
+#[test]
+fn quotas_and_subscriptions_are_set_and_described() {
+    check("quotas");
 }
 
 #[test]
