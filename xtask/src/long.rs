@@ -4,7 +4,8 @@
 //! `simulation` runs nodes, or with `--clusters` clusters, in simulated worlds of seeds that were not run before; `log-crashes`
 //! loses the power at every operation of many more scripts than the tests do; `quorum` tries every order of more events;
 //! `odd-values` plans with every odd value in every field;
-//! `cluster` kills, stops and restarts real processes in random order; `upgrade` changes the version of a cluster on Kubernetes and
+//! `cluster` kills, stops and restarts real processes in random order; `ecosystem` runs Flink and Spark;
+//! `upgrade` changes the version of a cluster on Kubernetes and
 //! goes back; `fuzz` looks for bytes that break a decoder; `hostile-frames`, `half-open` and `scanners` attack a running broker;
 //! `dependencies` holds all crates that we use against deny.toml. What fails prints the command that shows it again, and leaves
 //! its line too.
@@ -67,6 +68,8 @@ enum Run {
         #[arg(long)]
         seed: Option<u64>,
     },
+    /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed.
+    Ecosystem,
     /// A cluster on the local Kubernetes, from an earlier version to this one and back while records are written.
     Upgrade {
         /// The commit of the earlier version.
@@ -119,6 +122,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Quorum => quorum()?,
         Run::OddValues => odd_values()?,
         Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
+        Run::Ecosystem => ecosystem()?,
         Run::Upgrade { from } => upgrade(from)?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
         Run::HostileFrames => hostile::attack("hostile-frames", "frames")?,
@@ -220,6 +224,16 @@ fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
         })?;
     let last = figures.last().cloned().unwrap_or_default();
     Ok(Finding { name: "cluster", seeds: format!("{seed}, {minutes} min"), figures: last, failure })
+}
+
+fn ecosystem() -> Result<Finding> {
+    packages::ensure(packages::CLIENTS)?;
+    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "exactly_once", "--"]);
+    command.args(["--ignored", "--nocapture"]);
+    let (figures, failure) =
+        listen(&mut command, "ecosystem", "Flink, Spark and rust-rdkafka", |line| line.contains(" copied "))?;
+    Ok(Finding { name: "ecosystem", seeds: "three nodes".to_owned(), figures: figures.join("; "), failure })
 }
 
 fn upgrade(from: &str) -> Result<Finding> {

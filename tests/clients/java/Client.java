@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -20,13 +21,15 @@ import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Kafka's own Java client, idempotent as it is by default, behind the two commands of the README beside this folder. */
+/** Kafka's own Java client, idempotent as it is by default, behind the commands of the README beside this folder. */
 public class Client {
     static final ObjectMapper JSON = new ObjectMapper();
 
     public static void main(String[] arguments) throws Exception {
         if (arguments[0].equals("produce")) {
             produce(arguments[1], arguments[2], arguments.length > 3 ? arguments[3] : "none");
+        } else if (arguments[0].equals("copy")) {
+            copy(arguments[1], arguments[2], arguments[3], arguments[4], arguments[5], Integer.parseInt(arguments[6]));
         } else {
             consume(arguments[1], arguments[2], arguments[3], Long.parseLong(arguments[4]));
         }
@@ -99,12 +102,57 @@ public class Client {
         System.out.println("{\"acknowledged\": " + answers.size() + "}");
     }
 
-    static void consume(String bootstrap, String topic, String group, long count) throws Exception {
+    static Properties memberSettings(String bootstrap, String group) throws Exception {
         Properties settings = settings(bootstrap);
         settings.put("group.id", group);
         settings.put("auto.offset.reset", "earliest");
         settings.put("enable.auto.commit", "false");
-        settings.put("partition.assignment.strategy", "org.apache.kafka.clients.consumer.RangeAssignor");
+        settings.put("isolation.level", "read_committed");
+        if ("consumer".equals(System.getenv("CLIENT_GROUP_PROTOCOL"))) {
+            settings.put("group.protocol", "consumer");
+        } else {
+            settings.put("partition.assignment.strategy", "org.apache.kafka.clients.consumer.RangeAssignor");
+        }
+        return settings;
+    }
+
+    /** Partitions change owners only within poll, so each poll's records are one transaction. */
+    static void copy(String bootstrap, String from, String to, String group, String transactionalId, int size) throws Exception {
+        Properties reading = memberSettings(bootstrap, group);
+        reading.put("max.poll.records", size);
+        if (!reading.containsKey("group.protocol")) {
+            reading.put("session.timeout.ms", System.getenv("CLIENT_SESSION_MS"));
+            reading.put("heartbeat.interval.ms", 500);
+        }
+        Properties writing = settings(bootstrap);
+        writing.put("transactional.id", transactionalId);
+        KafkaProducer<String, String> producer = new KafkaProducer<>(writing, new StringSerializer(), new StringSerializer());
+        producer.initTransactions();
+        KafkaConsumer<String, String> consumer = new KafkaConsumer<>(reading, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(List.of(from));
+        try {
+            for (;;) {
+                ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
+                if (records.isEmpty()) {
+                    continue;
+                }
+                producer.beginTransaction();
+                producer.send(new ProducerRecord<>(to, records.iterator().next().partition(), null, "aborted")).get();
+                producer.abortTransaction();
+
+                producer.beginTransaction();
+                records.forEach(record -> producer.send(new ProducerRecord<>(to, record.partition(), record.key(), record.value())));
+                producer.sendOffsetsToTransaction(records.nextOffsets(), consumer.groupMetadata());
+                producer.commitTransaction();
+            }
+        } catch (Exception failure) {
+            failure.printStackTrace();
+            System.exit(1);
+        }
+    }
+
+    static void consume(String bootstrap, String topic, String group, long count) throws Exception {
+        Properties settings = memberSettings(bootstrap, group);
         long seen = 0;
         long patience = (count == 0 ? 2 : 60) * 1000;
         long last = System.currentTimeMillis();

@@ -1,4 +1,4 @@
-// kafkajs behind the two commands of the README one folder up.
+// kafkajs behind the commands of the README one folder up.
 'use strict';
 
 const fs = require('node:fs');
@@ -86,6 +86,44 @@ async function consume(bootstrap, topic, group, count) {
   if (seen < count) throw new Error(`saw ${seen} of ${count} records`);
 }
 
+// kafkajs predates KIP-447: it may be told stale offsets after a rebalance. So it remembers what it has copied.
+async function copy(bootstrap, from, to, group, transactionalId, size) {
+  const producer = kafka(bootstrap).producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 });
+  await producer.connect();
+  const sessionTimeout = Number(process.env.CLIENT_SESSION_MS);
+  const consumer = kafka(bootstrap).consumer({ groupId: group, sessionTimeout, heartbeatInterval: 500, maxWaitTimeInMs: 200 });
+  await consumer.connect();
+  await consumer.subscribe({ topics: [from], fromBeginning: true });
+  const next = new Map();
+  const transact = async (partition, messages) => {
+    const aborted = await producer.transaction();
+    await aborted.send({ topic: to, messages: [{ partition, value: 'aborted' }] });
+    await aborted.abort();
+
+    const end = Number(messages.at(-1).offset) + 1;
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: to, messages: messages.map(({ key, value }) => ({ partition, key, value })) });
+    await transaction.sendOffsets({ consumerGroupId: group, topics: [{ topic: from, partitions: [{ partition, offset: `${end}` }] }] });
+    await transaction.commit();
+    next.set(partition, end);
+  };
+  await new Promise((_, reject) => {
+    consumer.on(consumer.events.CRASH, (event) => reject(event.payload.error));
+    consumer.run({
+      autoCommit: false,
+      eachBatch: async ({ batch: { partition, messages } }) => {
+        const fresh = messages.filter((message) => Number(message.offset) >= (next.get(partition) || 0));
+        while (fresh.length > 0) await transact(partition, fresh.splice(0, Number(size))).catch(fail);
+      },
+    }).catch(reject);
+  });
+}
+
+function fail(error) {
+  console.error(error);
+  process.exit(1);
+}
+
 function render(partition, message) {
   const text = (data) => (data === null || data === undefined ? null : data.toString());
   const headers = Object.entries(message.headers || {}).flatMap(([name, value]) => [].concat(value).map((one) => [name, text(one)]));
@@ -95,8 +133,9 @@ function render(partition, message) {
 async function main() {
   const [command, bootstrap, topic, ...rest] = process.argv.slice(2);
   if (command === 'produce') await produce(bootstrap, topic, ...rest);
+  else if (command === 'copy') await copy(bootstrap, topic, ...rest);
   else await consume(bootstrap, topic, rest[0], Number(rest[1]));
   process.stdout.write('', () => process.exit(0));
 }
 
-main().catch((error) => { console.error(error); process.exit(1); });
+main().catch(fail);

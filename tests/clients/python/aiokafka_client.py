@@ -1,9 +1,9 @@
-"""aiokafka behind the two commands of the README one folder up."""
+"""aiokafka behind the commands of the README one folder up."""
 
 import asyncio
 import time
 
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka.abc import AbstractTokenProvider
 from aiokafka.helpers import create_ssl_context
 
@@ -30,8 +30,33 @@ async def produce(bootstrap, topic, codec):
     records.acknowledged(len(answers))
 
 
+async def copy(bootstrap, source, to, group, transactional_id, size):
+    """aiokafka predates KIP-447: it may be told stale offsets after a rebalance. So it reads all partitions, without joining."""
+    producer = AIOKafkaProducer(bootstrap_servers=bootstrap, transactional_id=transactional_id)
+    await producer.start()
+    consumer = AIOKafkaConsumer(bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
+                                isolation_level="read_committed")
+    await consumer.start()
+    consumer.assign([TopicPartition(source, index) for index in await producer.partitions_for(source)])
+    while True:
+        polled = await consumer.getmany(timeout_ms=200, max_records=size)
+        if not polled:
+            continue
+        await producer.begin_transaction()
+        await producer.send_and_wait(to, records.ABORTED, partition=next(iter(polled)).partition)
+        await producer.abort_transaction()
+
+        await producer.begin_transaction()
+        sent = [await producer.send(to, record.value, record.key, partition=record.partition)
+                for batch in polled.values() for record in batch]
+        await asyncio.gather(*sent)
+        await producer.send_offsets_to_transaction({partition: batch[-1].offset + 1 for partition, batch in polled.items()}, group)
+        await producer.commit_transaction()
+
+
 async def consume(bootstrap, topic, group, count):
-    consumer = AIOKafkaConsumer(topic, bootstrap_servers=bootstrap, **security(), group_id=group, auto_offset_reset="earliest", enable_auto_commit=False)
+    consumer = AIOKafkaConsumer(topic, bootstrap_servers=bootstrap, **security(), group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
+                                isolation_level="read_committed")
     await consumer.start()
     try:
         seen = 0
@@ -54,4 +79,8 @@ async def consume(bootstrap, topic, group, count):
         await consumer.stop()
 
 
-records.main(lambda *arguments: asyncio.run(produce(*arguments)), lambda *arguments: asyncio.run(consume(*arguments)))
+def blocking(command):
+    return lambda *arguments: asyncio.run(command(*arguments))
+
+
+records.main(blocking(produce), blocking(consume), blocking(copy))

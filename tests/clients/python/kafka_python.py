@@ -1,8 +1,8 @@
-"""kafka-python behind the two commands of the README one folder up."""
+"""kafka-python behind the commands of the README one folder up."""
 
 import time
 
-from kafka import KafkaConsumer, KafkaProducer
+from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata
 from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.net.sasl.oauth import AbstractTokenProvider
 
@@ -30,9 +30,32 @@ def produce(bootstrap, topic, codec):
     records.acknowledged(len(answers))
 
 
+def copy(bootstrap, source, to, group, transactional_id, size):
+    producer = KafkaProducer(bootstrap_servers=bootstrap, transactional_id=transactional_id)
+    producer.init_transactions()
+    consumer = KafkaConsumer(source, bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
+                             isolation_level="read_committed", session_timeout_ms=records.SESSION_MS, heartbeat_interval_ms=500)
+    consumer.partitions_for_topic(source)  # see consume
+    while True:
+        polled = consumer.poll(timeout_ms=200, max_records=size)
+        if not polled:
+            continue
+        producer.begin_transaction()
+        producer.send(to, records.ABORTED, partition=next(iter(polled)).partition).get(timeout=records.PATIENCE_SECONDS)
+        producer.abort_transaction()
+
+        producer.begin_transaction()
+        for batch in polled.values():
+            for record in batch:
+                producer.send(to, record.value, record.key, partition=record.partition)
+        ends = {partition: OffsetAndMetadata(batch[-1].offset + 1, "", -1) for partition, batch in polled.items()}
+        producer.send_offsets_to_transaction(ends, consumer.group_metadata())
+        producer.commit_transaction()
+
+
 def consume(bootstrap, topic, group, count):
     consumer = KafkaConsumer(topic, bootstrap_servers=bootstrap, **security(), group_id=group, auto_offset_reset="earliest",
-                             enable_auto_commit=False, partition_assignment_strategy=[RangePartitionAssignor])
+                             enable_auto_commit=False, isolation_level="read_committed", partition_assignment_strategy=[RangePartitionAssignor])
     # It joins without waiting for metadata; a leader that knows no partitions yet assigns none and does not look again.
     consumer.partitions_for_topic(topic)
     began = time.monotonic()
@@ -57,4 +80,4 @@ def consume(bootstrap, topic, group, count):
     return seen
 
 
-records.main(produce, consume)
+records.main(produce, consume, copy)

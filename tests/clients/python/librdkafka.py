@@ -1,9 +1,10 @@
-"""librdkafka, through confluent-kafka, behind the two commands of the README one folder up."""
+"""librdkafka, through confluent-kafka, behind the commands of the README one folder up."""
 
+import os
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaError, Producer
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 import records
 
@@ -39,9 +40,47 @@ def produce(bootstrap, topic, codec):
     records.acknowledged(count)
 
 
+def member(bootstrap, group, classic):
+    """A consumer; the settings in `classic` apply to that protocol only."""
+    is_classic = os.environ.get("CLIENT_GROUP_PROTOCOL") != "consumer"
+    protocol = classic | {"partition.assignment.strategy": "range"} if is_classic else {"group.protocol": "consumer"}
+    return Consumer(security() | protocol | {"bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
+                                             "enable.auto.commit": False})
+
+
+def copy(bootstrap, source, to, group, transactional_id, size):
+    producer = Producer(security() | {"bootstrap.servers": bootstrap, "transactional.id": transactional_id})
+    producer.init_transactions(records.PATIENCE_SECONDS)
+    consumer = member(bootstrap, group, {"session.timeout.ms": records.SESSION_MS, "heartbeat.interval.ms": 500})
+    batch = []
+
+    def forget(_, revoked):
+        """The next owner of a partition reads these records again."""
+        batch[:] = [one for one in batch if all(one.partition() != gone.partition for gone in revoked)]
+
+    consumer.subscribe([source], on_revoke=forget)
+    while True:
+        message = consumer.poll(0 if batch else 0.2)
+        if message is not None and message.error() is None:
+            batch.append(message)
+        if not batch or (message is not None and len(batch) < size):
+            continue
+        producer.begin_transaction()
+        producer.produce(to, records.ABORTED, partition=batch[0].partition())
+        producer.flush()
+        producer.abort_transaction()
+
+        producer.begin_transaction()
+        for one in batch:
+            producer.produce(to, one.value(), one.key(), partition=one.partition())
+        ends = {one.partition(): TopicPartition(source, one.partition(), one.offset() + 1) for one in batch}
+        producer.send_offsets_to_transaction(list(ends.values()), consumer.consumer_group_metadata())
+        producer.commit_transaction()
+        batch.clear()
+
+
 def consume(bootstrap, topic, group, count):
-    consumer = Consumer(security() | {"bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False, "partition.assignment.strategy": "range"})
+    consumer = member(bootstrap, group, {})
     assigned = []
     consumer.subscribe([topic], on_assign=lambda _, partitions: assigned.extend(partitions))
     seen = 0
@@ -65,4 +104,4 @@ def consume(bootstrap, topic, group, count):
     return seen
 
 
-records.main(produce, consume)
+records.main(produce, consume, copy)

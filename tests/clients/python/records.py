@@ -1,4 +1,4 @@
-"""A record as a line of JSON, and the two commands: what the Python clients share. See the README one folder up."""
+"""A record as a line of JSON, and the commands: what the Python clients share. See the README one folder up."""
 
 import json
 import os
@@ -6,6 +6,8 @@ import sys
 
 PATIENCE_SECONDS = 60
 IDLE_SECONDS = 2
+SESSION_MS = int(os.environ.get("CLIENT_SESSION_MS", 45000))
+ABORTED = b"aborted"
 
 
 def security():
@@ -53,11 +55,14 @@ def decode(data):
     return None if data is None else bytes(data).decode()
 
 
-def main(produce, consume):
-    """Calls produce(bootstrap, topic, codec) or consume(bootstrap, topic, group, count) as the command line says."""
+def main(produce, consume, copy):
+    """Calls the function that the command line names."""
     command, bootstrap, topic, *rest = sys.argv[1:]
     if command == "produce":
         produce(bootstrap, topic, rest[0] if rest else "none")
+    elif command == "copy":
+        to, group, transactional_id, size = rest
+        copy(bootstrap, topic, to, group, transactional_id, int(size))
     else:
         seen = consume(bootstrap, topic, rest[0], int(rest[1]))
         if seen < int(rest[1]):

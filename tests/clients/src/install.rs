@@ -17,8 +17,20 @@ pub fn sources() -> &'static Path {
 /// # Errors
 /// When Python, its venv module or a package cannot be had.
 pub fn python() -> Result<PathBuf> {
-    let pins = sources().join("python/requirements.txt");
-    let folder = installed("python", std::slice::from_ref(&pins), |folder| {
+    python_with("python", "python/requirements.txt")
+}
+
+/// The Python interpreter of an environment that holds Spark, which is too large to share the other one.
+///
+/// # Errors
+/// When Python, its venv module or the package cannot be had.
+pub fn spark() -> Result<PathBuf> {
+    python_with("spark", "python/spark-requirements.txt")
+}
+
+fn python_with(name: &str, requirements: &str) -> Result<PathBuf> {
+    let pins = sources().join(requirements);
+    let folder = installed(name, std::slice::from_ref(&pins), |folder| {
         run(
             Command::new("python3").args(["-m", "venv"]).arg(folder),
             "make a Python environment; apt-get install python3-venv",
@@ -52,14 +64,30 @@ pub fn javascript() -> Result<PathBuf> {
 /// When Go or a module cannot be had.
 pub fn go() -> Result<PathBuf> {
     let module = sources().join("go");
-    let files = ["go.mod", "go.sum", "record/record.go", "franz/main.go", "sarama/main.go", "follow/main.go"]
-        .map(|file| module.join(file));
+    let files =
+        ["go.mod", "go.sum", "record/record.go", "franz/main.go", "sarama/main.go", "sarama/copy.go", "follow/main.go"]
+            .map(|file| module.join(file));
     installed("go", &files, |folder| {
         std::fs::create_dir_all(folder)?;
         let mut go = Command::new("go");
         go.args(["build", "-o"]).arg(folder).args(["./franz", "./sarama", "./follow"]).current_dir(&module);
         run(&mut go, "build the Go clients; apt-get install golang")
     })
+}
+
+/// The program that uses rust-rdkafka. Building it compiles librdkafka, which takes minutes.
+///
+/// # Errors
+/// When a crate cannot be had, or make or a C compiler is missing.
+pub fn rust() -> Result<PathBuf> {
+    let package = sources().join("rust");
+    let files = ["Cargo.lock", "src/main.rs"].map(|file| package.join(file));
+    let folder = installed("rust", &files, |folder| {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["build", "--locked", "--target-dir"]).arg(folder).current_dir(&package);
+        run(&mut cargo, "build rust-rdkafka; apt-get install build-essential")
+    })?;
+    Ok(folder.join("debug/rdkafka-client"))
 }
 
 /// The cache's folder `clients/<name>`, made anew by `make` unless it was made from the same files.

@@ -1,10 +1,11 @@
 //! Client libraries of five families behind one small interface: [`Client::produce`] and [`Client::consume`]. The programs
 //! themselves, one for each library, lie beside this crate; README.md says how they are called.
 //!
-//! Reading order: [`client`], [`follow`], [`install`], [`record`], [`broker`], [`place`], [`tool`], [`dump`], [`peer`].
+//! Reading order: [`client`], [`follow`], [`copier`], [`install`], [`record`], [`broker`], [`place`], [`tool`], [`dump`], [`peer`].
 
 pub mod broker;
 pub mod client;
+pub mod copier;
 pub mod dump;
 pub mod follow;
 pub mod install;
@@ -15,6 +16,7 @@ pub mod tool;
 
 pub use broker::Broker;
 pub use client::Client;
+pub use copier::Copier;
 pub use follow::Follower;
 pub use peer::Peer;
 pub use place::Place;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -187,6 +187,11 @@ impl Cluster {
             said(&mut command)?;
         }
         Ok(())
+    }
+
+    /// Returns the folder that is kept when a test fails.
+    pub fn folder(&self) -> &Path {
+        self.folder.path()
     }
 
     /// The ids of all nodes.

@@ -1,10 +1,13 @@
 //! Clusters of several `ottla-broker` processes, writers that remember what was acknowledged to them, and what can happen
 //! to the processes meanwhile.
 //!
-//! Reading order: [`cluster`], [`certificates`], [`questions`], [`leader`], [`writers`], [`ledger`], [`trouble`].
+//! Reading order: [`cluster`], [`certificates`], [`questions`], [`leader`], [`writers`], [`ledger`], [`trouble`]; for transactions,
+//! [`copying`] and [`committed`].
 
 pub mod certificates;
 pub mod cluster;
+pub mod committed;
+pub mod copying;
 pub mod leader;
 pub mod ledger;
 pub mod questions;

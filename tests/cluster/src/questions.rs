@@ -143,13 +143,27 @@ pub struct Fetched {
     pub bytes: Vec<u8>,
     /// Up to where records are committed.
     pub high_watermark: i64,
+    /// The producer id and first offset of each aborted transaction that overlaps the batches.
+    pub aborted: Vec<(i64, i64)>,
 }
 
-/// Reads committed records of a partition.
+/// Reads a partition up to its high watermark.
 ///
 /// # Errors
 /// When the connection breaks or the broker refuses.
 pub fn fetch(peer: &mut Peer, topic: &str, partition: usize, offset: i64) -> Result<Fetched> {
+    fetch_at(0, peer, topic, partition, offset)
+}
+
+/// Reads a partition up to its last stable offset.
+///
+/// # Errors
+/// When the connection breaks or the broker refuses.
+pub fn fetch_stable(peer: &mut Peer, topic: &str, partition: usize, offset: i64) -> Result<Fetched> {
+    fetch_at(1, peer, topic, partition, offset)
+}
+
+fn fetch_at(isolation_level: i8, peer: &mut Peer, topic: &str, partition: usize, offset: i64) -> Result<Fetched> {
     let wanted = fetch_request::FetchPartition {
         partition: partition as i32,
         fetch_offset: offset,
@@ -161,7 +175,7 @@ pub fn fetch(peer: &mut Peer, topic: &str, partition: usize, offset: i64) -> Res
         partitions: vec![wanted].into(),
         ..Default::default()
     };
-    let answer = peer.ask(&FetchRequest { topics: vec![topic].into(), ..Default::default() }, 11)?;
+    let answer = peer.ask(&FetchRequest { topics: vec![topic].into(), isolation_level, ..Default::default() }, 11)?;
     let answer: FetchResponse<'_> = peer.read(&answer);
     let read = answer.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
     let read = read.with_context(|| format!("fetch: {}", ErrorCode::from_code(answer.error_code)))?;
@@ -170,5 +184,6 @@ pub fn fetch(peer: &mut Peer, topic: &str, partition: usize, offset: i64) -> Res
         Some(Records::Bytes(bytes)) => bytes.to_vec(),
         _ => Vec::new(),
     };
-    Ok(Fetched { bytes, high_watermark: read.high_watermark })
+    let aborted = read.aborted_transactions.iter().flatten().map(|one| (one.producer_id, one.first_offset)).collect();
+    Ok(Fetched { bytes, high_watermark: read.high_watermark, aborted })
 }

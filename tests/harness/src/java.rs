@@ -18,6 +18,12 @@ pub enum Jars {
     OAuth,
     /// The archive of the Keycloak server.
     Keycloak,
+    /// Kafka Streams 4.4.0.
+    Streams,
+    /// Apache Flink with its Kafka connector.
+    Flink,
+    /// The Kafka connector of Apache Spark.
+    Spark,
 }
 
 impl Jars {
@@ -27,6 +33,9 @@ impl Jars {
             Jars::Tools => "tools",
             Jars::OAuth => "oauth",
             Jars::Keycloak => "keycloak",
+            Jars::Streams => "streams",
+            Jars::Flink => "flink",
+            Jars::Spark => "spark",
         }
     }
 

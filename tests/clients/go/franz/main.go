@@ -1,8 +1,9 @@
-// franz-go behind the two commands of the README two folders up.
+// franz-go behind the commands of the README two folders up.
 package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -28,6 +29,10 @@ var codecs = map[string]kgo.CompressionCodec{
 
 // connect is a client with these options, and with the login that the README's variables name.
 func connect(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(withConnection(bootstrap, options)...)
+}
+
+func withConnection(bootstrap string, options []kgo.Opt) []kgo.Opt {
 	options = append(options, kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
 	mechanism, user, password := record.Login()
 	mechanisms := map[string]sasl.Mechanism{
@@ -43,7 +48,16 @@ func connect(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
 	if security := record.TLS(); security != nil {
 		options = append(options, kgo.DialTLSConfig(security))
 	}
-	return kgo.NewClient(options...)
+	return options
+}
+
+// member adds the options of a group's member.
+func member(group, topic string, options ...kgo.Opt) []kgo.Opt {
+	if os.Getenv("CLIENT_GROUP_PROTOCOL") == "consumer" {
+		options = append(options, kgo.ServerSideBalancer())
+	}
+	return append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Balancers(kgo.RangeBalancer()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 }
 
 // withKeytab logs in to Kerberos with the keys in a file.
@@ -97,9 +111,8 @@ func produce(bootstrap, topic, codec string) (int, error) {
 
 func consume(bootstrap, topic, group string, count int) (int, error) {
 	assigned := make(chan struct{}, 16)
-	client, err := connect(bootstrap, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Balancers(kgo.RangeBalancer()),
-		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned <- struct{}{} }))
+	onAssigned := kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned <- struct{}{} })
+	client, err := connect(bootstrap, member(group, topic, onAssigned)...)
 	if err != nil {
 		return 0, err
 	}
@@ -141,4 +154,35 @@ func consume(bootstrap, topic, group string, count int) (int, error) {
 	return seen, client.CommitUncommittedOffsets(context.Background())
 }
 
-func main() { record.Main(produce, consume) }
+// copyTopic commits every other attempt. The session rewinds its consumer when a transaction is aborted.
+func copyTopic(job record.Copy) error {
+	options := member(job.Group, job.From, kgo.TransactionalID(job.TransactionalID), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.SessionTimeout(job.Session), kgo.HeartbeatInterval(500*time.Millisecond), kgo.FetchMaxWait(200*time.Millisecond))
+	session, err := kgo.NewGroupTransactSession(withConnection(job.Bootstrap, options)...)
+	if err != nil {
+		return err
+	}
+	forever := context.Background()
+	// Aborts the transaction of a predecessor, whose pending offsets would delay the first poll.
+	if _, _, err := session.Client().ProducerID(forever); err != nil {
+		return err
+	}
+	for outcome := kgo.TryAbort; ; outcome = !outcome {
+		fetches := session.PollRecords(forever, job.Size)
+		if err := errors.Join(fetches.Err(), session.Begin()); err != nil {
+			return err
+		}
+		var copies []*kgo.Record
+		fetches.EachRecord(func(one *kgo.Record) {
+			copies = append(copies, &kgo.Record{Topic: job.To, Partition: one.Partition, Key: one.Key, Value: one.Value})
+		})
+		if err := session.ProduceSync(forever, copies...).FirstErr(); err != nil {
+			return err
+		}
+		if _, err := session.End(forever, outcome); err != nil {
+			return err
+		}
+	}
+}
+
+func main() { record.Main(produce, consume, copyTopic) }

@@ -1,4 +1,4 @@
-// Package record is a record as a line of JSON, and the two commands: what the Go clients share. See the README two folders up.
+// Package record is a record as a line of JSON, and the commands: what the Go clients share. See the README two folders up.
 package record
 
 import (
@@ -103,9 +103,28 @@ func Text(bytes []byte) *string {
 	return &text
 }
 
+// Copy holds the arguments of the command copy.
+type Copy struct {
+	Bootstrap, From, To, Group, TransactionalID string
+	Size                                        int
+	Session                                     time.Duration
+}
+
 // Main calls what the command line asks for.
-func Main(produce func(bootstrap, topic, codec string) (int, error), consume func(bootstrap, topic, group string, count int) (int, error)) {
+func Main(
+	produce func(bootstrap, topic, codec string) (int, error),
+	consume func(bootstrap, topic, group string, count int) (int, error),
+	copy func(Copy) error,
+) {
 	command, bootstrap, topic := os.Args[1], os.Args[2], os.Args[3]
+	if command == "copy" {
+		size, err := strconv.Atoi(os.Args[7])
+		exitOn(err)
+		session, err := time.ParseDuration(os.Getenv("CLIENT_SESSION_MS") + "ms")
+		exitOn(err)
+		exitOn(copy(Copy{bootstrap, topic, os.Args[4], os.Args[5], os.Args[6], size, session}))
+		return
+	}
 	if command == "produce" {
 		codec := "none"
 		if len(os.Args) > 4 {

@@ -1,4 +1,4 @@
-// sarama behind the two commands of the README two folders up.
+// sarama behind the commands of the README two folders up.
 package main
 
 import (
@@ -23,6 +23,7 @@ var codecs = map[string]sarama.CompressionCodec{
 func settings() *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = sarama.V4_0_0_0
+	config.Consumer.IsolationLevel = sarama.ReadCommitted
 	if security := record.TLS(); security != nil {
 		config.Net.TLS.Enable, config.Net.TLS.Config = true, security
 	}
@@ -189,4 +190,4 @@ func consume(bootstrap, topic, group string, count int) (int, error) {
 	return int(one.seen.Load()), consumer.Close()
 }
 
-func main() { record.Main(produce, consume) }
+func main() { record.Main(produce, consume, copyTopic) }

@@ -1,0 +1,154 @@
+//! Real clients copy topics in transactions: the output equals the input, once and in order, also when brokers and copiers are killed.
+//!
+//! `cargo xtask long ecosystem` runs the programs that are too large for every test run.
+
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+#![allow(clippy::print_stdout)] // the long run reads its figures from the output
+
+use std::time::Duration;
+
+use ottla_test_clients::{Client, Copier, Peer, client};
+use ottla_test_cluster::copying::{Job, PARTITIONS, topics, wait_until_copied};
+use ottla_test_cluster::{Cluster, Shape};
+use ottla_wire::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse};
+
+/// A killed member holds its partitions for this long.
+const SHORT_SESSION: Duration = Duration::from_secs(3);
+/// No member is dropped because the machine is busy.
+const LONG_SESSION: Duration = Duration::from_secs(120);
+
+fn cluster(nodes: i32, session: Duration) -> Cluster {
+    let session = session.as_millis();
+    let properties = [
+        format!("default.replication.factor={nodes}"),
+        format!("offsets.topic.replication.factor={nodes}"),
+        format!("transaction.state.log.replication.factor={nodes}"),
+        format!("min.insync.replicas={}", nodes.min(2)),
+        format!("transaction.state.log.min.isr={}", nodes.min(2)),
+        "offsets.topic.num.partitions=6".to_owned(),
+        "transaction.state.log.num.partitions=6".to_owned(),
+        "group.initial.rebalance.delay.ms=0".to_owned(),
+        "group.min.session.timeout.ms=1000".to_owned(),
+        format!("group.consumer.min.session.timeout.ms={session}"),
+        format!("group.consumer.session.timeout.ms={session}"),
+        format!("group.consumer.max.session.timeout.ms={session}"),
+        "group.consumer.min.heartbeat.interval.ms=500".to_owned(),
+        "group.consumer.heartbeat.interval.ms=500".to_owned(),
+    ];
+    Cluster::start_with(Shape::Combined(nodes), |_| properties.to_vec()).unwrap()
+}
+
+fn libraries() -> Vec<Copier> {
+    let with_new_protocol = [Client::Java, Client::Librdkafka, Client::Franz].map(Copier::Consumer);
+    client::ALL.map(Copier::Classic).into_iter().chain(with_new_protocol).chain([Copier::Streams]).collect()
+}
+
+fn start(cluster: &mut Cluster, copiers: &[Copier], session: Duration) -> Vec<Job> {
+    copiers.iter().map(|copier| Job::start(cluster, *copier, 1, session).unwrap()).collect()
+}
+
+fn feed(jobs: &mut [Job], count: usize) {
+    jobs.iter_mut().for_each(|job| job.feed(count).unwrap());
+}
+
+fn copy(jobs: &mut [Job], count: usize) {
+    feed(jobs, count);
+    wait_until_copied(jobs, 0).unwrap();
+}
+
+/// Reads a job's whole output with a library, which must skip what was aborted.
+fn read_output(cluster: &Cluster, job: &Job, reader: Client) {
+    let ([_, output], bootstrap) = (topics(job.copier()), &cluster.brokers()[&1]);
+    let mut next = [0; PARTITIONS];
+    for record in reader.consume(bootstrap, &output, &format!("{reader:?}"), job.total()).unwrap() {
+        let next = &mut next[record.partition as usize];
+        assert_eq!(record.value, Some(next.to_string()), "{reader:?} reads {output}");
+        *next += 1;
+    }
+}
+
+fn is_consumer_group(cluster: &Cluster, group: &str) -> bool {
+    let mut peer = Peer::connect(&cluster.brokers()[&1]).unwrap();
+    let request = ConsumerGroupDescribeRequest { group_ids: vec![group.into()].into(), ..Default::default() };
+    let answer = peer.ask(&request, 0).unwrap();
+    let response: ConsumerGroupDescribeResponse<'_> = peer.read(&answer);
+    response.groups.iter().any(|described| described.error_code == 0)
+}
+
+#[test]
+fn every_library_copies_once_on_one_node_without_an_error() {
+    let mut cluster = cluster(1, LONG_SESSION);
+    let mut jobs = start(&mut cluster, &libraries(), LONG_SESSION);
+    copy(&mut jobs, 300);
+    copy(&mut jobs, 1); // a repeated last transaction would show before these records
+    for job in &jobs {
+        assert_eq!(job.crashes, 0, "{:?}", job.copier());
+        // A library may fall back to the classic protocol without a word.
+        let is_new = matches!(job.copier(), Copier::Consumer(_));
+        assert_eq!(is_consumer_group(&cluster, &job.copier().name()), is_new, "{:?}", job.copier());
+        assert!(job.copier() == Copier::Streams || 0 < job.aborted(), "{:?} aborted nothing", job.copier());
+    }
+    assert_eq!(cluster.complaints(), [""; 0]);
+}
+
+#[test]
+fn every_library_copies_once_on_three_nodes_while_one_is_killed() {
+    copy_while_a_node_is_killed(&libraries());
+}
+
+#[test]
+#[ignore = "downloads a gigabyte and compiles librdkafka: cargo xtask long ecosystem"]
+fn flink_spark_and_rust_rdkafka_copy_once_while_a_node_is_killed() {
+    copy_while_a_node_is_killed(&[Copier::Flink, Copier::Spark, Copier::RustRdkafka]);
+}
+
+fn copy_while_a_node_is_killed(copiers: &[Copier]) {
+    let mut cluster = cluster(3, SHORT_SESSION);
+    let mut jobs = start(&mut cluster, copiers, SHORT_SESSION);
+    copy(&mut jobs, 200);
+    feed(&mut jobs, 300);
+    cluster.kill_node(2).unwrap();
+    copy(&mut jobs, 100);
+    cluster.start_node(2).unwrap();
+    copy(&mut jobs, 1);
+    for job in &jobs {
+        let (copier, total, aborted, crashes) = (job.copier(), job.total(), job.aborted(), job.crashes);
+        println!("{copier:?} copied {total} records once ({aborted} aborted, {crashes} restarts)");
+    }
+    assert_eq!(cluster.complaints(), [""; 0]);
+}
+
+#[test]
+fn every_library_skips_aborted_records() {
+    let mut cluster = cluster(1, SHORT_SESSION);
+    let mut jobs = start(&mut cluster, &[Copier::Classic(Client::Franz)], SHORT_SESSION);
+    copy(&mut jobs, 20);
+    copy(&mut jobs, 20);
+    assert!(0 < jobs[0].aborted());
+    client::ALL.into_iter().for_each(|reader| read_output(&cluster, &jobs[0], reader));
+}
+
+#[test]
+fn a_hundred_thousand_records_are_copied_once_while_brokers_and_copiers_are_killed() {
+    const ROUNDS: usize = 5;
+    const EACH_ROUND: usize = 100_000 / ROUNDS;
+    let mut cluster = cluster(3, SHORT_SESSION);
+    let mut jobs = [Job::start(&mut cluster, Copier::Consumer(Client::Java), 2, SHORT_SESSION).unwrap()];
+    let [_, output] = topics(jobs[0].copier());
+    for round in 0..ROUNDS {
+        feed(&mut jobs, EACH_ROUND / PARTITIONS);
+        wait_until_copied(&mut jobs, EACH_ROUND - 1).unwrap();
+        let node = round as i32 % 3 + 1;
+        cluster.kill_node(node).unwrap();
+        wait_until_copied(&mut jobs, EACH_ROUND * 2 / 3).unwrap();
+        jobs[0].restart(round % 2).unwrap();
+        cluster.start_node(node).unwrap();
+        wait_until_copied(&mut jobs, 0).unwrap();
+        cluster.wait_until_in_sync(&output).unwrap();
+    }
+    copy(&mut jobs, 1);
+    read_output(&cluster, &jobs[0], Client::Franz);
+    let job = &jobs[0];
+    println!("{} records once, {} aborted, {} unplanned restarts", job.total(), job.aborted(), job.crashes);
+    assert_eq!(cluster.complaints(), [""; 0]);
+}
