@@ -235,7 +235,10 @@ impl<To> Shard<To> {
     pub fn on_append_failed(&mut self, now: Now, error: ErrorCode, then: Then<To>) -> Vec<Action<To>> {
         match then.0 {
             Purpose::Keep | Purpose::Expiry => {}
-            Purpose::Consumer { then, .. } => return self.on_append_failed(now, error, Then(*then)),
+            Purpose::Consumer { finish, then } => {
+                self.abandon(now, &finish);
+                return self.on_append_failed(now, error, Then(*then));
+            }
             Purpose::Join { join, to } => self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error))),
             Purpose::Answer { to, reply, failed } => {
                 let reply = failed(&reply, error);

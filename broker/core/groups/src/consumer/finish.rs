@@ -10,7 +10,7 @@ use crate::record::Record;
 use crate::request::Reply;
 use crate::shard::{Purpose, Shard};
 
-/// The follow-up work of a request. None of it is done if the records cannot be appended.
+/// The follow-up work of a request. If the records cannot be appended, only the session starts again.
 #[derive(Debug)]
 pub(crate) struct Finish {
     pub(super) group: GroupId,
@@ -82,6 +82,13 @@ impl<To> Shard<To> {
         group.notes.hashed_with = hashed_with.or(group.notes.hashed_with);
         if let Some((pattern, image_end)) = resolved {
             group.notes.resolved.insert(pattern, (now.instant, image_end));
+        }
+    }
+
+    /// Runs if the log has refused the records. The member is alive all the same, but still owes its step.
+    pub(crate) fn abandon(&mut self, now: Now, finish: &Finish) {
+        if let Some((member, _)) = &finish.heard {
+            self.hear_member(now, &finish.group, member, Step::Unchanged);
         }
     }
 
