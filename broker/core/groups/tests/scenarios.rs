@@ -172,7 +172,11 @@ impl World {
                             leader_epoch: LeaderEpoch(0),
                             metadata: value("metadata").map(repeated).unwrap_or_default(),
                         };
-                        (partition(place), commit)
+                        let mut partition = partition(place);
+                        if words.contains(&"by-id") {
+                            partition.topic_id = consumer::id_of(partition.topic.as_str());
+                        }
+                        (partition, commit)
                     })
                     .collect(),
             }),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ottla_vocabulary::{GroupId, Now, TopicName};
 use ottla_wire::ErrorCode;
 
+use super::pending::Place;
 use crate::consumer::ConsumerGroup;
 use crate::group::State;
 use crate::record::Record;
@@ -85,13 +86,23 @@ impl<To> Shard<To> {
     }
 
     /// These topics were deleted: offsets of theirs mean nothing any more, whoever committed them.
+    ///
+    /// The news may come late. Offsets that carry the id of a new topic with the same name stay.
     pub fn on_topics_deleted(&mut self, topics: &[TopicName]) -> Vec<Action<To>> {
         let ids: BTreeSet<&GroupId> = self.offsets.keys().chain(self.pending.groups()).collect();
         let mut records = Vec::new();
         for id in ids {
-            records.extend(self.forget_offsets(id, |topic| topics.contains(topic)));
+            let is_obsolete = |place: &Place| topics.contains(&place.0) && !self.is_of_existing_topic(id, place);
+            records.extend(self.forget_offsets(id, is_obsolete));
         }
         keep(records, || Purpose::Keep)
+    }
+
+    /// Returns whether a commit for the partition carries the id of the topic that has this name now.
+    fn is_of_existing_topic(&self, id: &GroupId, place: &Place) -> bool {
+        let Some(topic) = self.cluster.image().topics.by_text(place.0.as_str()) else { return false };
+        let committed = self.offsets.get(id).and_then(|offsets| offsets.get(place));
+        committed.into_iter().chain(self.pending.commits(id, place)).any(|one| one.topic_id == topic.id)
     }
 
     /// Returns the records that delete a group of either type, without its offsets.
@@ -102,10 +113,10 @@ impl<To> Shard<To> {
         group.tombstones().into_iter().map(|change| Record::Consumer { group: id.clone(), change }).collect()
     }
 
-    /// Tombstones for a group's offsets of these topics, including those of open transactions.
-    fn forget_offsets(&self, id: &GroupId, which: impl Fn(&TopicName) -> bool) -> Vec<Record> {
+    /// Tombstones for a group's offsets of these partitions, including those of open transactions.
+    fn forget_offsets(&self, id: &GroupId, which: impl Fn(&Place) -> bool) -> Vec<Record> {
         let committed = self.offsets.get(id).into_iter().flat_map(|offsets| offsets.keys());
-        let wanted: BTreeSet<_> = committed.chain(self.pending.places(id)).filter(|(topic, _)| which(topic)).collect();
+        let wanted: BTreeSet<_> = committed.chain(self.pending.places(id)).filter(|place| which(place)).collect();
         wanted
             .into_iter()
             .map(|(topic, partition)| Record::Offset {

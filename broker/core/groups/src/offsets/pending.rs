@@ -11,7 +11,7 @@ use crate::record::Record;
 use crate::request::Committed;
 use crate::shard::Shard;
 
-type Place = (TopicName, PartitionIndex);
+pub(super) type Place = (TopicName, PartitionIndex);
 
 /// The offsets of open transactions.
 #[derive(Debug, Default)]
@@ -28,6 +28,12 @@ impl PendingOffsets {
     /// Returns whether an open transaction has committed an offset for the partition.
     pub(crate) fn contains(&self, group: &GroupId, place: &Place) -> bool {
         self.by_group.get(group).is_some_and(|places| places.contains_key(place))
+    }
+
+    /// Returns the commits of open transactions for the partition that may still take effect.
+    pub(crate) fn commits(&self, group: &GroupId, place: &Place) -> impl Iterator<Item = &Committed> {
+        let commits = self.by_group.get(group).and_then(|places| places.get(place));
+        commits.into_iter().flatten().filter_map(|(_, committed)| committed.as_ref())
     }
 
     pub(crate) fn has_group(&self, group: &GroupId) -> bool {

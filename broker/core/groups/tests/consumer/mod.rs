@@ -202,7 +202,7 @@ impl World {
 }
 
 /// The id of a topic is its name, padded.
-fn id_of(name: &str) -> TopicId {
+pub(crate) fn id_of(name: &str) -> TopicId {
     TopicId(Uuid(std::array::from_fn(|at| name.as_bytes().get(at).copied().unwrap_or(b' '))))
 }
 

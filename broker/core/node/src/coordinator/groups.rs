@@ -165,6 +165,7 @@ impl<F: Files> Hosted<F> for GroupShard {
     }
 
     fn forget_topics(&mut self, journal: &Journal<'_, F, Self>, topics: &[TopicName]) {
+        observe(self, journal);
         let actions = self.on_topics_deleted(topics);
         carry_out(self, journal, actions);
     }
