@@ -60,6 +60,10 @@ impl Draft<'_> {
         if self.settings.consumer.migration_policy == MigrationPolicy::Disabled {
             return Err(ErrorCode::InconsistentGroupProtocol.into());
         }
+        // The member's record holds all of its protocols. They are not parsed if the log cannot take them.
+        if self.settings.record_bytes_max < join.bytes() {
+            return Err(ErrorCode::GroupMaxSizeReached.into());
+        }
         let is_new = join.member.as_str().is_empty();
         let id = if is_new { MemberId::new(&join.unique) } else { join.member.clone() };
         self.check_room(&id, join.instance.as_deref())?;

@@ -16,6 +16,15 @@ const RESOLVE_INTERVAL_MIN: Duration = Duration::from_secs(1);
 impl<To> Shard<To> {
     pub(crate) fn consumer_heartbeat(&mut self, now: Now, heartbeat: Heartbeat, to: To) {
         let id = heartbeat.group.clone();
+        // The log would refuse the member's record, but only after millions of names were indexed while the shard is held.
+        let bytes_max = self.settings.record_bytes_max;
+        let bytes: usize = heartbeat.topics.iter().flatten().map(|name| name.len() + 1).sum();
+        if bytes_max < bytes {
+            let message = format!(
+                "SubscribedTopicNames has {bytes} bytes, but max.message.bytes of __consumer_offsets allows {bytes_max}."
+            );
+            return self.out(now).reply(to, refused(Refusal::new(ErrorCode::InvalidRequest, message)));
+        }
         let drafted = self.find_or_plan_upgrade(&id, heartbeat.epoch).and_then(|upgrade| {
             self.draft(now, &id, |draft| {
                 upgrade.into_iter().for_each(|changes| draft.upgrade(changes));

@@ -119,6 +119,7 @@ impl World {
             }
             "topic" => self.grow_topic(words.0[1], words.number("partitions").unwrap()),
             "delete-topic" => change(&mut self.metadata, RemoveTopicRecord { topic_id: id_of(words.0[1]).0 }),
+            "record-bytes-max" => self.shard.set_record_bytes_max(words.0[1].parse().unwrap()),
             "group-config" => {
                 let (name, value) = words.0[1].split_once('=').unwrap();
                 let (resource_name, value) = (words.group().into(), Some(value.into()));
