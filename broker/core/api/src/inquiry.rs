@@ -60,6 +60,11 @@ impl Inquiry {
         self.questions.with(|questions| !questions.open.is_empty())
     }
 
+    /// Returns whether the service has failed, so that some rulings may not be its own.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.questions.with(|questions| questions.fallback.is_some())
+    }
+
     /// Asks one question after the other, so that a large request does not crowd out the others.
     async fn ask(&self, caller: &Caller<'_>) {
         for action in self.questions.with(|questions| std::mem::take(&mut questions.open)) {

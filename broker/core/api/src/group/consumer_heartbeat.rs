@@ -137,9 +137,13 @@ fn resolve(context: &Context<'_>, pattern: String) -> Result<Resolved, Refusal> 
         let message = format!("SubscribedTopicRegex `{pattern}` is not a valid regular expression: {error}.");
         Refusal::new(ErrorCode::InvalidRegularExpression, message)
     })?;
-    let visible =
-        matching.into_iter().filter(|topic| context.allows_quietly(Operation::Describe, Resource::Topic(topic)));
-    Ok(Resolved { topics: visible.map(str::to_owned).collect(), pattern, image_end: image.end })
+    let (visible, hidden): (Vec<&str>, Vec<&str>) =
+        matching.into_iter().partition(|topic| context.allows_quietly(Operation::Describe, Resource::Topic(topic)));
+    // The result holds for the whole group until its next refresh, long after the policy's service is back. So the client retries.
+    if !hidden.is_empty() && context.inquiry.is_some_and(|inquiry| inquiry.has_failed()) {
+        return Err(ErrorCode::CoordinatorLoadInProgress.into());
+    }
+    Ok(Resolved { topics: visible.into_iter().map(str::to_owned).collect(), pattern, image_end: image.end })
 }
 
 fn refused(refusal: Refusal) -> Reply {

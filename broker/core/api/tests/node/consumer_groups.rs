@@ -1,6 +1,10 @@
 //! Consumer groups through their APIs: what enables them, invalid heartbeats, and regular expressions under access rules.
 
+use std::sync::Arc;
+
 use ottla_api::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
+use ottla_api::{Apis, Hooks};
+use ottla_authorization::policy::{Action, Asking, Caller, Policy, Ruling};
 use ottla_wire::update_features_request::FeatureUpdateKey;
 use ottla_wire::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
@@ -8,7 +12,7 @@ use ottla_wire::{
 };
 
 use crate::configs::{SET, alter};
-use crate::world::{World, read};
+use crate::world::{HELD_MS, World, read};
 
 const CONFIG: &str = "offsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\n";
 const GROUP: i8 = 32;
@@ -23,6 +27,19 @@ impl Authorizer for HidesSecrets {
 
     fn judge_any_topic<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, _: Operation) -> Verdict<'g> {
         Verdict::Default { allows: true }
+    }
+}
+
+/// Has cached that everything about the group `g` is allowed, and cannot reach its service.
+struct Unreachable;
+
+impl Policy for Unreachable {
+    fn cached(&self, _: &Caller<'_>, action: &Action) -> Option<Ruling> {
+        (action.name.as_deref() == Some("g")).then_some(Ruling::Allow("Cached"))
+    }
+
+    fn ask<'a>(&'a self, _: &'a Caller<'a>, _: &'a Action) -> Asking<'a> {
+        Box::pin(async { Err(Ruling::Deny("Unavailable")) })
     }
 }
 
@@ -134,6 +151,20 @@ fn a_regular_expression_follows_the_topics_that_its_member_may_describe() {
     world.pass(1000);
     assert_eq!(heartbeat(&mut world, &stay(2)), Ok((3, 250)));
     assert_eq!(assigned_topics(&mut world), ["in-1", "in-2"]);
+}
+
+#[test]
+fn an_outage_of_the_policy_takes_no_topics_from_a_regular_expression() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = coordinating(World::new(folder.path(), CONFIG));
+    assert_eq!(world.create("in-1", 1), 0);
+    let request = ConsumerGroupHeartbeatRequest { subscribed_topic_regex: Some("in-.*".into()), ..join() };
+    let hooks = Hooks { policy: Some(Arc::new(Unreachable)), throttle_ms_min: HELD_MS, ..Hooks::default() };
+    let healthy = std::mem::replace(&mut world.apis, Apis::new(Arc::clone(&world.node), hooks));
+    assert_eq!(heartbeat(&mut world, &request), Err("CoordinatorLoadInProgress ".to_owned()));
+    world.apis = healthy;
+    assert_eq!(heartbeat(&mut world, &request), Ok((2, 250)));
+    assert_eq!(assigned_topics(&mut world), ["in-1"]);
 }
 
 #[test]
