@@ -194,6 +194,8 @@ impl<F: Files> Log<F> {
     }
 
     fn after_cut(&mut self) {
+        // Even a cut in the active segment can take a marker by which a pass of compaction has judged earlier records.
+        self.lineage = Arc::default();
         self.truncations += 1;
         self.forget_reached();
         self.cleaned = self.cleaned.min(self.log_end);

@@ -269,6 +269,21 @@ fn truncation_and_retention_interrupt_a_pass_which_leaves_no_file() {
 }
 
 #[test]
+fn cutting_a_marker_off_the_active_segment_interrupts_a_pass() {
+    let mut table = Table::new(settings());
+    table.put(Transactional(1), "a=1");
+    table.put(Anonymous, "b=1");
+    table.roll();
+    table.end(1, false, true);
+    table.settle();
+    let mut pass = table.begin().unwrap();
+    assert_eq!(table.step(&mut pass), Ok(true), "the keys are mapped, without the aborted one");
+    table.directory.recovery_points().truncate(&partition(), &mut table.log, Offset(2), now(0)).unwrap();
+    assert_eq!(table.step(&mut pass), Err(CompactionError::Interrupted));
+    assert_eq!(table.show(), "[0-0 a=1][1-1 b=1]");
+}
+
+#[test]
 fn records_that_follow_a_truncation_are_dirty_even_after_a_crash() {
     let mut table = Table::new(settings());
     table.put(Anonymous, "a=1 | b=1 | c=1");
