@@ -62,10 +62,13 @@ impl<F: Files> LogCopy<F> {
     /// # Errors
     /// When one of the disks refuses. The log then stays where it is.
     pub fn replace(self, log: &mut Log<F>, unique: Uuid, now: Now) -> Result<Replaced, FileError> {
-        let LogCopy { log: copy, partition, checkpoints } = self;
+        let LogCopy { log: mut copy, partition, checkpoints } = self;
         let (files, settings) = (copy.files.clone(), Arc::clone(&log.settings));
         let (growing, directory) = (copy.folder.clone(), checkpoints.directory().to_owned());
         let place = directory.join(partition.to_string());
+        // The batches that compaction has left do not tell where each epoch began.
+        copy.epochs = log.epochs.clone();
+        copy.write_epochs()?;
         // The copy may have records that compaction has removed from the log since.
         let (recovery_point, cleaned) = (copy.close(now)?, Offset::ZERO);
         let positions = LogPositions { recovery_point, cleaned, is_start_on_disk: false, ..log.positions() };

@@ -3,6 +3,7 @@
 
 mod kafka;
 mod laws;
+mod relocation;
 mod rules;
 
 use std::path::Path;
