@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_vocabulary::{Now, Offset, TopicId, TopicPartition, Uuid};
 
+use crate::append::AppendError;
 use crate::files::{FileError, Files};
 use crate::layout::{deleted_folder, future_folder};
 use crate::log::Log;
@@ -53,6 +54,22 @@ impl<F: Files> LogCopy<F> {
     /// The name of the copy's folder.
     pub fn folder(&self) -> String {
         self.log.folder().file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Appends batches that were read from the log.
+    ///
+    /// # Errors
+    /// As [`Log::append_replicated`].
+    pub fn append(&mut self, batches: &[u8], now: Now) -> Result<(), AppendError> {
+        let copy = &mut self.log;
+        if let Some(start) = copy.start_for(batches) {
+            copy.start_anew_unchecked(start, now)?;
+        }
+        copy.append_replicated(batches, now)?;
+        // A log keeps each transaction in memory until its high watermark passes the marker. Nobody reads the copy, and it gets
+        // the real high watermark when it replaces the log.
+        copy.advance_high_watermark(copy.log_end());
+        Ok(())
     }
 
     /// Puts the copy in the place of the log. It must hold the same records, and the caller keeps the log locked.

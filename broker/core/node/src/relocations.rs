@@ -289,7 +289,7 @@ impl<F: Files> Broker<F> {
         let disk = to.disk;
         let work = move || {
             let now = this.disks.runtime().now();
-            follow(&mut copy.log, &lacking, now)?;
+            follow(&mut copy, &lacking, now)?;
             if let Lacking::Records(records) = &lacking {
                 this.replicas.throttles.relocation.on_copied(records.len() as u64, now.instant);
             }

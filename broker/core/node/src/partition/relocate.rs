@@ -77,20 +77,15 @@ pub(crate) fn end_of<F: Files>(copy: &Log<F>) -> (LeaderEpoch, Offset) {
 }
 
 /// Gives a copy what it lacks.
-pub(crate) fn follow<F: Files>(copy: &mut Log<F>, lacking: &Lacking<Vec<u8>>, now: Now) -> Result<(), AppendError> {
+pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>, now: Now) -> Result<(), AppendError> {
     match lacking {
         Lacking::Nothing => {}
-        Lacking::Records(records) => {
-            if let Some(start) = copy.start_for(records) {
-                copy.start_anew_unchecked(start, now)?;
-            }
-            copy.append_replicated(records, now)?;
-        }
+        Lacking::Records(records) => copy.append(records, now)?,
         Lacking::Cut(epoch, end) => {
-            let end = end_of_common_past(copy, (*epoch, *end));
-            copy.truncate_unchecked(end, now)?;
+            let end = end_of_common_past(&copy.log, (*epoch, *end));
+            copy.log.truncate_unchecked(end, now)?;
         }
-        Lacking::Start(start) => copy.start_anew_unchecked(*start, now)?,
+        Lacking::Start(start) => copy.log.start_anew_unchecked(*start, now)?,
     }
     Ok(())
 }
@@ -121,7 +116,7 @@ impl<F: Files> Partition<F> {
             loop {
                 match lacking(&mut kept.log, end_of(&copy.log), bytes_max)?.read()? {
                     Lacking::Nothing => break,
-                    lacking => follow(&mut copy.log, &lacking, now)?,
+                    lacking => follow(&mut copy, &lacking, now)?,
                 }
             }
             if copy.log.log_end() != kept.log.log_end() {
