@@ -259,9 +259,11 @@ impl<F: Files> Partition<F> {
 
     /// The partition has its log. What was found in it after an unclean stop is synced first, where records must be
     /// synced before they are read.
-    pub(crate) fn open(&self, log: Log<F>) {
+    pub(crate) fn open(&self, mut log: Log<F>) {
         let found_end = log.log_end();
         let mut is_due = self.log.with(|slot| {
+            // The settings may have changed while the log was recovered.
+            log.set_settings(Arc::clone(&self.settings.load().log));
             let kept = slot.insert(Kept {
                 log,
                 found_end: Offset::ZERO,
@@ -327,14 +329,11 @@ impl<F: Files> Partition<F> {
 
     /// Follows the topic's configuration.
     pub(crate) fn set_settings(self: &Arc<Self>, disks: &Disks, settings: TopicSettings) {
-        let (this, log_settings) = (Arc::clone(self), Arc::clone(&settings.log));
+        let this = Arc::clone(self);
         self.settings.store(Arc::new(settings));
         disks.queue(self.disk(), Work::Serve, move || {
-            this.log.with(|slot| {
-                if let Some(kept) = slot {
-                    kept.log.set_settings(log_settings);
-                }
-            });
+            // Read under the lock, because two changes may get here in either order.
+            this.with_log(|log| log.set_settings(Arc::clone(&this.settings.load().log)));
         });
     }
 

@@ -279,3 +279,16 @@ fn a_log_that_was_refused_at_first_gets_its_coordinator_once_it_is_open() {
     world.pass(Duration::from_secs(10));
     assert_eq!(world.names(), Ok(Vec::new()));
 }
+
+#[test]
+fn settings_that_change_before_a_log_is_open_apply_to_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new(folder.path());
+    let log = world.partition.close().unwrap();
+    let mut settings = crate::settings::TopicSettings::clone(&world.partition.settings.load());
+    Arc::make_mut(&mut settings.log).retention_ms = 12_345;
+    world.partition.set_settings(&world.disks, settings);
+    world.runtime.run();
+    world.partition.open(log);
+    assert_eq!(world.partition.with_log(|log| log.settings().retention_ms), Some(12_345));
+}
