@@ -124,7 +124,7 @@ fn a_fault_is_found(tools: &mut Tools, data: &Path) {
     assert!(!faults.is_empty(), "a changed byte is a fault");
 }
 
-/// What ours keeps and does not serve yet, as Apache Kafka describes it: quotas, SCRAM credentials, transactions, a group
+/// The state beside topics that must survive our broker, as Apache Kafka describes it: quotas, SCRAM credentials, transactions, a group
 /// of the new protocol, a share group.
 fn kept(tools: &mut Tools, place: &Place) -> String {
     let bootstrap = place.bootstrap();
