@@ -45,7 +45,13 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
                        every controller storage of type persistent-claim";
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message.to_owned());
     }
-    if controllers.len() == 1 && claims.is_empty() {
+    let inherited = inherited(kafka, pools, world);
+    if !has_disks && inherited.as_deref().is_some_and(|record| !record.starts_with(PODS) && record != NO_CLAIM) {
+        let message = "a pool that was deleted keeps the cluster's metadata on claims, and ephemeral nodes cannot take its place: give \
+                       every controller storage of type persistent-claim, or create that pool again";
+        findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message.to_owned());
+    }
+    if controllers.len() == 1 && claims.is_empty() && departing(kafka, pools, world).is_empty() {
         // Its metadata goes with its pod, so there is none beside which a new log could be begun.
         return Founding { is_allowed: true, founder, ..Founding::default() };
     }
@@ -61,7 +67,6 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let staying: Vec<&Value> = present.iter().copied().filter(|claim| !world::is_terminating(claim)).collect();
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(kafka.name(), &pool.name));
     let config = config.filter(|config| world::is_marked_ours(config, kafka.name()));
-    let inherited = inherited(kafka, pools, world);
     let recorded = config.and_then(|config| record(kafka, config, &present)).or_else(|| inherited.clone());
     let is_old = is_older_than_record(kafka, config, &staying);
     let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
@@ -127,29 +132,32 @@ fn decide_without_disks(
     findings: &mut Findings,
 ) -> Founding {
     let controllers = pools.iter().filter(|pool| pool.is_controller).flat_map(|pool| &pool.nodes);
-    let pods: Vec<(&str, &Value)> =
-        controllers.filter_map(|node| Some((node.pod.as_str(), world.named(ObjectKind::Pod, &node.pod)?))).collect();
+    let departing = departing(kafka, pools, world);
+    let pods = controllers.filter_map(|node| Some((node.pod.as_str(), world.named(ObjectKind::Pod, &node.pod)?)));
+    let pods: Vec<(&str, &Value)> = pods.chain(departing.iter().copied()).collect();
     let is_of_founder = |config: &&Value| validate::configured_pods(config).iter().any(|(pod, _)| pod == founder);
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
     let config = configs.filter(|config| world::is_marked_ours(config, kafka.name())).find(is_of_founder);
     let annotated = |key: &str| config.and_then(|config| world::annotation(config, key));
-    let inherited = inherited(kafka, pools, world);
+    // Nobody updates the record of a deleted pool, so it counts only while one of its pods lives.
+    let inherited = inherited(kafka, pools, world).filter(|record| pods.iter().any(|(_, pod)| is_listed(record, pod)));
     let recorded = annotated(names::FOUNDED_ON).or(inherited.as_deref());
-    let recorded = recorded.map(|text| text.strip_prefix(PODS).unwrap_or(text));
     let present = pods.iter().find(|(pod, _)| *pod == founder).map(|(_, pod)| *pod);
     let outdated = annotated(names::OUTDATED_FOUNDER);
     let has_founded = |pod: &&Value| has_formatted(pod) && Some(world::uid(pod)) != outdated;
     let has_log = |pod: &Value| match recorded {
         // Whoever is ready has joined the others and has the log, too.
         _ if world::is_ready(pod) => true,
-        Some(uids) => uids.split(',').any(|uid| uid == world::uid(pod)),
+        Some(record) => is_listed(record, pod) || inherited.as_deref().is_some_and(|record| is_listed(record, pod)),
         None => present.filter(has_founded).is_some_and(|founder| world::uid(founder) == world::uid(pod)),
     };
     let (with_log, without): (Vec<_>, Vec<_>) = pods.iter().partition(|(_, pod)| has_log(pod));
     let holders: BTreeSet<&str> = with_log.iter().map(|(_, pod)| world::uid(pod)).collect();
     let count = pods.len();
     let has_been_ready = kafka.status["operatorLastSuccessfulVersion"].is_string();
-    if has_been_ready && !holders.is_empty() && holders.len() * 2 <= count && !without.is_empty() {
+    // The nodes that replace a pool have not lost the log: they have yet to get it.
+    let is_minority = departing.is_empty() && !holders.is_empty() && holders.len() * 2 <= count;
+    if has_been_ready && is_minority && !without.is_empty() {
         let names: Vec<&str> = with_log.iter().map(|(pod, _)| *pod).collect();
         let message = format!(
             "most controllers have lost their metadata at once, and those that have it cannot decide alone: to begin with an empty cluster, \
@@ -173,6 +181,11 @@ fn decide_without_disks(
     let founded_on = (!holders.is_empty()).then(|| format!("{PODS}{}", Vec::from_iter(holders).join(",")));
     let is_allowed = founded_on.is_none();
     Founding { is_allowed, founder: founder.to_owned(), founded_on, has_static_voter: false, outdated }
+}
+
+/// Returns whether the record of a cluster without disks lists this pod.
+fn is_listed(record: &str, pod: &Value) -> bool {
+    record.strip_prefix(PODS).unwrap_or(record).split(',').any(|uid| uid == world::uid(pod))
 }
 
 /// What a claim with a metadata log says of the founding, should the configuration be lost.
@@ -204,16 +217,41 @@ fn record(kafka: &Kafka, config: &Value, claims: &[&Value]) -> Option<String> {
 
 /// Returns the record of the founding from the configuration of a pool that was deleted or has no nodes any more. Other nodes take over
 /// the metadata log before the nodes of that pool leave.
+///
+/// A single controller without a disk keeps no record. Its pod stands for one once it has begun a log.
 fn inherited(kafka: &Kafka, pools: &[Pool], world: &World) -> Option<String> {
+    let deleted = deleted_configs(kafka, pools, world);
+    let recorded = deleted.iter().find_map(|config| world::annotation(config, names::FOUNDED_ON));
+    recorded.map(str::to_owned).or_else(|| {
+        let founding = deleted.iter().filter(|config| config["data"][names::QUORUM_KEY] == names::STANDALONE);
+        let (_, pod) = founding.flat_map(|config| controllers_of(config, world)).find(|(_, pod)| has_formatted(pod))?;
+        Some(format!("{PODS}{}", world::uid(pod)))
+    })
+}
+
+/// Returns the pods of controllers whose pool was deleted, with their names.
+fn departing<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<(&'a str, &'a Value)> {
+    deleted_configs(kafka, pools, world).into_iter().flat_map(|config| controllers_of(config, world)).collect()
+}
+
+/// Returns the configurations of pools that were deleted or have no nodes any more.
+fn deleted_configs<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<&'a Value> {
     let owner = kafka.metadata.uid.as_deref().unwrap_or_default();
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-    let mut deleted = configs.filter(|config| {
+    let deleted = configs.filter(|config| {
         let pool = world::label(config, names::POOL_NAME);
         let is_ours = world::is_marked_ours(config, kafka.name()) && world::is_owned_by(config, owner);
         let is_empty = |present: &Pool| present.nodes.is_empty() || Some(present.name.as_str()) != pool;
         is_ours && pools.iter().all(is_empty)
     });
-    deleted.find_map(|config| world::annotation(config, names::FOUNDED_ON)).map(str::to_owned)
+    deleted.collect()
+}
+
+/// Returns the pods of controllers that a pool's configuration lists, with their names.
+fn controllers_of<'a>(config: &Value, world: &'a World) -> Vec<(&'a str, &'a Value)> {
+    let configured = validate::configured_pods(config);
+    let pods = world.of_kind(ObjectKind::Pod).filter(|(name, _)| configured.iter().any(|(pod, _)| pod == name));
+    pods.filter(|(_, pod)| world::label(pod, names::CONTROLLER_ROLE) == Some("true")).collect()
 }
 
 /// Whether a cluster without a record was founded long ago: its configuration was lost and its claims hold data, or an earlier

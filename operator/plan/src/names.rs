@@ -125,6 +125,8 @@ pub const MACHINE_ADDRESS: &str = "ottla.io/machine-address";
 pub const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 /// Entry of a pool's configuration: the option by which its nodes format their disks.
 pub const QUORUM_KEY: &str = "quorum";
+/// The value of [`QUORUM_KEY`] that lets a controller found the cluster.
+pub const STANDALONE: &str = "--standalone";
 /// Annotation of a pool's configuration: which node id each pod has.
 pub const NODE_IDS: &str = "ottla.io/node-ids";
 /// Annotation of stateful sets: fingerprint of what they were made with and what cannot be changed afterwards.

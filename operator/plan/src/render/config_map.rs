@@ -53,7 +53,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
     let mut data: BTreeMap<String, String> =
         pool.nodes.iter().flat_map(|node| entries(cluster, pool, node, world)).collect();
     let quorum = match &cluster.founding {
-        founding if is_of_founder && founding.is_allowed => "--standalone".to_owned(),
+        founding if is_of_founder && founding.is_allowed => names::STANDALONE.to_owned(),
         // Kafka's tool takes none of the options about controllers beside static voters, and the pod passes exactly one option.
         founding if is_of_founder && founding.has_static_voter => format!("--release-version={METADATA_VERSION}"),
         _ => "--no-initial-controllers".to_owned(),

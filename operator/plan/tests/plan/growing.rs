@@ -1,5 +1,6 @@
 //! Clusters that get further nodes: which node they join, and what must not be lost on the way.
 
+use ottla_crds::KafkaNodePool;
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::{Action, Object, ObjectKind};
 use ottla_vocabulary::NodeId;
@@ -52,6 +53,50 @@ fn a_pool_that_is_added_later_founds_no_second_cluster() {
             assert_eq!(quorum(&namespace, "a"), "--no-initial-controllers");
         }
         assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    }
+}
+
+/// A pool of nodes with both roles.
+fn dual(name: &str, replicas: i64, is_ephemeral: bool) -> KafkaNodePool {
+    let mut pool = pool(name, replicas, &json!(["controller", "broker"]));
+    if is_ephemeral {
+        pool.spec["storage"] = json!({"type": "ephemeral"});
+    }
+    pool
+}
+
+#[test]
+fn a_pool_that_replaces_an_ephemeral_one_founds_no_second_cluster() {
+    for (before, after, is_ephemeral) in [(1, 1, true), (1, 3, true), (3, 1, true), (3, 3, true), (1, 1, false)] {
+        let what = format!("{before} nodes are replaced by {after}, ephemeral: {is_ephemeral}");
+        let (mut namespace, mut kafka) = built_of(&mut [dual("old", before, true)]);
+        let mut pools = [dual("new", after, is_ephemeral)];
+        while namespace.world.of_kind(ObjectKind::Pod).any(|(name, _)| name.contains("-old-")) {
+            assert!(!namespace.reconcile(&mut kafka, &mut pools).is_settled(), "{what}");
+            assert_eq!(quorum(&namespace, "new"), "--no-initial-controllers", "{what}");
+        }
+        namespace.converge(&mut kafka, &mut pools);
+        assert_eq!((state(&kafka.status).as_str(), namespace.voters.len()), ("Ready", after as usize), "{what}");
+        assert!(!messages(&kafka.status).concat().contains("metadata"), "{what}: {:#}", kafka.status);
+    }
+}
+
+#[test]
+fn a_pool_that_never_started_is_replaced_by_one_that_founds_the_cluster() {
+    let (mut namespace, mut kafka) = (Namespace::default(), pooled());
+    namespace.is_without_image = true;
+    namespace.reconcile(&mut kafka, &mut [dual("old", 1, true)]);
+    namespace.reconcile(&mut kafka, &mut [dual("new", 1, true)]);
+    assert_eq!(quorum(&namespace, "new"), "--standalone");
+}
+
+#[test]
+fn a_pool_with_claims_is_not_replaced_by_an_ephemeral_one() {
+    let (namespace, kafka) = built_of(&mut [dual("old", 1, false)]);
+    for replicas in [1, 3] {
+        let plan = namespace.plan(&kafka, &[dual("new", replicas, true)]);
+        assert_eq!((state(&plan.status).as_str(), plan.actions.len()), ("NotReady InvalidResourceException", 0));
+        assert!(messages(&plan.status)[0].contains("cannot take its place"), "{:#}", plan.status);
     }
 }
 
