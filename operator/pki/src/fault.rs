@@ -85,12 +85,13 @@ pub enum Problem {
     },
 }
 
-/// The cryptographic library refused to do something with valid input, such as when the system gives no random numbers.
+/// The cryptographic library refused to do something with valid input, such as when the system gives no random numbers, or a key
+/// that should be new is not.
 #[derive(Debug, Error)]
 #[error("cannot {attempt}: {cause}")]
 pub struct CryptoError {
     /// What was attempted.
     pub(crate) attempt: &'static str,
-    /// The library's own words.
-    pub(crate) cause: rcgen::Error,
+    /// Why it failed, usually in the library's own words.
+    pub(crate) cause: String,
 }

@@ -144,7 +144,7 @@ impl SigningKey for Unsigned<'_> {
 }
 
 fn unissued(cause: rcgen::Error) -> CryptoError {
-    CryptoError { attempt: "issue a certificate", cause }
+    CryptoError { attempt: "issue a certificate", cause: cause.to_string() }
 }
 
 impl Identity {
@@ -219,7 +219,8 @@ pub(crate) fn self_signed(
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     let signed = params.self_signed(key.pair());
-    let signed = signed.map_err(|cause| CryptoError { attempt: "sign the CA certificate", cause })?;
+    let signed =
+        signed.map_err(|cause| CryptoError { attempt: "sign the CA certificate", cause: cause.to_string() })?;
     Ok(Certificate::from_der(signed.der().to_vec()).expect("a certificate that was just written can be read"))
 }
 

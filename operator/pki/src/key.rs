@@ -40,7 +40,7 @@ impl PrivateKey {
             KeySize::Elliptic => return PrivateKey::elliptic(),
         };
         let pair = KeyPair::generate_rsa_for(&PKCS_RSA_SHA512, size)
-            .map_err(|cause| CryptoError { attempt: "generate an RSA key", cause })?;
+            .map_err(|cause| CryptoError { attempt: "generate an RSA key", cause: cause.to_string() })?;
         let pem = encode(&pem::Pem::new("PRIVATE KEY", pair.serialized_der()));
         Ok(PrivateKey { pair: Arc::new(pair), pem })
     }
@@ -51,7 +51,7 @@ impl PrivateKey {
     /// When the system gives no random numbers.
     pub fn elliptic() -> Result<PrivateKey, CryptoError> {
         let pair = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
-            .map_err(|cause| CryptoError { attempt: "generate an EC key", cause })?;
+            .map_err(|cause| CryptoError { attempt: "generate an EC key", cause: cause.to_string() })?;
         let pem = encode(&pem::Pem::new("PRIVATE KEY", pair.serialized_der()));
         Ok(PrivateKey { pair: Arc::new(pair), pem })
     }

@@ -16,8 +16,7 @@ pub fn random_password() -> Result<String, CryptoError> {
     let mut password = String::new();
     while password.len() < LENGTH {
         let mut bytes = [0; 2 * LENGTH];
-        rand::fill(&mut bytes)
-            .map_err(|_| CryptoError { attempt: "make a password", cause: rcgen::Error::RingUnspecified })?;
+        rand::fill(&mut bytes).map_err(|cause| CryptoError { attempt: "make a password", cause: cause.to_string() })?;
         // A byte stands for each letter four times. What is left over would favour the first letters.
         let usable = bytes.iter().map(|byte| usize::from(*byte)).filter(|byte| *byte < 4 * LETTERS.len());
         password.extend(usable.map(|byte| char::from(LETTERS[byte % LETTERS.len()])).take(LENGTH - password.len()));

@@ -116,7 +116,7 @@ impl Authority {
     /// Returns the authority after `renewal`, which must have been decided for it. `new_key` is called if it needs a key.
     ///
     /// # Errors
-    /// When no key can be generated, or the certificate cannot be signed.
+    /// When no key can be generated, the new key is the present one, or the certificate cannot be signed.
     pub fn carry_out(
         mut self,
         renewal: &Renewal,
@@ -128,7 +128,13 @@ impl Authority {
             Renewal::Unneeded | Renewal::Postponed(..) => return Ok(self),
             Renewal::RenewCertificate(_) => {}
             Renewal::Create | Renewal::ReplaceKey(_) => {
-                self.previous_key = self.key.replace(new_key()?);
+                let key = new_key()?;
+                // Otherwise a key that has leaked would be reported as replaced, and go on signing.
+                if self.key.as_ref() == Some(&key) {
+                    let cause = "the new key is the one in use".to_owned();
+                    return Err(CryptoError { attempt: "replace the CA key", cause });
+                }
+                self.previous_key = self.key.replace(key);
                 let known = self.pods.iter().map(|pod| pod.trusts);
                 self.key_generation = Some(next(self.key_generation, known));
                 self.force_replace = false;

@@ -95,6 +95,7 @@ impl Kafkas {
             return Ok(Action::await_change());
         };
         let applied = apply(context, &seen.kafka, &plan, &seen.world).await;
+        context.keys.applied(namespace, name, &applied.progress);
         plan.conclude(&seen.kafka, &seen.pools, &applied.progress, now());
         // Whatever came of it: topics are served as long as there are brokers.
         match plan.access.clone() {
@@ -109,7 +110,6 @@ impl Kafkas {
         if let Some(error) = applied.error {
             return Err(error);
         }
-        context.keys.written(namespace, name);
         if !plan.questions.is_empty() {
             // It was told what it is like, and its topics are served; the rest has to wait for keys.
             return Ok(Action::requeue(self.next_key_turn()));

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use ottla_pki::{CryptoError, KeySize, PrivateKey};
+use ottla_pki::{CryptoError, KeySize, PrivateKey, Role};
+use ottla_plan::{ObjectKind, Progress, names};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 /// The reserve: what a cluster of three nodes takes, with its two authorities and the operator's own certificate.
@@ -62,7 +63,7 @@ impl Keys {
         self.places.try_acquire().ok()
     }
 
-    /// Gives the key of a holder in a cluster: the same until [`Keys::written`].
+    /// Gives the key of a holder in a cluster: the same until it is written.
     pub(crate) async fn give(&self, namespace: &str, cluster: &str, holder: &str, size: KeySize) -> PrivateKey {
         let of = (namespace.to_owned(), cluster.to_owned());
         let holder = (holder.to_owned(), size);
@@ -74,7 +75,23 @@ impl Keys {
         key
     }
 
-    /// Notes that a plan of a cluster was carried out as a whole, or that the cluster is gone.
+    /// Forgets the keys that a pass has written, whatever other steps failed: a key that is in use must not be given as a new one.
+    pub(crate) fn applied(&self, namespace: &str, cluster: &str, progress: &Progress) {
+        let missing = progress.failures.iter().flat_map(|failure| failure.delayed.iter().chain([&failure.object]));
+        let missing: Vec<&String> = missing.filter(|key| key.kind == ObjectKind::Secret).map(|key| &key.name).collect();
+        if missing.is_empty() {
+            return self.written(namespace, cluster);
+        }
+        // The holder of an authority's key is named after its Secret.
+        let authorities = [Role::Cluster, Role::Clients].map(|role| names::authority(cluster, role));
+        let is_written =
+            |holder: &String| authorities.iter().any(|[key, _]| key == holder) && !missing.contains(&holder);
+        if let Some(keys) = self.given().get_mut(&(namespace.to_owned(), cluster.to_owned())) {
+            keys.retain(|(holder, _), _| !is_written(holder));
+        }
+    }
+
+    /// Notes that all Secrets of a cluster were written, or that the cluster is gone.
     pub(crate) fn written(&self, namespace: &str, cluster: &str) {
         self.given().remove(&(namespace.to_owned(), cluster.to_owned()));
     }
@@ -157,6 +174,26 @@ mod tests {
         assert_eq!(give("one", "pod-0").await, first);
         keys.written("a", "one");
         assert_ne!(give("one", "pod-0").await, first);
+    }
+
+    #[tokio::test]
+    async fn a_written_key_is_not_given_again_although_another_step_fails() {
+        const HOLDERS: [&str; 2] = ["one-cluster-ca", "one-kafka-0"];
+        let keys = Arc::new(Keys::default());
+        keys.start_with(|_| PrivateKey::sample()).unwrap();
+        let give = || futures::future::join_all(HOLDERS.map(|holder| keys.give("a", "one", holder, KeySize::Elliptic)));
+        for (refused, are_new) in [
+            (ObjectKind::PodDisruptionBudget.named("one-kafka"), [true, true]),
+            (ObjectKind::Secret.named("one-kafka-node-certs"), [true, false]),
+            (ObjectKind::Secret.named("one-cluster-ca"), [false, false]),
+        ] {
+            let before = give().await;
+            let mut progress = Progress::default();
+            progress.failed(&ottla_plan::Action::Delete { key: refused, uid: String::new() }, None);
+            keys.applied("a", "one", &progress);
+            let after = give().await;
+            assert_eq!([0, 1].map(|place| before[place] != after[place]), are_new, "{progress:?}");
+        }
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! Single rules that the life of a usual cluster does not show.
 
-use ottla_pki::{Authority, Carried, Cause, Due, Identity, Phase, Policy, Renewal, Role, Secret, Term, Wait};
+use ottla_pki::{
+    Authority, Carried, Cause, Due, Identity, Phase, Policy, PrivateKey, Renewal, Role, Secret, Term, Wait,
+};
 use ottla_vocabulary::time::Timestamp;
 
 use crate::world::{Cluster, DAY_MS, START, quick_key};
@@ -20,6 +22,15 @@ fn an_authority_that_was_deleted_is_not_mistaken_for_its_successor() {
     cluster.reconcile();
     // Without a higher generation the pods would seem to trust the new authority, and refuse each other from then on.
     assert_eq!(cluster.authority().phase(), Phase::Trust);
+}
+
+#[test]
+fn a_key_is_not_replaced_by_itself() {
+    let cluster = running();
+    let same = || Ok(PrivateKey::read(&cluster.key.data["ca.key"]).expect("it was just written"));
+    let replace = Renewal::ReplaceKey(Cause::Requested);
+    let error = cluster.authority().carry_out(&replace, cluster.upkeep.term, cluster.now, same).err();
+    assert_eq!(error.expect("it is refused").to_string(), "cannot replace the CA key: the new key is the one in use");
 }
 
 #[test]
