@@ -55,7 +55,7 @@ pub(crate) fn decide(
     for place in 0..cluster.pools.len() {
         let pool = &cluster.pools[place];
         // All nodes are emptied at the same time, so this does not stop at the first full one. Those that do not run count too.
-        let full = pool.nodes.iter().filter(|node| !empty(cluster, pool, node, inquiry, &mut narrowing, findings));
+        let full = pool.nodes.iter().filter(|node| !empty(cluster, pool, node, inquiry, now, &mut narrowing, findings));
         let full = full.count();
         let mut removed = remembered(&cluster.name, pool, inquiry.world);
         if full == 0 && !pool.leaving.is_empty() {
@@ -95,6 +95,7 @@ fn empty(
     pool: &Pool,
     node: &Node,
     inquiry: &Inquiry<'_>,
+    now: Timestamp,
     narrowing: &mut Narrowing,
     findings: &mut Findings,
 ) -> bool {
@@ -112,7 +113,7 @@ fn empty(
         return true;
     }
     // One that starts is awaited anyway, and one that gets another volume first may need the room.
-    if (!is_ready && roll::why_not_ready(pod).is_empty()) || widen::lacks_volume(pool, pod) {
+    if (!is_ready && !roll::cannot_start(pod, now)) || widen::lacks_volume(pool, pod) {
         return false;
     }
     let emptied = match is_ready {

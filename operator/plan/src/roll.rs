@@ -282,9 +282,19 @@ fn idle_since(cluster: &Cluster, world: &World) -> Option<Timestamp> {
     pods.filter(|pod| !world::is_ready(pod) && !is_stuck(pod)).map(world::ready_since).max()
 }
 
-/// Whether a pod does not run: it cannot be scheduled, or its containers cannot be started or fail again and again.
+/// Whether a pod's node does not run: the pod cannot be scheduled, or its containers cannot be started or fail again and again. A node
+/// beside a broken sidecar still replicates and serves.
 fn is_stuck(pod: &Value) -> bool {
-    !why_not_ready(pod).is_empty()
+    let mut containers = pod["status"]["containerStatuses"].as_array().into_iter().flatten();
+    let is_running = containers.any(|one| one["name"] == names::CONTAINER && one["state"]["running"].is_object());
+    !is_running && !why_not_ready(pod).is_empty()
+}
+
+/// Whether a pod is stuck, and not merely starting. Kubernetes gives the same reasons for a normal start as for a volume that cannot be
+/// mounted, so only time tells them apart.
+pub(crate) fn cannot_start(pod: &Value, now: Timestamp) -> bool {
+    let may_be_starting = matches!(why_not_ready(pod).as_str(), "PodInitializing" | "ContainerCreating");
+    is_stuck(pod) && !(may_be_starting && now.0 < world::ready_since(pod).0 + RECOVERY_MS)
 }
 
 /// Whether the cluster can do without a node for the time of a restart; otherwise what has to happen first, if that is not
@@ -390,7 +400,7 @@ fn restart_reasons(
 }
 
 /// What Kubernetes says of a pod that is not ready: that it cannot be scheduled, or what its containers wait for.
-pub(crate) fn why_not_ready(pod: &Value) -> String {
+fn why_not_ready(pod: &Value) -> String {
     let status = &pod["status"];
     let conditions = status["conditions"].as_array().into_iter().flatten();
     let unscheduled = conditions.into_iter().find(|c| c["type"] == "PodScheduled" && c["status"] == "False");

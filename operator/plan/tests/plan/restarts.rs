@@ -268,6 +268,21 @@ fn pods_that_run_and_are_not_ready_are_left_alone_and_then_restarted_one_by_one(
 }
 
 #[test]
+fn a_broken_sidecar_does_not_let_running_brokers_be_restarted_together() {
+    let (mut namespace, mut kafka) = reconfigured(3);
+    let containers = json!([
+        {"name": ottla_plan::names::CONTAINER, "state": {"running": {}}},
+        {"name": "agent", "state": {"waiting": {"reason": "CrashLoopBackOff"}}},
+    ]);
+    (0..3).for_each(|ordinal| namespace.unsettle_with(&format!("my-cluster-kafka-{ordinal}"), &containers));
+    assert_eq!(restarts(&[namespace.reconcile(&mut kafka, &mut [])]), 0);
+    namespace.clock = 300_000;
+    assert_eq!(restarts(&[namespace.reconcile(&mut kafka, &mut [])]), 1);
+    namespace.unsettle_with("my-cluster-kafka-0", &containers);
+    assert_eq!(restarts(&[namespace.reconcile(&mut kafka, &mut [])]), 0, "the first is not back yet");
+}
+
+#[test]
 fn no_controller_is_restarted_while_the_others_are_no_majority_and_the_active_one_is_the_last() {
     let (mut namespace, mut kafka) = reconfigured(3);
     namespace.lagging.insert(NodeId(1));

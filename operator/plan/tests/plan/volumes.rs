@@ -138,3 +138,15 @@ fn a_volume_stays_while_brokers_are_silent_or_others_lack_what_a_broken_pod_has(
     assert_eq!(claims(&namespace).len(), 6);
     assert_eq!(messages(&kafka.status).iter().filter(|message| message.contains("cannot be done")).count(), 0);
 }
+
+#[test]
+fn a_pod_that_merely_starts_is_not_taken_for_one_with_a_broken_volume() {
+    let (mut namespace, kafka, mut pools) = built();
+    pools[0].spec["storage"] = jbod(&[0, 2]);
+    namespace.unsettle_with(PODS[1], &json!([{"state": {"waiting": {"reason": "PodInitializing"}}}]));
+    let is_given_up =
+        |namespace: &Namespace| namespace.plan(&kafka, &pools).to_string().contains("is in sync on another broker");
+    assert!(!is_given_up(&namespace));
+    namespace.clock = 300_000;
+    assert!(is_given_up(&namespace));
+}

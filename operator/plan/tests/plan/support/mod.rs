@@ -393,6 +393,15 @@ impl Namespace {
         self.world.insert(Object { key, body });
     }
 
+    /// Makes a pod unready from now on, with its containers in these states.
+    pub fn unsettle_with(&mut self, pod: &str, containers: &Value) {
+        self.unsettle(pod);
+        let key = ObjectKind::Pod.named(pod);
+        let mut status = self.world.get(&key).expect("it is there")["status"].clone();
+        status["containerStatuses"] = containers.clone();
+        self.set_status(key, status);
+    }
+
     /// Lets the controllers of Kubernetes do their work to the end; pods become ready.
     pub fn settle(&mut self) {
         let sets: Vec<(String, Value)> =
