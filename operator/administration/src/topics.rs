@@ -65,7 +65,7 @@ impl<R: TopicResource> Task<R> {
     /// The verdict, where it does not depend on the topic: the resource is paused, unmanaged, wrong or about to go.
     pub fn verdict_without_asking(&self, now: Timestamp) -> Option<Verdict<R>> {
         let plan = self.plan(&self.resource.to_kafka_topic(), None, now);
-        plan.commands.is_empty().then(|| self.settled(plan))
+        (!plan.depends_on_topic).then(|| self.settled(plan))
     }
 
     fn plan(&self, resource: &KafkaTopic, observed: Option<&ObservedTopic>, now: Timestamp) -> TopicPlan {
@@ -171,6 +171,7 @@ mod tests {
             Task { resource: Arc::new(resource), siblings: Vec::new() }.verdict_without_asking(Timestamp(0))
         };
         assert!(verdict("any", json!({"partitions": 3})).is_none());
+        assert!(verdict("any", json!({"topicName": "__consumer_offsets"})).is_none());
         assert!(verdict(names::PAUSE, json!({"partitions": 3})).is_some());
         let wrong = verdict("any", json!({"topicName": "a/b"})).unwrap();
         assert_eq!(wrong.status.unwrap()["conditions"][0]["reason"], "InvalidResourceException");

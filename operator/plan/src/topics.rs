@@ -4,6 +4,8 @@
 //! changed is changed back. What cannot be done (fewer partitions, another name) is said in the
 //! status with Strimzi's reasons, and the rest is done all the same.
 //!
+//! The topics of coordinators are an exception. Brokers create them, and a resource can only add settings to them.
+//!
 //! The shell carries out [`TopicPlan::commands`], observes again and plans again; a status is given once nothing is left
 //! to do, by [`topic_failed`] when a broker refused, or by [`topic_unserved`] when no cluster serves the resource.
 //!
@@ -11,6 +13,7 @@
 //! last word.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 
 use ottla_config::catalogue;
 use ottla_crds::resource::Marker;
@@ -26,6 +29,8 @@ use crate::status::dated;
 
 /// Settings that tools which move copies set for a while; they are nobody's wish for good, and are left alone.
 const THROTTLES: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
+/// The setting that has the topics of coordinators compacted.
+const CLEANUP_POLICY: &str = "cleanup.policy";
 
 /// A topic as the brokers describe it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,6 +95,8 @@ pub struct TopicPlan {
     pub topic: Option<TopicName>,
     /// Whether the topic is deleted with the resource from now on.
     pub control: Control,
+    /// Whether the plan depends on what the topic is like. Otherwise brokers need not be asked.
+    pub depends_on_topic: bool,
     /// What to ask of the brokers, in this order.
     pub commands: Vec<TopicCommand>,
     /// The status to write; `None` while commands are to be carried out, or when the resource is about to be gone.
@@ -137,6 +144,7 @@ pub fn plan_topic(
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
     let (commands, refused) = match observed {
+        observed if is_internal(resource) => difference_of_internal(resource, observed),
         None => (vec![create(resource)], Vec::new()),
         Some(observed) => difference(resource, observed),
     };
@@ -145,7 +153,7 @@ pub fn plan_topic(
         false => not_ready(&warnings, "NotSupported", &refused.join("; ")),
     };
     let status = commands.is_empty().then(|| status(resource, conditions, observed, now));
-    TopicPlan { topic, control, commands, status }
+    TopicPlan { topic, control, depends_on_topic: true, commands, status }
 }
 
 /// The status of a KafkaTopic whose commands a broker refused, or could not be asked to carry out.
@@ -164,8 +172,11 @@ pub fn topic_unserved(resource: &KafkaTopic, message: &str, now: Timestamp) -> V
 pub fn takes_topic_along(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
     let inherits = |other: &KafkaTopic| claims_same(last, other) && other.metadata.deletion_timestamp.is_none();
     // Without the topics of coordinators, all groups would begin anew.
-    let is_internal = TopicName::new(topic_name(last)).is_ok_and(|name| name.is_internal());
-    !is_internal && has_say(last, others) && !others.iter().any(inherits)
+    !is_internal(last) && has_say(last, others) && !others.iter().any(inherits)
+}
+
+fn is_internal(resource: &KafkaTopic) -> bool {
+    TopicName::new(topic_name(resource)).is_ok_and(|name| name.is_internal())
 }
 
 /// Whether the resource decides about the topic that it names.
@@ -318,6 +329,39 @@ fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicComm
     let remove: BTreeSet<String> = observed.config.keys().filter(is_extra).cloned().collect();
     if !set.is_empty() || !remove.is_empty() {
         commands.push(TopicCommand::Configure { set, remove });
+    }
+    (commands, refused)
+}
+
+/// The same for a topic of coordinators. More partitions would separate groups and transactions from their state, and without compaction
+/// that state would expire. Its replicas follow the size of the cluster: see `copies`.
+fn difference_of_internal(resource: &KafkaTopic, observed: Option<&ObservedTopic>) -> (Vec<TopicCommand>, Vec<String>) {
+    let name = topic_name(resource);
+    let Some(observed) = observed else {
+        let message =
+            format!("{name} is an internal topic and does not exist yet: brokers create it when it is first used");
+        return (Vec::new(), vec![message]);
+    };
+    let (wanted, mut refused) = difference(resource, observed);
+    let mut refuse = |field: &str, value: &dyn Display| {
+        refused
+            .push(format!("{field} cannot be changed for the internal topic {name} (got {value}): remove the field"));
+    };
+    let mut commands = Vec::new();
+    for command in wanted {
+        match command {
+            TopicCommand::Create { .. } => {}
+            TopicCommand::Grow { partitions } => refuse("spec.partitions", &partitions),
+            TopicCommand::Replicate { replication_factor } => refuse("spec.replicas", &replication_factor),
+            TopicCommand::Configure { mut set, .. } => {
+                if set.get(CLEANUP_POLICY).is_some_and(|policy| policy != "compact")
+                    && let Some(policy) = set.remove(CLEANUP_POLICY)
+                {
+                    refuse(&path_of(CLEANUP_POLICY).to_string(), &policy);
+                }
+                commands.extend((!set.is_empty()).then_some(TopicCommand::Configure { set, remove: BTreeSet::new() }));
+            }
+        }
     }
     (commands, refused)
 }

@@ -106,6 +106,27 @@ fn a_topic_is_created_becomes_ready_and_is_under_control() {
 }
 
 #[test]
+fn an_internal_topic_only_gains_settings() {
+    let name = "__transaction_state";
+    let present = Brokers::with(name, 50, 3, &[("cleanup.policy", "compact"), ("min.insync.replicas", "2")]);
+    for (mut brokers, spec, words) in [
+        (Brokers::default(), json!({}), "does not exist yet"),
+        (present.clone(), json!({"replicas": 1}), "spec.replicas cannot be changed"),
+        (present.clone(), json!({"partitions": 51}), "spec.partitions cannot be changed"),
+        (present.clone(), json!({"config": {"cleanup.policy": "compact,delete"}}), "(got compact,delete)"),
+    ] {
+        let mut topic = resource(name, spec);
+        assert_eq!(run(&mut topic, &[], &mut brokers).0, [""; 0], "{words}");
+        assert_eq!(condition(&topic), "Ready False NotSupported");
+        assert!(messages(&topic.status)[0].contains(words), "{:#}", topic.status);
+    }
+    let mut topic = resource(name, json!({"partitions": 50, "replicas": 3, "config": {"segment.bytes": 2_000_000}}));
+    let (said, _) = run(&mut topic, &[], &mut present.clone());
+    assert_eq!(said, ["Configure { set: {\"segment.bytes\": \"2000000\"}, remove: {} }"]);
+    assert_eq!(condition(&topic), "Ready True");
+}
+
+#[test]
 fn what_the_resource_leaves_open_is_the_brokers_choice_and_stays() {
     let mut topic = resource("open", Value::Null);
     let mut brokers = Brokers::with("open", 5, 1, &[]);
