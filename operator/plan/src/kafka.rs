@@ -78,6 +78,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
     }
     let cluster = cluster.filter(|_| findings.refusals.is_empty());
     let notes = findings.notes.iter().map(|note| note.message.clone()).collect();
+    let joined = status::joined(kafka, cluster.as_ref(), inquiry.world);
     let report = Report {
         kafka,
         cluster: cluster.as_ref(),
@@ -86,7 +87,8 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         waits: &decided.waits,
         restart_at: decided.restart_at,
         brokers: status::count_brokers(kafka.name(), cluster.as_ref(), inquiry.world),
-        joined: status::joined(kafka, cluster.as_ref(), inquiry.world),
+        are_nodes_up: status::are_nodes_up(cluster.as_ref(), &joined, inquiry.world),
+        joined,
         operator_version: &settings.operator_version,
         now,
     };

@@ -30,6 +30,8 @@ const STALLED: &str = "Stalled";
 const RECONCILING: &str = "Reconciling";
 /// The type of the condition that tells of a planned restart.
 const RESTARTING: &str = "Restarting";
+/// The phase of a cluster that was ready until a node went down.
+const RECOVERING: &str = "Recovering";
 /// A node that is not back after so long did not just restart. Most are within seconds; reading large logs takes minutes.
 const RESTART_MS_MAX: i64 = 300_000;
 
@@ -49,6 +51,8 @@ pub(crate) struct Report<'a> {
     pub(crate) brokers: (usize, usize),
     /// The nodes that are or were part of the cluster. The others have yet to join it.
     pub(crate) joined: BTreeSet<NodeId>,
+    /// Whether each of those nodes that should run is ready.
+    pub(crate) are_nodes_up: bool,
     /// When pods are restarted that still have their turn before them.
     pub(crate) restart_at: Option<Timestamp>,
     /// The operator's version.
@@ -84,7 +88,8 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     let (ready, all) = report.brokers;
     status.insert("readyBrokers".to_owned(), json!(format!("{ready}/{all}")));
     conditions.extend(of_warnings.into_iter().filter(|warning| warning["reason"] != json!(state.reason)));
-    if is_settled || !state.is_ready {
+    // A cluster that recovers may be ready again before everything is done.
+    if is_settled || (!state.is_ready && phase != RECOVERING) {
         status.insert("observedGeneration".to_owned(), json!(report.kafka.metadata.generation.unwrap_or(0)));
     }
     if let Some(cluster) = report.cluster {
@@ -107,7 +112,8 @@ fn phase(report: &Report<'_>, state: &State) -> &'static str {
         true if !is_settled => "Updating",
         true => "Ready",
         false if state.reason == Reason::ListenerNotOpened.name() => "No open listener",
-        false if has_been_ready => "Recovering",
+        false if has_been_ready && was_serving(&report.kafka.status) => RECOVERING,
+        false if has_been_ready => "Updating",
         false => "Creating",
     }
 }
@@ -130,6 +136,15 @@ pub(crate) fn joined(kafka: &Kafka, cluster: Option<&Cluster>, world: &World) ->
     nodes.filter(|node| known.contains(&node.id.0.into()) || is_ready(&node.pod)).map(|node| node.id).collect()
 }
 
+/// Returns whether every node that has joined the cluster and should run is ready.
+pub(crate) fn are_nodes_up(cluster: Option<&Cluster>, joined: &BTreeSet<NodeId>, world: &World) -> bool {
+    let pools = cluster.into_iter().flat_map(|cluster| &cluster.pools);
+    let mut nodes =
+        pools.flat_map(|pool| pool.nodes.iter().take(pool.started)).filter(|node| joined.contains(&node.id));
+    let is_up = |pod: &Value| world::is_ready(pod) && !world::is_terminating(pod);
+    nodes.all(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(is_up))
+}
+
 /// Whether a node that has yet to join the cluster is awaited. Nobody relies on it.
 fn is_of_joining(report: &Report<'_>, wait: &Wait) -> bool {
     let nodes = report.cluster.into_iter().flat_map(|cluster| &cluster.pools).flat_map(|pool| &pool.nodes);
@@ -149,7 +164,7 @@ fn scaling(report: &Report<'_>) -> Option<Value> {
         ("VolumesLeaving", messages(volumes.collect())),
     ];
     let (reason, message) = of_reason.into_iter().find(|(_, message)| !message.is_empty())?;
-    is_ready(&report.kafka.status)
+    was_serving(&report.kafka.status)
         .then(|| json!({"type": "Scaling", "status": "True", "reason": reason, "message": message}))
 }
 
@@ -331,11 +346,12 @@ fn state(report: &Report<'_>) -> State {
         let reason = Reason::ListenerNotOpened.name().to_owned();
         return State { is_ready: false, is_stalled: true, reason, message };
     }
-    let was_ready = is_ready(&report.kafka.status);
+    let old = &report.kafka.status;
+    let is_serving = is_ready(old) || (was_serving(old) && report.are_nodes_up);
     let restarting = restarting(report);
     let is_planned = |wait: &Wait| restarting.as_ref().is_some_and(|condition| wait.pod() == restarted_pod(condition));
     // A cluster that serves goes on serving while something about it changes. One that is being made is ready at the end.
-    let is_ready = match was_ready {
+    let is_ready = match is_serving {
         true => !report.waits.iter().any(|wait| wait.is_outage() && !is_planned(wait) && !is_of_joining(report, wait)),
         false => report.waits.is_empty() && report.actions.iter().all(|action| action.target().kind.is_optional()),
     };
@@ -361,6 +377,11 @@ fn refused(first: &Finding, refusals: &[&Finding]) -> State {
 fn is_ready(status: &Value) -> bool {
     let conditions = status["conditions"].as_array();
     conditions.is_some_and(|conditions| conditions.iter().any(|c| c["type"] == "Ready" && c["status"] == "True"))
+}
+
+/// Returns whether a status says that the cluster is ready, or that it was until a node went down.
+fn was_serving(status: &Value) -> bool {
+    is_ready(status) || status["phase"] == RECOVERING
 }
 
 fn state_conditions(state: &State) -> Vec<Value> {

@@ -4,7 +4,7 @@ use ottla_crds::Kafka;
 use ottla_plan::ObjectKind;
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, built, messages, smallest, with, write};
+use crate::support::{Namespace, built, messages, smallest, state, with, write};
 
 fn columns(kafka: &Kafka) -> (&str, &str) {
     (kafka.status["phase"].as_str().unwrap(), kafka.status["readyBrokers"].as_str().unwrap())
@@ -43,6 +43,46 @@ fn columns_say_in_words_what_the_cluster_is_doing() {
     kafka.metadata.annotations = Some([("strimzi.io/pause-reconciliation".to_owned(), "true".to_owned())].into());
     namespace.reconcile(&mut kafka, &mut []);
     assert_eq!(columns(&kafka).0, "Paused");
+}
+
+#[test]
+fn a_cluster_is_ready_again_when_its_pod_is_back_although_a_scale_down_goes_on() {
+    let (mut namespace, kafka) = built(&with(&smallest(), "/kafka/replicas", json!(3)));
+    let mut kafka = with(&kafka, "/kafka/replicas", json!(2));
+    // Nothing moves, so the node never leaves.
+    namespace.silence = Some("they sleep".to_owned());
+    namespace.reconcile(&mut kafka, &mut []);
+    namespace.world.remove(&ObjectKind::Pod.named("my-cluster-kafka-0")).unwrap();
+    namespace.reconcile(&mut kafka, &mut []);
+    assert_eq!(columns(&kafka), ("Recovering", "2/3"));
+    namespace.reconcile(&mut kafka, &mut []);
+    assert_eq!((state(&kafka.status).as_str(), &kafka.status["conditions"][1]["type"]), ("Ready", &json!("Scaling")));
+    assert_ne!(kafka.status["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
+}
+
+#[test]
+fn the_restart_of_a_broken_pod_does_not_make_its_cluster_ready() {
+    let (mut namespace, kafka) = built(&smallest());
+    namespace.unsettle_with("my-cluster-kafka-0", &json!([{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]));
+    namespace.is_without_image = true;
+    let mut kafka = with(&kafka, "/kafka/config", json!({"num.partitions": 3}));
+    for _ in 0..4 {
+        namespace.reconcile(&mut kafka, &mut []);
+        assert_eq!(columns(&kafka), ("Recovering", "0/1"));
+    }
+}
+
+/// The status of a paused resource has observed its generation, so scripts wait for `Ready` alone.
+#[test]
+fn a_cluster_that_was_paused_is_ready_once_its_changes_are_done() {
+    let (mut namespace, kafka) = built(&smallest());
+    let mut kafka = with(&kafka, "/kafka/config", json!({"num.partitions": 3}));
+    kafka.metadata.annotations = Some([("strimzi.io/pause-reconciliation".to_owned(), "true".to_owned())].into());
+    namespace.reconcile(&mut kafka, &mut []);
+    kafka.metadata.annotations = None;
+    for plan in namespace.converge(&mut kafka, &mut []) {
+        assert_eq!(state(&plan.status) == "Ready", plan.is_settled(), "{plan}");
+    }
 }
 
 #[test]
