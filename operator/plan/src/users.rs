@@ -309,9 +309,16 @@ fn credentials(
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
     }
     let wanted = secret::render(resource, &asked.template, &contents, &stored, around);
-    let password = password_change(&wanted, &contents, &stored.data, present, observed.has_password, around.fresh)?;
+    // Brokers may have taken a password that never reached the Secret, and the change may have been taken back since.
+    let vouching = present.filter(|_| !may_have_failed(resource));
+    let password = password_change(&wanted, &contents, &stored.data, vouching, observed.has_password, around.fresh)?;
     let is_written = present.is_some_and(|present| is_as_wanted(&wanted, present));
     Ok(((!is_written).then_some(Action::Apply(wanted)), contents.issued, password))
+}
+
+/// Returns whether a user has a status that does not say `Ready`.
+fn may_have_failed(resource: &KafkaUser) -> bool {
+    resource.status["conditions"].is_array() && crate::status::condition(&resource.status, "Ready").is_none()
 }
 
 /// Returns the change to the password on the brokers. It is set before the Secret is written, so they know the one of a Secret that we wrote for

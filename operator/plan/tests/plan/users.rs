@@ -419,3 +419,14 @@ fn a_copied_password_carries_the_consent_of_its_source_until_it_is_replaced() {
     cluster.settle(&mut alice);
     assert_eq!((cluster.passwords["alice"].as_str(), consent(&cluster)), (RANDOM, None));
 }
+
+#[test]
+fn a_password_is_set_again_when_a_change_that_failed_halfway_is_taken_back() {
+    let (mut cluster, mut alice) = (Cluster::default(), user("alice", scram()));
+    cluster.settle(&mut alice);
+    // The brokers took a new password, and the API server refused its Secret.
+    cluster.passwords.insert("alice".to_owned(), "never written".to_owned());
+    alice.status = ottla_plan::not_ready(&alice.status, &alice.status, ottla_plan::REFUSED, "immutable", cluster.now);
+    cluster.settle(&mut alice);
+    assert_eq!((cluster.passwords["alice"].as_str(), state(&alice.status).as_str()), (RANDOM, "Ready"));
+}
