@@ -85,11 +85,14 @@ impl<'a> Context<'a> {
 
     /// Returns the quota of a kind that applies to the client, if one does. A controller's listener is for nodes, so there
     /// only forwarded requests have quotas: muting a broker's connection would delay everything else that it asks.
+    /// Reserved principals have none, so that a default quota for users does not stall the operator.
     pub(crate) fn quota(&self, kind: Kind) -> Option<Quota<'a>> {
         if self.is_at_controller() && !self.peer.is_forwarded {
             return None;
         }
-        self.view.usage.quota(self.view.image, kind, self.peer.principal.name(), self.client_id.unwrap_or_default())
+        let principal = &self.peer.principal;
+        let quota = self.view.usage.quota(self.view.image, kind, principal.name(), self.client_id.unwrap_or_default());
+        quota.filter(|_| !self.view.config.ottla.reserved_principals.contains(principal))
     }
 
     /// Whether the peer may do this. If not, what it asks for is refused.

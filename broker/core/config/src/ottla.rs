@@ -65,7 +65,7 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "`User:name` entries with semicolons between them",
         "empty",
         "The principals that are admitted only on the listeners between nodes. List the nodes' own here, so that no identity \
-         provider or CA of clients can give a client their names.",
+         provider or CA of clients can give a client their names. No client quota applies to them.",
     ),
     (
         UNBOUND_NODES,

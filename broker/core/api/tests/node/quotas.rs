@@ -221,6 +221,14 @@ fn create(world: &mut World, names: &[&'static str], version: i16) -> (Vec<Error
 }
 
 #[test]
+fn a_reserved_principal_has_no_quota() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "ottla.reserved.principals=User:ANONYMOUS");
+    assert_eq!(alter(&mut world, &["user controller_mutation_rate=1"]), [""; 0]);
+    assert_eq!(create(&mut world, &["a", "b"], 6).0, [ErrorCode::None; 2]);
+}
+
+#[test]
 fn mutations_in_debt_are_refused_to_new_clients_and_delay_old_ones() {
     let (_folder, mut world) = world_with("user=ANONYMOUS controller_mutation_rate=1");
     let (done, refused) = (ErrorCode::None, ErrorCode::ThrottlingQuotaExceeded);
