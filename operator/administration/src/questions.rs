@@ -8,7 +8,9 @@ use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{Broker, PartitionName, Voter};
 use ottla_client::admin::quotas::user_entity;
 use ottla_client::{Admin, ClientError, Partition, Topic};
-use ottla_plan::question::{Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting};
+use ottla_plan::question::{
+    Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting,
+};
 use ottla_plan::quotas::Quotas;
 use ottla_plan::{Access, Answer, Question};
 use ottla_vocabulary::NodeId;
@@ -25,6 +27,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
     let text = |error: ClientError| error.to_string();
     Some(match question {
         Question::Partitions(access) => Answer::Partitions(partitions(access).await.map_err(text)),
+        Question::Assignments(access) => Answer::Assignments(assignments(access).await.map_err(text)),
         Question::Members(access) => Answer::Members(members(access).await.map_err(text)),
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
@@ -43,6 +46,27 @@ pub async fn answer(question: &Question) -> Option<Answer> {
 async fn partitions(access: &Access) -> Result<Vec<ObservedPartition>, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let topics = admin.topics().await?;
+    observed_partitions(&mut admin, &topics).await
+}
+
+/// All partitions, and those of them that move.
+async fn assignments(access: &Access) -> Result<Assignments, ClientError> {
+    let mut admin = connect_for_plan(access).await?;
+    let (topics, moving) = topics_and_moves(&mut admin).await?;
+    let moving = moving.into_iter().map(|(topic, number)| format!("{topic}-{number}")).collect();
+    Ok(Assignments { partitions: observed_partitions(&mut admin, &topics).await?, moving })
+}
+
+/// Returns all topics, and the partitions that may have been moving when they were described. A move can end or begin between two
+/// requests, so moves are listed both before and after.
+pub(crate) async fn topics_and_moves(admin: &mut Admin) -> Result<(Vec<Topic>, BTreeSet<PartitionName>), ClientError> {
+    let mut moving = admin.reassignments().await?;
+    let topics = admin.topics().await?;
+    moving.extend(admin.reassignments().await?);
+    Ok((topics, moving))
+}
+
+async fn observed_partitions(admin: &mut Admin, topics: &[Topic]) -> Result<Vec<ObservedPartition>, ClientError> {
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     let minima = admin.topic_values(&names, "min.insync.replicas").await?;
     let observe = |topic: &Topic, number: usize, partition: &Partition| ObservedPartition {
@@ -58,7 +82,7 @@ async fn partitions(access: &Access) -> Result<Vec<ObservedPartition>, ClientErr
     Ok(topics.iter().flat_map(of_topic).collect())
 }
 
-/// The members of a cluster, and the partitions that move between them.
+/// The members of a cluster.
 async fn members(access: &Access) -> Result<Members, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let brokers = observed_brokers(&mut admin).await?;
@@ -66,13 +90,7 @@ async fn members(access: &Access) -> Result<Members, ClientError> {
     let voter = |(id, voter): (NodeId, Voter)| {
         (id, ObservedVoter { directory: voter.directory, is_caught_up: voter.behind < BEHIND_MAX })
     };
-    let moving = admin.reassignments().await?.into_iter();
-    Ok(Members {
-        brokers,
-        voters: quorum.voters.into_iter().map(voter).collect(),
-        active: quorum.leader,
-        moving: moving.map(|(topic, number)| format!("{topic}-{number}")).collect(),
-    })
+    Ok(Members { brokers, voters: quorum.voters.into_iter().map(voter).collect(), active: quorum.leader })
 }
 
 /// The registered brokers, as plans see them.

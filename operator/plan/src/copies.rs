@@ -14,7 +14,7 @@ use crate::names;
 use crate::object::ObjectKind;
 use crate::placement::Placement;
 use crate::plan::Action;
-use crate::question::{Inquiry, Members, ObservedPartition};
+use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
 use crate::removal::INTERVAL_MS;
 use crate::world::{self, World};
 
@@ -71,21 +71,22 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     }
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
     let again_at = Some(Timestamp(now.0 + INTERVAL_MS));
-    let (partitions, members) = match (inquiry.partitions(access.clone()), inquiry.members(access.clone())) {
-        (Some(Ok(partitions)), Some(Ok(members))) => (partitions, members),
+    let (assignments, members) = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
+        (Some(Ok(assignments)), Some(Ok(members))) => (assignments, members),
         (Some(Err(_)), _) | (_, Some(Err(_))) => return Copies { again_at, ..known },
         _ => return known,
     };
+    let Assignments { partitions, moving } = assignments;
     let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
     if own.is_empty() {
         // A broker that was started before the cluster grew may still make it with few.
         return known;
     }
-    if own.iter().all(|partition| wanted <= partition.replicas.len() && !members.moving.contains(&partition.name)) {
+    if own.iter().all(|partition| wanted <= partition.replicas.len() && !moving.contains(&partition.name)) {
         return Copies { count: wanted, ..known };
     }
     let staying: BTreeSet<NodeId> = nodes.clone().map(|node| node.id).collect();
-    let partitions = spread(&own, partitions, members, &staying, wanted);
+    let partitions = spread(&own, assignments, members, &staying, wanted);
     let pod = nodes.map(|node| node.pod.clone()).next().filter(|_| !partitions.is_empty());
     Copies { action: pod.map(|pod| Action::Replicate { pod, access, partitions }), again_at, ..known }
 }
@@ -110,7 +111,7 @@ fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize,
 /// Chooses brokers for the missing replicas, and spreads the preferred leaders: so far all may be on the first broker.
 fn spread(
     own: &[&ObservedPartition],
-    all: &[ObservedPartition],
+    Assignments { partitions: all, moving }: &Assignments,
     members: &Members,
     staying: &BTreeSet<NodeId>,
     wanted: usize,
@@ -120,7 +121,7 @@ fn spread(
     let mut led: BTreeMap<NodeId, usize> = BTreeMap::new();
     let mut targets = BTreeMap::new();
     for partition in own {
-        let is_short = partition.replicas.len() < wanted && !members.moving.contains(&partition.name);
+        let is_short = partition.replicas.len() < wanted && !moving.contains(&partition.name);
         let leader = match is_short.then(|| placement.resize(&partition.replicas, wanted)).flatten() {
             Some(mut replicas) => {
                 replicas.sort_by_key(|replica| led.get(replica).copied().unwrap_or(0));

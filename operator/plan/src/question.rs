@@ -32,7 +32,9 @@ pub enum Question {
     Object(ObjectKey),
     /// Which partitions are there, and which of their replicas are in sync?
     Partitions(Access),
-    /// Which brokers and voters has the cluster, and which partitions are moving?
+    /// Which partitions are there, and which of them are moving? Unlike [`Question::Partitions`], this needs an active controller.
+    Assignments(Access),
+    /// Which brokers and voters has the cluster?
     Members(Access),
     /// Which replicas are in the log directories of the broker at this address?
     Directories(Access),
@@ -76,6 +78,8 @@ pub enum Answer {
     Unreadable(String),
     /// To [`Question::Partitions`]: the partitions, or why the brokers gave no answer.
     Partitions(Result<Vec<ObservedPartition>, String>),
+    /// To [`Question::Assignments`]: the assignments, or why the brokers gave no answer.
+    Assignments(Result<Assignments, String>),
     /// To [`Question::Members`]: the members, or why the brokers gave no answer.
     Members(Result<Members, String>),
     /// To [`Question::Directories`]: the directories, or why the broker gave no answer.
@@ -114,7 +118,17 @@ impl ObservedPartition {
     }
 }
 
-/// The nodes of a cluster as the brokers see them, and the partitions that move between them.
+/// The partitions of a cluster and their moves, as one observation. A moving partition lists the replicas of both places, so it must not
+/// be taken for a resting one because its move ended between two questions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Assignments {
+    /// All partitions.
+    pub partitions: Vec<ObservedPartition>,
+    /// The names of those that were being reassigned just before or just after they were described.
+    pub moving: BTreeSet<String>,
+}
+
+/// The nodes of a cluster as the brokers see them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     /// The registered brokers.
@@ -123,8 +137,6 @@ pub struct Members {
     pub voters: BTreeMap<NodeId, ObservedVoter>,
     /// The active controller, which leads the others.
     pub active: Option<NodeId>,
-    /// The partitions whose replicas are being reassigned, by name.
-    pub moving: BTreeSet<String>,
 }
 
 /// A registered broker.
@@ -202,6 +214,16 @@ impl<'a> Inquiry<'a> {
             return None;
         };
         Some(answer.as_deref().map_err(String::as_str))
+    }
+
+    /// The partitions of a cluster with their moves, or why they cannot be known; nothing while the question is open.
+    pub(crate) fn assignments(&self, access: Access) -> Option<Result<&'a Assignments, &'a str>> {
+        let question = Question::Assignments(access);
+        let Some(Answer::Assignments(answer)) = self.world.answer(&question) else {
+            self.ask(question);
+            return None;
+        };
+        Some(answer.as_ref().map_err(String::as_str))
     }
 
     /// The members of a cluster, or why they cannot be known; nothing while the question is open.
@@ -316,6 +338,7 @@ impl Question {
         matches!(
             self,
             Question::Partitions(_)
+                | Question::Assignments(_)
                 | Question::Members(_)
                 | Question::Directories(_)
                 | Question::DefaultQuotas(_)
@@ -329,6 +352,7 @@ impl Question {
         match self {
             Question::Object(_) => Some(Answer::Object(None)),
             Question::Partitions(_) => Some(Answer::Partitions(Err(SILENCE.to_owned()))),
+            Question::Assignments(_) => Some(Answer::Assignments(Err(SILENCE.to_owned()))),
             Question::Members(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
             Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
             Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
@@ -351,6 +375,7 @@ impl fmt::Display for Question {
             Question::Partitions(access) => {
                 write!(f, "which replicas are in sync, as the brokers at {access} see it?")
             }
+            Question::Assignments(access) => write!(f, "which partitions are moving, as {access} sees it?"),
             Question::Members(access) => write!(f, "which brokers and voters are there, as {access} sees it?"),
             Question::Directories(access) => write!(f, "what lies in the log directories of {access}?"),
             Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),

@@ -20,7 +20,7 @@ use crate::names;
 use crate::new_disks;
 use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
-use crate::question::{Inquiry, Members, ObservedPartition};
+use crate::question::{Assignments, Inquiry, Members};
 use crate::validate;
 use crate::world::{self, World};
 
@@ -57,23 +57,26 @@ pub(crate) fn decide(
     let mut removal = Removal::default();
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
     let is_forced = kafka.annotation(names::SKIP_SCALE_DOWN_CHECK) == Some("true");
-    let departure = |partitions, members| Departure {
+    let unknown = Assignments::default();
+    let departure = |assignments, members| Departure {
         cluster,
         leaving: &leaving,
         deleted: &deleted,
-        partitions,
+        assignments,
         members,
         access: &access,
         inquiry,
     };
     let has_votes = cluster.departing.iter().any(|node| node.is_controller)
         || cluster.pools.iter().any(|pool| pool.is_controller && pool.wanted < pool.nodes.len());
-    let needed = match (inquiry.partitions(access.clone()), inquiry.members(access.clone())) {
-        (Some(Ok(partitions)), Some(Ok(members))) => {
-            departure(partitions, members).decide(is_forced, &mut removal, findings)
+    let needed = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
+        (Some(Ok(assignments)), Some(Ok(members))) => {
+            departure(assignments, members).decide(is_forced, &mut removal, findings)
         }
         // Whoever gives up replicas does not give up the votes of controllers, without which nobody decides any more.
-        (Some(Err(_)), Some(Ok(members))) if is_forced => departure(&[], members).decide(true, &mut removal, findings),
+        (Some(Err(_)), Some(Ok(members))) if is_forced => {
+            departure(&unknown, members).decide(true, &mut removal, findings)
+        }
         (_, Some(Err(_))) if is_forced && !has_votes => BTreeSet::new(),
         (Some(Err(why)), _) | (_, Some(Err(why))) => {
             let what = format!("the brokers say which partitions it holds: {why}");
@@ -117,7 +120,7 @@ struct Departure<'a> {
     cluster: &'a Cluster,
     leaving: &'a BTreeMap<NodeId, String>,
     deleted: &'a BTreeMap<String, Vec<Node>>,
-    partitions: &'a [ObservedPartition],
+    assignments: &'a Assignments,
     members: &'a Members,
     access: &'a Access,
     inquiry: &'a Inquiry<'a>,
@@ -127,7 +130,7 @@ impl Departure<'_> {
     /// Decides what the brokers have to do next. Returns the nodes that are still needed.
     fn decide(&self, is_forced: bool, removal: &mut Removal, findings: &mut Findings) -> BTreeSet<NodeId> {
         let mut hosted: BTreeMap<NodeId, usize> = BTreeMap::new();
-        for replica in self.partitions.iter().flat_map(|partition| &partition.replicas) {
+        for replica in self.assignments.partitions.iter().flat_map(|partition| &partition.replicas) {
             if !is_forced && self.leaving.contains_key(replica) {
                 *hosted.entry(*replica).or_default() += 1;
             }
@@ -162,7 +165,7 @@ impl Departure<'_> {
         let staying: BTreeSet<NodeId> =
             brokers.flat_map(|pool| &pool.nodes[..pool.wanted]).map(|node| node.id).collect();
         let Moves { targets, homeless, stranded } =
-            moves::decide(self.partitions, self.leaving, &staying, self.members);
+            moves::decide(self.assignments, self.leaving, &staying, self.members);
         for (broker, partitions) in targets {
             let (pod, access) = (self.leaving[&broker].clone(), self.access.clone());
             removal.actions.push(Action::Reassign { pod, access, partitions });

@@ -90,6 +90,7 @@ async fn answer_one(client: &Client, keys: &Keys, kafka: &Kafka, question: &Ques
             Err(error) => Answer::Unreadable(why_unreadable(key.kind, &error).ok_or(error)?),
         },
         Question::Partitions(_)
+        | Question::Assignments(_)
         | Question::Members(_)
         | Question::Directories(_)
         | Question::DefaultQuotas(_)

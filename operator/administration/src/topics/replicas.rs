@@ -7,7 +7,7 @@ use ottla_plan::placement::Placement;
 use ottla_vocabulary::NodeId;
 use ottla_wire::ErrorCode;
 
-use crate::questions::observed_brokers;
+use crate::questions::{observed_brokers, topics_and_moves};
 
 /// The number of replicas, as Kafka's requests say it.
 pub(super) fn count(replicas: &[NodeId]) -> i16 {
@@ -22,13 +22,11 @@ pub(super) async fn change(
     admin: &mut Admin,
     wanted: &BTreeMap<&str, i16>,
 ) -> Result<BTreeMap<String, ClientError>, ClientError> {
-    // All topics count for how much each broker has.
-    let topics = admin.topics().await?;
+    // All topics count for how much each broker has. A partition that moves has the replicas of both places until then.
+    let (topics, moving) = topics_and_moves(admin).await?;
     let brokers = observed_brokers(admin).await?;
     let all = topics.iter().flat_map(|topic| &topic.partitions).flat_map(|partition| &partition.replicas);
     let mut placement = Placement::new(brokers.iter(), all);
-    // Those that move to other brokers have the replicas of both places until then.
-    let moving = admin.reassignments().await?;
     let (mut targets, mut refused) = (BTreeMap::new(), BTreeMap::new());
     for topic in &topics {
         let Some(factor) = wanted.get(topic.name.as_str()) else { continue };

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_vocabulary::NodeId;
 
 use crate::placement::Placement;
-use crate::question::{Members, ObservedPartition};
+use crate::question::{Assignments, Members, ObservedPartition};
 
 /// How many partitions move at the same time: enough to keep the brokers busy, and few enough to leave room for clients.
 const MOVING_MAX: usize = 100;
@@ -25,14 +25,14 @@ pub(super) struct Moves {
 
 /// Decides which partitions move now, and where.
 pub(super) fn decide<T>(
-    partitions: &[ObservedPartition],
+    Assignments { partitions, moving }: &Assignments,
     leaving: &BTreeMap<NodeId, T>,
     staying: &BTreeSet<NodeId>,
     members: &Members,
 ) -> Moves {
     let brokers = members.brokers.iter().filter(|broker| staying.contains(&broker.id));
     let mut placement = Placement::new(brokers, partitions.iter().flat_map(|partition| &partition.replicas));
-    let is_moving = |partition: &ObservedPartition| members.moving.contains(&partition.name);
+    let is_moving = |partition: &ObservedPartition| moving.contains(&partition.name);
     let alive: BTreeSet<NodeId> =
         members.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id).collect();
     let is_stranded = |partition: &ObservedPartition| !partition.in_sync.iter().any(|id| alive.contains(id));
@@ -54,7 +54,7 @@ pub(super) fn decide<T>(
         leaving.keys().copied().filter(|replica| !moves.homeless.contains_key(replica)).collect();
     // Those that cannot end keep no place from others.
     let stuck = partitions.iter().filter(|partition| is_moving(partition) && is_stranded(partition)).count();
-    let room = MOVING_MAX.saturating_sub(members.moving.len() - stuck);
+    let room = MOVING_MAX.saturating_sub(moving.len() - stuck);
     let movable = partitions.iter().filter(|partition| !is_moving(partition) && !is_stranded(partition));
     let held = movable.filter_map(|partition| {
         let from = partition.replicas.iter().copied().find(|replica| leaving.contains(replica))?;
@@ -107,9 +107,18 @@ mod tests {
     }
 
     fn moves(partitions: &[ObservedPartition], leaving: &[i32], members: &Members) -> Moves {
+        moves_beside(BTreeSet::new(), partitions, leaving, members)
+    }
+
+    fn moves_beside(
+        moving: BTreeSet<String>,
+        partitions: &[ObservedPartition],
+        leaving: &[i32],
+        members: &Members,
+    ) -> Moves {
         let leaving: BTreeMap<NodeId, ()> = ids(leaving).into_iter().map(|id| (id, ())).collect();
         let staying = members.brokers.iter().map(|broker| broker.id).filter(|id| !leaving.contains_key(id)).collect();
-        decide(partitions, &leaving, &staying, members)
+        decide(&Assignments { partitions: partitions.to_vec(), moving }, &leaving, &staying, members)
     }
 
     #[test]
@@ -129,10 +138,9 @@ mod tests {
         assert_eq!(moves(&partitions, &[2], &members), Moves::default());
         members.brokers[3].is_fenced = false;
         assert_eq!(moves(&partitions, &[2], &members).targets.len(), 1);
-        members.moving.insert("t-0".to_owned());
-        assert_eq!(moves(&partitions, &[2], &members), Moves::default());
-        members.moving = (0..MOVING_MAX).map(|number| format!("u-{number}")).collect();
-        assert_eq!(moves(&partitions, &[2], &members), Moves::default());
+        assert_eq!(moves_beside(["t-0".to_owned()].into(), &partitions, &[2], &members), Moves::default());
+        let others = (0..MOVING_MAX).map(|number| format!("u-{number}")).collect();
+        assert_eq!(moves_beside(others, &partitions, &[2], &members), Moves::default());
     }
 
     #[test]
@@ -140,13 +148,12 @@ mod tests {
         let mut partitions: Vec<ObservedPartition> =
             (0..MOVING_MAX).map(|number| partition(&format!("lost-{number}"), &[2])).collect();
         partitions.push(ObservedPartition { in_sync: ids(&[0]), ..partition("t-0", &[2, 0]) });
-        let mut members = brokers(&["a", "a", "a"], &[2]);
-        for _ in 0..2 {
-            let Moves { targets, homeless, stranded } = moves(&partitions, &[2], &members);
+        let members = brokers(&["a", "a", "a"], &[2]);
+        // An earlier operator may have tried to move them.
+        for moving in [BTreeSet::new(), (0..MOVING_MAX).map(|number| format!("lost-{number}")).collect()] {
+            let Moves { targets, homeless, stranded } = moves_beside(moving, &partitions, &[2], &members);
             assert_eq!(targets[&NodeId(2)], [("t-0".to_owned(), ids(&[1, 0]))].into());
             assert_eq!((homeless, &*stranded[&NodeId(2)]), (BTreeMap::new(), "lost-0"));
-            // An earlier operator has tried to move them.
-            members.moving = (0..MOVING_MAX).map(|number| format!("lost-{number}")).collect();
         }
     }
 

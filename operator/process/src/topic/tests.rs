@@ -335,3 +335,16 @@ async fn a_cluster_that_swallows_packets_holds_up_only_its_own_topics() {
         () = server.until(|state| is_ready(state, "my-topic")) => {}
     }
 }
+
+#[tokio::test]
+async fn a_partition_counts_as_moving_if_its_move_ends_or_begins_while_it_is_described() {
+    let broker = Broker::start().await;
+    broker.state().create("orders", BTreeMap::new());
+    let question = ottla_plan::Question::Assignments(Access::plaintext(&broker.address));
+    for (moving, count) in [([Some("orders"), None], 1), ([None, Some("orders")], 1), ([None, None], 0)] {
+        broker.state().moving = moving;
+        let answer = ottla_administration::answer(&question).await;
+        let Some(ottla_plan::Answer::Assignments(Ok(found))) = answer else { panic!("{answer:?}") };
+        assert_eq!((found.partitions.len(), found.moving.len()), (1, count), "{moving:?}");
+    }
+}

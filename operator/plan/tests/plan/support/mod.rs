@@ -15,7 +15,8 @@ use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, KafkaUser, Step};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_plan::plan::Scope;
 use ottla_plan::question::{
-    Answer, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, ROUNDS_MAX, Setting,
+    Answer, Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, ROUNDS_MAX,
+    Setting,
 };
 use ottla_plan::quotas::{QuotaChanges, Quotas};
 use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan, Progress, Question, Settings, World};
@@ -174,6 +175,7 @@ impl Namespace {
                 Some(why) => Err(why.clone()),
                 None => Ok(self.partitions.clone()),
             }),
+            Question::Assignments(_) => Answer::Assignments(self.silence.clone().map_or(Ok(self.assignments()), Err)),
             Question::Members(_) => Answer::Members(match &self.silence {
                 Some(why) => Err(why.clone()),
                 None => Ok(self.members()),
@@ -231,6 +233,10 @@ impl Namespace {
         file["log.dirs"].split(',').map(directory).collect()
     }
 
+    fn assignments(&self) -> Assignments {
+        Assignments { partitions: self.partitions.clone(), moving: self.moving.keys().cloned().collect() }
+    }
+
     fn members(&self) -> Members {
         let is_ready = |pod: &str| self.world.named(ObjectKind::Pod, pod).is_some_and(ottla_plan::world::is_ready);
         let broker = |(id, pod): (&NodeId, &String)| ObservedBroker { id: *id, rack: None, is_fenced: !is_ready(pod) };
@@ -238,7 +244,6 @@ impl Namespace {
             brokers: self.brokers.iter().map(broker).collect(),
             voters: self.voters.keys().map(|id| (*id, self.voter(*id))).collect(),
             active: self.voters.keys().next().copied(),
-            moving: self.moving.keys().cloned().collect(),
         }
     }
 

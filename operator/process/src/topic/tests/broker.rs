@@ -10,21 +10,24 @@ use ottla_wire::delete_topics_response::DeletableTopicResult;
 use ottla_wire::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
 use ottla_wire::frame::response_frame;
 use ottla_wire::incremental_alter_configs_response::AlterConfigsResourceResponse;
+use ottla_wire::list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment};
 use ottla_wire::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
 use ottla_wire::{
     ApiKey, CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
     DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse, Message, MetadataRequest, MetadataResponse, Reader, RequestHeader,
+    IncrementalAlterConfigsResponse, ListPartitionReassignmentsResponse, Message, MetadataRequest, MetadataResponse,
+    Reader, RequestHeader,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-const KEYS: [ApiKey; 5] = [
+const KEYS: [ApiKey; 6] = [
     ApiKey::Metadata,
     ApiKey::DescribeConfigs,
     ApiKey::IncrementalAlterConfigs,
     ApiKey::CreateTopics,
     ApiKey::DeleteTopics,
+    ApiKey::ListPartitionReassignments,
 ];
 
 /// The broker.
@@ -44,6 +47,8 @@ pub(super) struct State {
     pub(super) requests: Vec<ApiKey>,
     /// Whether it accepts changes of configurations and keeps what it has.
     pub(super) is_stubborn: bool,
+    /// The topic whose partition is moving, until the next answer to Metadata and after it.
+    pub(super) moving: [Option<&'static str>; 2],
     created: u8,
 }
 
@@ -107,12 +112,12 @@ impl State {
                     ApiVersionsResponse { api_keys: KEYS.into_iter().map(api).collect(), ..Default::default() };
                 response_frame(&response, version, correlation)
             }
-            ApiKey::Metadata => {
-                let request = MetadataRequest::read(&mut reader, version).unwrap();
-                let names = request.topics.iter().flatten().map(|topic| topic.name.unwrap().into_owned());
-                let topics = names.map(|name| self.describe(name)).collect();
-                response_frame(&MetadataResponse { topics, ..Default::default() }, version, correlation)
-            }
+            ApiKey::Metadata => response_frame(
+                &self.metadata(&MetadataRequest::read(&mut reader, version).unwrap()),
+                version,
+                correlation,
+            ),
+            ApiKey::ListPartitionReassignments => response_frame(&self.reassignments(), version, correlation),
             ApiKey::DescribeConfigs => {
                 let request = DescribeConfigsRequest::read(&mut reader, version).unwrap();
                 let names = request.resources.iter().map(|resource| resource.resource_name.into_owned());
@@ -167,6 +172,23 @@ impl State {
             other => panic!("{other:?} is not asked of brokers here"),
         };
         framed.unwrap().into_bytes()
+    }
+
+    fn metadata(&mut self, request: &MetadataRequest<'_>) -> MetadataResponse<'static> {
+        self.moving[0] = self.moving[1];
+        let names: Vec<String> = match &request.topics {
+            Some(topics) => topics.iter().map(|topic| topic.name.unwrap().into_owned()).collect(),
+            None => self.topics.keys().cloned().collect(),
+        };
+        MetadataResponse { topics: names.into_iter().map(|name| self.describe(name)).collect(), ..Default::default() }
+    }
+
+    fn reassignments(&self) -> ListPartitionReassignmentsResponse<'static> {
+        let topics = self.moving[0].into_iter().map(|name| OngoingTopicReassignment {
+            name: name.into(),
+            partitions: vec![OngoingPartitionReassignment::default()].into(),
+        });
+        ListPartitionReassignmentsResponse { topics: topics.collect(), ..Default::default() }
     }
 
     fn describe(&self, name: String) -> MetadataResponseTopic<'static> {
