@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::members::PartitionName;
 use ottla_client::admin::quotas::{QuotaChanges, user_entity};
-use ottla_client::{ClientError, ConfigChange, Effect};
+use ottla_client::{ClientError, ConfigChange, Effect, NewTopic};
 use ottla_plan::plan::Scope;
 use ottla_plan::{Access, Action};
 use ottla_vocabulary::{NodeId, Uuid};
 use ottla_wire::ErrorCode;
 
-use crate::connection::connect_for_plan;
+use crate::connection::{connect, connect_for_plan};
 
 /// Carries out an action that is for brokers. Returns `None` for any other action. When brokers refuse several partitions, the error is
 /// that of the first.
@@ -20,6 +20,11 @@ pub async fn carry_out(action: &Action) -> Option<Result<(), ClientError>> {
         Action::SetDefaultQuotas { access, quotas, .. } => set_default_quotas(access, quotas).await,
         Action::Reassign { access, partitions, .. } | Action::Replicate { access, partitions, .. } => {
             reassign(access, partitions).await
+        }
+        Action::CreateTopic { access, name, partitions, replicas, config, .. } => {
+            let (partitions, replication_factor) = (i32::try_from(*partitions).ok(), i16::try_from(*replicas).ok());
+            let topic = NewTopic { name: (*name).to_owned(), partitions, replication_factor, config: config.clone() };
+            create_topic(access, &topic).await
         }
         Action::Relocate { access, partitions, .. } => relocate(access, partitions).await,
         Action::RemoveVoter { access, node, directory, .. } => remove_voter(access, *node, *directory).await,
@@ -53,6 +58,14 @@ async fn set_default_quotas(access: &Access, quotas: &QuotaChanges) -> Result<()
     let changes = BTreeMap::from([(user_entity(None), quotas.clone())]);
     let refused = connect_for_plan(access).await?.alter_quotas(&changes, Effect::Apply).await?;
     refused.into_values().next().map_or(Ok(()), Err)
+}
+
+/// Creates a topic unless it exists. Brokers answer once its partitions have leaders, which takes longer than other actions.
+async fn create_topic(access: &Access, topic: &NewTopic) -> Result<(), ClientError> {
+    match connect(access).await?.create_topic(topic).await {
+        Err(error) if is_refused_as(&error, ErrorCode::TopicAlreadyExists) => Ok(()),
+        done => done,
+    }
 }
 
 /// Has partitions copied to other brokers, and deleted where they are no longer wanted. Those that were deleted meanwhile are left out.

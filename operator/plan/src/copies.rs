@@ -1,14 +1,18 @@
-//! Raises the replication factors of `__consumer_offsets` and `__transaction_state` after a cluster has grown. Brokers create these topics
-//! with as many replicas as there are brokers at that time, and no resource describes them. Without this, all groups and transactions of a
-//! cluster that began with one broker would still depend on that one.
+//! Fits `__consumer_offsets` and `__transaction_state` to a cluster whose size has changed. Brokers create these topics for the size at
+//! which they were started, and no resource describes them.
 //!
-//! The configurations of the pools record how many copies there are, so brokers are asked only after a cluster has grown.
+//! After growth the topics get more replicas; otherwise all groups and transactions of a cluster that began with one broker would still
+//! depend on that one. A topic that does not exist yet is created here. A running broker would give it too few replicas, or after a
+//! scale-down ask for more than there are brokers, and a restart to tell it the new size would empty ephemeral storage.
+//!
+//! The configurations of the pools record the number of replicas that was last checked, so brokers are asked only after a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_config::catalogue;
 use ottla_vocabulary::{NodeId, Timestamp};
 
-use crate::access;
+use crate::access::{self, Access};
 use crate::model::{Cluster, Pool};
 use crate::names;
 use crate::object::ObjectKind;
@@ -18,12 +22,18 @@ use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
 use crate::removal::INTERVAL_MS;
 use crate::world::{self, World};
 
-/// A topic of coordinators.
+/// A topic of coordinators, as brokers create it (`auto_create` in their crate `api`).
 struct Internal {
     name: &'static str,
     /// The key with the number of its replicas.
     factor: &'static str,
-    /// The annotations that record that number; the first one that is present counts.
+    /// The key with the number of its partitions.
+    partitions: &'static str,
+    /// Its settings that are the same in every cluster.
+    fixed: &'static [(&'static str, &'static str)],
+    /// Its other settings, each with the key of brokers that has the value.
+    configured: &'static [(&'static str, &'static str)],
+    /// The annotations that record the number of replicas; the first one that is present counts.
     records: &'static [&'static str],
 }
 
@@ -31,11 +41,24 @@ const TOPICS: [Internal; 2] = [
     Internal {
         name: "__consumer_offsets",
         factor: "offsets.topic.replication.factor",
+        partitions: "offsets.topic.num.partitions",
+        fixed: &[("cleanup.policy", "compact"), ("compression.type", "producer")],
+        configured: &[("segment.bytes", "offsets.topic.segment.bytes")],
         records: &[names::OFFSETS_COPIES],
     },
     Internal {
         name: "__transaction_state",
         factor: "transaction.state.log.replication.factor",
+        partitions: "transaction.state.log.num.partitions",
+        fixed: &[
+            ("cleanup.policy", "compact"),
+            ("compression.type", "uncompressed"),
+            ("unclean.leader.election.enable", "false"),
+        ],
+        configured: &[
+            ("segment.bytes", "transaction.state.log.segment.bytes"),
+            ("min.insync.replicas", "transaction.state.log.min.isr"),
+        ],
         records: &[names::TRANSACTIONS_COPIES, names::OFFSETS_COPIES],
     },
 ];
@@ -43,9 +66,9 @@ const TOPICS: [Internal; 2] = [
 /// How many copies there are, and what is done for more.
 #[derive(Debug, Default)]
 pub(crate) struct Copies {
-    /// The number of replicas that every partition is known to have.
+    /// The number of replicas that every partition is known to have; 0 until the topic was checked after a scale-down.
     pub(crate) count: usize,
-    /// The partitions that get more.
+    /// The next step for the topic.
     pub(crate) action: Option<Action>,
     /// When to look again.
     pub(crate) again_at: Option<Timestamp>,
@@ -78,21 +101,39 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     };
     let Assignments { partitions, moving } = assignments;
     let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
-    if own.is_empty() {
-        // A broker that was started before the cluster grew may still make it with few.
-        return known;
-    }
-    if own.iter().all(|partition| wanted <= partition.replicas.len() && !moving.contains(&partition.name)) {
-        return Copies { count: wanted, ..known };
-    }
     let staying: BTreeSet<NodeId> = nodes.clone().map(|node| node.id).collect();
-    let partitions = spread(&own, assignments, members, &staying, wanted);
-    let pod = nodes.map(|node| node.pod.clone()).next().filter(|_| !partitions.is_empty());
-    Copies { action: pod.map(|pod| Action::Replicate { pod, access, partitions }), again_at, ..known }
+    let Some(pod) = nodes.map(|node| node.pod.clone()).next() else { return known };
+    let has_arrived =
+        |partition: &&ObservedPartition| wanted <= partition.replicas.len() && !moving.contains(&partition.name);
+    let action = if own.is_empty() {
+        // The controller would also put replicas on the brokers of a deleted pool.
+        let up = members.brokers.iter().filter(|broker| !broker.is_fenced).count();
+        (cluster.departing.is_empty() && wanted <= up).then(|| create(topic, cluster, wanted, pod, access)).flatten()
+    } else if own.iter().all(has_arrived) {
+        return Copies { count: wanted, ..known };
+    } else {
+        let partitions = spread(&own, assignments, members, &staying, wanted);
+        (!partitions.is_empty()).then_some(Action::Replicate { pod, access, partitions })
+    };
+    Copies { action, again_at, ..known }
 }
 
-/// Returns the lowest number that the pools record. In a cluster that is only being founded, a new pool needs no record: the topic
-/// will be made with `wanted` replicas.
+/// Creates the topic as a broker would that was started now.
+fn create(topic: &Internal, cluster: &Cluster, replicas: usize, pod: String, access: Access) -> Option<Action> {
+    let configured = topic.configured.iter().filter_map(|(name, key)| Some((*name, setting(cluster, key)?)));
+    let config = topic.fixed.iter().copied().chain(configured);
+    let config = config.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let partitions = setting(cluster, topic.partitions)?.parse().ok()?;
+    Some(Action::CreateTopic { pod, access, name: topic.name, partitions, replicas, config })
+}
+
+/// Returns the value that brokers have for a key after their next start.
+fn setting<'a>(cluster: &'a Cluster, key: &str) -> Option<&'a str> {
+    cluster.config.get(key).map(|value| value.trim()).or_else(|| catalogue::broker_key(key)?.default.text())
+}
+
+/// Returns the lowest number that the pools record, or 0 if the cluster has shrunk since. In a cluster that is only being founded, a new pool
+/// needs no record: the topic will be made with `wanted` replicas.
 fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) -> usize {
     let record = |pool: &&Pool| {
         let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
@@ -105,7 +146,7 @@ fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize,
             }
         }
     };
-    pools.iter().map(record).min().unwrap_or(0).clamp(1, wanted.max(1))
+    pools.iter().map(record).map(|count| if count <= wanted { count } else { 0 }).min().unwrap_or(0)
 }
 
 /// Chooses brokers for the missing replicas, and spreads the preferred leaders: so far all may be on the first broker.

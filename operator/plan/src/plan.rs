@@ -123,6 +123,21 @@ pub enum Action {
         /// The new replicas by partition, such as `orders-3`.
         partitions: BTreeMap<String, Vec<NodeId>>,
     },
+    /// Create a topic of coordinators, unless a broker has done so in the meantime.
+    CreateTopic {
+        /// The pod of a broker.
+        pod: String,
+        /// Where the brokers are reached.
+        access: Access,
+        /// The topic.
+        name: &'static str,
+        /// The number of its partitions.
+        partitions: usize,
+        /// The number of their replicas.
+        replicas: usize,
+        /// Its own settings.
+        config: BTreeMap<String, String>,
+    },
     /// Have partitions copied to more brokers.
     Replicate {
         /// The pod of a broker.
@@ -262,6 +277,7 @@ impl Action {
             | Action::SetDefaultQuotas { pod, .. }
             | Action::Relabel { pod, .. }
             | Action::Reassign { pod, .. }
+            | Action::CreateTopic { pod, .. }
             | Action::Replicate { pod, .. }
             | Action::Relocate { pod, .. }
             | Action::RemoveVoter { pod, .. } => ObjectKind::Pod.named(pod),
@@ -347,6 +363,9 @@ impl fmt::Display for Action {
             }
             Action::Reassign { pod, partitions, .. } => {
                 write!(f, "move     Pod {pod}: {} partitions to other brokers", partitions.len())
+            }
+            Action::CreateTopic { name, replicas, .. } => {
+                write!(f, "create   topic {name} with replication factor {replicas}")
             }
             Action::Replicate { partitions, .. } => {
                 write!(f, "copy     {} partitions of an internal topic to more brokers", partitions.len())

@@ -105,6 +105,7 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
             let note = format!("{pod} is leaving: {} partitions move to other brokers", partitions.len());
             tell(context, kafka, EventType::Normal, "PartitionsMoved", "ScaleDown", note, None).await;
         }
+        Action::CreateTopic { name, .. } => asked.attempt(|| format!("create the topic {name}"))?,
         Action::Replicate { partitions, .. } => {
             asked.attempt(|| "copy an internal topic to more brokers".to_owned())?;
             let note = format!(

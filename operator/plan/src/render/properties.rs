@@ -46,7 +46,7 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     // It never changes, and a node that started without it is too old to know it.
     entries.remove(UNBOUND_NODES);
     entries.remove(RESERVED_PRINCIPALS);
-    // They change with the number of brokers, and matter to topics that are made later. A restart would cost more than it brings.
+    // They change with the number of brokers, and matter to topics that are made later. `copies` sees to those without a restart.
     cluster.derived.iter().for_each(|key| drop(entries.remove(key)));
     let users = cluster.config.keys().cloned().chain(cluster.listener_settings().into_keys());
     users.filter(|key| reconfigure::is_without_restart(key)).for_each(|key| drop(entries.remove(&key)));

@@ -1,8 +1,8 @@
 //! Clusters that get further nodes: which node they join, and what must not be lost on the way.
 
-use ottla_crds::KafkaNodePool;
+use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Action, Object, ObjectKind};
+use ottla_plan::{Action, Object, ObjectKind, plan_kafka};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -136,14 +136,41 @@ fn the_offsets_of_groups_are_not_copied_to_brokers_that_are_leaving() {
     assert_eq!((state(&kafka.status).as_str(), namespace.partitions[0].replicas.len()), ("Ready", 3));
 }
 
+/// Scales a cluster without pools, and returns all actions on the way.
+fn scale(namespace: &mut Namespace, kafka: &mut Kafka, replicas: usize) -> Vec<Action> {
+    *kafka = with(kafka, "/kafka/replicas", json!(replicas));
+    namespace.converge(kafka, &mut []).into_iter().flat_map(|plan| plan.actions).collect()
+}
+
 #[test]
-fn the_state_of_transactions_is_copied_even_if_its_topic_appears_after_the_cluster_has_grown() {
-    let (mut namespace, kafka) = built(&smallest());
-    let mut kafka = with(&kafka, "/kafka/replicas", json!(3));
-    for (index, topic) in ["__consumer_offsets", "__transaction_state"].into_iter().enumerate() {
-        let (name, replicas) = (format!("{topic}-0"), vec![NodeId(0)]);
-        namespace.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min: 1 });
-        namespace.converge(&mut kafka, &mut []);
-        assert_eq!(namespace.partitions[index].replicas.len(), 3, "{topic}");
-    }
+fn internal_topics_that_are_missing_after_a_scale_down_are_created_without_a_restart() {
+    let kafka = with(&smallest(), "/kafka/config", json!({"transaction.state.log.num.partitions": 7}));
+    let (mut namespace, mut kafka) = built(&with(&kafka, "/kafka/replicas", json!(3)));
+    let actions = scale(&mut namespace, &mut kafka, 1);
+    assert!(!actions.iter().any(|action| matches!(action, Action::RestartPod { .. })));
+    let created = actions.iter().filter_map(|action| match action {
+        Action::CreateTopic { name, partitions, replicas, config, .. } => {
+            Some(json!([name, partitions, replicas, config]))
+        }
+        _ => None,
+    });
+    let offsets = json!({"cleanup.policy": "compact", "compression.type": "producer", "segment.bytes": "104857600"});
+    let transactions = json!({
+        "cleanup.policy": "compact",
+        "compression.type": "uncompressed",
+        "min.insync.replicas": "1",
+        "segment.bytes": "104857600",
+        "unclean.leader.election.enable": "false",
+    });
+    let expected = [json!(["__consumer_offsets", 50, 1, offsets]), json!(["__transaction_state", 7, 1, transactions])];
+    assert_eq!(created.collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn a_cluster_that_has_grown_without_transactions_stops_asking_for_their_topic() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    scale(&mut namespace, &mut kafka, 3);
+    let plan = plan_kafka(&kafka, &[], &namespace.world, &namespace.settings, namespace.now());
+    assert_eq!(plan.questions, []);
+    assert_eq!(namespace.partitions.iter().map(|partition| partition.replicas.len()).collect::<Vec<_>>(), [3, 3]);
 }

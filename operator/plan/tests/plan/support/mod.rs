@@ -324,6 +324,7 @@ impl Namespace {
                 }
             }
             Action::SetDefaultQuotas { quotas, .. } => change_quotas(&mut self.default_quotas, quotas),
+            Action::CreateTopic { name, replicas, config, .. } => self.create_topic(name, *replicas, config),
             Action::Reassign { partitions, .. } | Action::Replicate { partitions, .. } => {
                 for partition in &mut self.partitions {
                     if let Some(replicas) = partitions.get(&partition.name) {
@@ -360,6 +361,15 @@ impl Namespace {
                 self.free_claims(pod);
             }
         }
+    }
+
+    /// Creates a topic of one partition on the last brokers, which are the first to leave.
+    fn create_topic(&mut self, name: &str, count: usize, config: &BTreeMap<String, String>) {
+        let replicas: Vec<NodeId> = self.brokers.keys().rev().take(count).copied().collect();
+        assert_eq!(replicas.len(), count, "too few brokers for {name}");
+        let in_sync_min = config.get("min.insync.replicas").map_or(1, |text| text.parse().expect("a number"));
+        let name = format!("{name}-0");
+        self.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min });
     }
 
     /// The pod that uses a claim.
