@@ -44,13 +44,14 @@ async fn configure(
     scope: Scope,
     settings: &BTreeMap<String, Option<String>>,
 ) -> Result<(), ClientError> {
-    let broker = match scope {
-        Scope::Cluster => None,
-        Scope::Broker(broker) => Some(broker),
-    };
     let change = |value: &Option<String>| value.clone().map_or(ConfigChange::Delete, ConfigChange::Set);
     let changes = settings.iter().map(|(key, value)| (key.clone(), change(value))).collect();
-    connect_for_plan(access).await?.alter_broker_config(broker, &changes).await
+    let mut admin = connect_for_plan(access).await?;
+    match scope {
+        Scope::Cluster => admin.alter_broker_config(None, &changes).await,
+        Scope::Broker(broker) => admin.alter_broker_config(Some(broker), &changes).await,
+        Scope::Topic(name) => admin.alter_topic_config(name, &changes).await,
+    }
 }
 
 /// Changes the quotas of users that have none of their own.

@@ -5,6 +5,8 @@
 //! depend on that one. A topic that does not exist yet is created here. A running broker would give it too few replicas, or after a
 //! scale-down ask for more than there are brokers, and a restart to tell it the new size would empty ephemeral storage.
 //!
+//! The minimum of replicas in sync follows once the replicas are in place.
+//!
 //! The configurations of the pools record the number of replicas that was last checked, so brokers are asked only after a change.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,10 +19,13 @@ use crate::model::{Cluster, Pool};
 use crate::names;
 use crate::object::ObjectKind;
 use crate::placement::Placement;
-use crate::plan::Action;
+use crate::plan::{Action, Scope};
 use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
 use crate::removal::INTERVAL_MS;
 use crate::world::{self, World};
+
+/// The setting of a topic that says how many replicas must have a record before it is acknowledged.
+const IN_SYNC_MIN: &str = "min.insync.replicas";
 
 /// A topic of coordinators, as brokers create it (`auto_create` in their crate `api`).
 struct Internal {
@@ -57,7 +62,7 @@ const TOPICS: [Internal; 2] = [
         ],
         configured: &[
             ("segment.bytes", "transaction.state.log.segment.bytes"),
-            ("min.insync.replicas", "transaction.state.log.min.isr"),
+            (IN_SYNC_MIN, "transaction.state.log.min.isr"),
         ],
         records: &[names::TRANSACTIONS_COPIES, names::OFFSETS_COPIES],
     },
@@ -110,7 +115,9 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
         let up = members.brokers.iter().filter(|broker| !broker.is_fenced).count();
         (cluster.departing.is_empty() && wanted <= up).then(|| create(topic, cluster, wanted, pod, access)).flatten()
     } else if own.iter().all(has_arrived) {
-        return Copies { count: wanted, ..known };
+        let Some(minimum) = new_minimum(topic, cluster, own[0]) else { return Copies { count: wanted, ..known } };
+        let settings = [(IN_SYNC_MIN.to_owned(), Some(minimum.to_string()))].into();
+        Some(Action::Configure { pod, access, scope: Scope::Topic(topic.name), settings })
     } else {
         let partitions = spread(&own, assignments, members, &staying, wanted);
         (!partitions.is_empty()).then_some(Action::Replicate { pod, access, partitions })
@@ -125,6 +132,14 @@ fn create(topic: &Internal, cluster: &Cluster, replicas: usize, pod: String, acc
     let config = config.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let partitions = setting(cluster, topic.partitions)?.parse().ok()?;
     Some(Action::CreateTopic { pod, access, name: topic.name, partitions, replicas, config })
+}
+
+/// Returns the minimum of replicas in sync that a topic needs, if it has another. A higher one was set on purpose, and stays as long as
+/// it leaves a replica to spare.
+fn new_minimum(topic: &Internal, cluster: &Cluster, partition: &ObservedPartition) -> Option<usize> {
+    let (_, key) = topic.configured.iter().find(|(name, _)| *name == IN_SYNC_MIN)?;
+    let (wanted, present) = (setting(cluster, key)?.parse().ok()?, partition.in_sync_min);
+    (present < wanted || (wanted < present && partition.replicas.len() <= present)).then_some(wanted)
 }
 
 /// Returns the value that brokers have for a key after their next start.

@@ -196,6 +196,8 @@ pub enum Scope {
     Cluster,
     /// For one broker.
     Broker(NodeId),
+    /// For a topic of coordinators.
+    Topic(&'static str),
 }
 
 /// Something that has to happen before the plan can go on.
@@ -356,6 +358,9 @@ impl fmt::Display for Action {
                 let own = names::GIVEN;
                 let keys = labels.iter().chain(annotations).filter(|(key, _)| *key != own);
                 write!(f, "label    Pod {pod}: {}", listed(keys))
+            }
+            Action::Configure { scope: Scope::Topic(name), settings, .. } => {
+                write!(f, "set      topic {name}: {}", listed(settings.iter()))
             }
             Action::Configure { pod, settings, .. } => write!(f, "set      Pod {pod}: {}", listed(settings.iter())),
             Action::SetDefaultQuotas { quotas, .. } => {

@@ -87,7 +87,8 @@ const COPIES: &[&str] = &[
 ];
 
 /// What holds when the user says nothing, on top of Kafka's own defaults. Kafka's three copies of its own topics are
-/// lowered to what the cluster has, or no group of a smaller cluster could ever commit.
+/// lowered to what the cluster has, or no group of a smaller cluster could ever commit. A factor comes before the minimum that is
+/// derived from it.
 const DEFAULTS: &[(&str, usize)] = &[
     ("offsets.topic.replication.factor", 3),
     ("transaction.state.log.replication.factor", 3),
@@ -125,7 +126,11 @@ pub(super) fn read(
     }
     warn_of_few_copies(place, &config, broker_count, findings);
     for (key, most) in DEFAULTS {
-        config.entry((*key).to_owned()).or_insert_with(|| broker_count.clamp(1, *most).to_string());
+        // A minimum of replicas in sync leaves one of them free to restart.
+        let factor = key.strip_suffix("min.isr").and_then(|topic| config.get(&format!("{topic}replication.factor")));
+        let factor = factor.and_then(|factor| factor.trim().parse::<usize>().ok());
+        let count = factor.map_or(broker_count, |factor| factor.saturating_sub(1));
+        config.entry((*key).to_owned()).or_insert_with(|| count.clamp(1, *most).to_string());
     }
     // Kafka's own default, written down as Strimzi writes it down.
     config.entry("min.insync.replicas".to_owned()).or_insert_with(|| "1".to_owned());

@@ -174,3 +174,15 @@ fn a_cluster_that_has_grown_without_transactions_stops_asking_for_their_topic() 
     assert_eq!(plan.questions, []);
     assert_eq!(namespace.partitions.iter().map(|partition| partition.replicas.len()).collect::<Vec<_>>(), [3, 3]);
 }
+
+#[test]
+fn the_state_of_transactions_needs_two_replicas_in_sync_whenever_it_can_spare_one() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    let (name, replicas) = ("__transaction_state-0".to_owned(), vec![NodeId(0)]);
+    namespace.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min: 1 });
+    for (brokers, minimum) in [(3, 2), (2, 1), (3, 2), (1, 1), (2, 1)] {
+        scale(&mut namespace, &mut kafka, brokers);
+        let partition = &namespace.partitions[0];
+        assert_eq!((partition.replicas.len(), partition.in_sync_min), (brokers, minimum));
+    }
+}

@@ -315,6 +315,7 @@ impl Namespace {
                 let scope = match scope {
                     Scope::Cluster => None,
                     Scope::Broker(broker) => Some(*broker),
+                    Scope::Topic(name) => return self.set_minimum(name, settings["min.insync.replicas"].as_deref()),
                 };
                 for (key, value) in settings {
                     match value {
@@ -370,6 +371,14 @@ impl Namespace {
         let in_sync_min = config.get("min.insync.replicas").map_or(1, |text| text.parse().expect("a number"));
         let name = format!("{name}-0");
         self.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min });
+    }
+
+    /// Sets `min.insync.replicas` of a topic.
+    fn set_minimum(&mut self, topic: &str, value: Option<&str>) {
+        for partition in self.partitions.iter_mut().filter(|partition| partition.name.starts_with(topic)) {
+            partition.in_sync_min = value.and_then(|text| text.parse().ok()).expect("a number");
+            assert!(partition.in_sync_min <= partition.in_sync.len(), "{topic} takes no more records");
+        }
     }
 
     /// The pod that uses a claim.
