@@ -143,6 +143,7 @@ impl SigningKey for Unsigned<'_> {
     }
 }
 
+#[expect(clippy::needless_pass_by_value, reason = "map_err passes the error by value")]
 fn unissued(cause: rcgen::Error) -> CryptoError {
     CryptoError { attempt: "issue a certificate", cause: cause.to_string() }
 }

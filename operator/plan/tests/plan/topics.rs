@@ -108,7 +108,7 @@ fn a_topic_is_created_becomes_ready_and_is_under_control() {
 #[test]
 fn an_internal_topic_only_gains_settings() {
     let name = "__transaction_state";
-    let present = Brokers::with(name, 50, 3, &[("cleanup.policy", "compact"), ("min.insync.replicas", "2")]);
+    let mut present = Brokers::with(name, 50, 3, &[("cleanup.policy", "compact"), ("min.insync.replicas", "2")]);
     for (mut brokers, spec, words) in [
         (Brokers::default(), json!({}), "does not exist yet"),
         (present.clone(), json!({"replicas": 1}), "spec.replicas cannot be changed"),
@@ -121,7 +121,7 @@ fn an_internal_topic_only_gains_settings() {
         assert!(messages(&topic.status)[0].contains(words), "{:#}", topic.status);
     }
     let mut topic = resource(name, json!({"partitions": 50, "replicas": 3, "config": {"segment.bytes": 2_000_000}}));
-    let (said, _) = run(&mut topic, &[], &mut present.clone());
+    let (said, _) = run(&mut topic, &[], &mut present);
     assert_eq!(said, ["Configure { set: {\"segment.bytes\": \"2000000\"}, remove: {} }"]);
     assert_eq!(condition(&topic), "Ready True");
 }
