@@ -15,16 +15,15 @@ use crate::directories::{partition, started_apart, write};
 /// Any change to a node shifts what a seed does, so the seeds after the named one may find its bug instead.
 const FOUND_WITHIN: u64 = 50;
 
-/// The seed that finds a bug. Two of them take coincidences that no seed has met so far: the tests below bring those about.
+/// The seed that finds a bug. Three of them take coincidences that seeds hardly ever meet: the tests below bring those about.
 fn seed(mutant: Mutant) -> Option<u64> {
     match mutant {
-        Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored => None,
+        Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored | Mutant::StaleEndsTold => None,
         Mutant::UncleanStopsForgiven | Mutant::MetadataUnsynced => Some(9),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),
         Mutant::LastEpochsIgnored => Some(4),
         Mutant::StaleCommitsAccepted | Mutant::RevocationsNotAwaited => Some(17),
-        Mutant::StaleEndsTold => Some(43),
         Mutant::MarkersDropped => Some(15),
         Mutant::FencedEpochsAccepted | Mutant::LateEndsAccepted => Some(51),
     }
@@ -100,6 +99,34 @@ fn restart_while_joining(seed: u64, mutant: Option<Mutant>) -> Kept<bool> {
     cluster.start(follower);
     cluster.pass(20_000)?;
     Ok(true)
+}
+
+/// All brokers are killed before they have checkpointed their high watermark. They return cut off from each other, so the leader cannot
+/// learn what was committed.
+fn ask_for_the_end_after_a_restart(seed: u64, mutant: Option<Mutant>) -> Kept<bool> {
+    let (mut cluster, mut ledger) = started_apart(seed);
+    if let Some(mutant) = mutant {
+        cluster.plant(mutant);
+    }
+    write(&mut cluster, &mut ledger, 3);
+    assert!(ledger.consume(&mut cluster, 3, 0, 0)?.is_some());
+    (3..6).for_each(|broker| cluster.end(broker, Death::Kill));
+    for broker in 3..6 {
+        (3..6).filter(|other| *other != broker).for_each(|other| cluster.cut(broker, other, true));
+        cluster.start(broker);
+    }
+    for _ in 0..40 {
+        cluster.pass(500)?;
+        ledger.list_end(&mut cluster, 3, 0)?;
+    }
+    Ok(true)
+}
+
+#[test]
+fn a_restarted_leader_that_tells_a_stale_end_is_found() {
+    let is_found = |seed: &u64| ask_for_the_end_after_a_restart(*seed, Some(Mutant::StaleEndsTold)).is_err();
+    let seed = (0..20).find(is_found).unwrap();
+    assert!(ask_for_the_end_after_a_restart(seed, None).unwrap());
 }
 
 #[test]
