@@ -87,7 +87,8 @@ async fn the_number_of_requests_follows_what_changed_and_not_what_exists() {
     operate(&server, &broker, server.until(all_ready)).await;
     assert_eq!(broker.state().rules.len(), USERS);
     let asked = std::mem::take(&mut broker.state().requests);
-    assert!(asked.len() <= 3 + USERS / 200, "{asked:?} for {USERS} new users");
+    // One request opens the connection, and three read rules, passwords and quotas.
+    assert!(asked.len() <= 4 + USERS / 200, "{asked:?} for {USERS} new users");
     let requests = std::mem::take(&mut server.state().requests);
     let (secrets, statuses) = (requests["PATCH secrets"], requests["PATCH kafkausers/status"]);
     assert_eq!((secrets, statuses), (USERS, USERS), "{requests:?}");
