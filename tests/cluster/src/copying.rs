@@ -2,7 +2,7 @@
 //! output, which fails at the first record that is lost, repeated, out of order or aborted.
 
 use std::path::PathBuf;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use ottla_harness::process::Process;
@@ -22,6 +22,9 @@ pub const PARTITIONS: usize = 4;
 /// The most records in one transaction.
 const TRANSACTION_RECORDS: usize = 750;
 
+/// A job that commits nothing for this many session timeouts is stuck.
+const STUCK_SESSIONS: u32 = 4;
+
 /// One copy, from `<name>-in` to `<name>-out`.
 #[derive(Debug)]
 pub struct Job {
@@ -31,8 +34,10 @@ pub struct Job {
     folder: PathBuf,
     /// The members of the job's group. The index is part of each one's transactional id.
     processes: Vec<Process>,
-    /// How often a process has ended by itself.
+    /// How often a process has ended by itself, or was found stuck.
     pub crashes: usize,
+    /// Since when the processes have owed progress. Absent until they have committed something: a start may take long.
+    busy_since: Option<Instant>,
     inputs: Vec<Leader>,
     producer_id: i64,
     /// The number of records in each partition of the input.
@@ -63,6 +68,7 @@ impl Job {
             folder: cluster.folder().to_owned(),
             processes: Vec::new(),
             crashes: 0,
+            busy_since: None,
             inputs,
             producer_id,
             fed: 0,
@@ -99,6 +105,7 @@ impl Job {
             })?;
         }
         self.fed += count;
+        self.busy_since = self.busy_since.map(|_| Instant::now());
         Ok(())
     }
 
@@ -109,29 +116,44 @@ impl Job {
     pub fn restart(&mut self, index: usize) -> Result<()> {
         self.processes[index].kill()?;
         self.processes[index] = self.spawn(index)?;
+        self.busy_since = None;
         Ok(())
     }
 
-    /// Restarts processes that have ended, and reads the output that is new. Returns the number of committed records.
+    /// Reads the output that is new, and restarts processes that have ended or are stuck. Returns the number of committed records.
     ///
     /// # Errors
     /// When the output differs from the input.
     pub fn watch(&mut self) -> Result<usize> {
-        for index in 0..self.processes.len() {
-            if let Some(status) = self.processes[index].ended()? {
-                ensure!(self.copier.resumes(), "{:?} ended with {status}", self.copier);
-                self.crashes += 1;
-                self.processes[index] = self.spawn(index)?;
-            }
-        }
-        let [_, output] = topics(self.copier);
+        let (before, [_, output]) = (self.committed(), topics(self.copier));
         for (partition, (leader, position)) in self.outputs.iter_mut().enumerate() {
             // A leader that is away is asked again next time.
             if let Ok(fetched) = leader.ask(|peer| questions::fetch_stable(peer, &output, partition, position.offset)) {
                 position.read(&fetched).with_context(|| format!("read {output}-{partition}"))?;
             }
         }
-        Ok(self.outputs.iter().map(|(_, position)| position.committed).sum())
+        if before < self.committed() {
+            self.busy_since = Some(Instant::now());
+        }
+        let is_stuck = self.is_stuck();
+        for index in 0..self.processes.len() {
+            if is_stuck || self.processes[index].ended()?.is_some() {
+                ensure!(self.copier.resumes(), "{:?} has ended", self.copier);
+                self.crashes += 1;
+                self.restart(index)?;
+            }
+        }
+        Ok(self.committed())
+    }
+
+    /// Works like a liveness probe. librdkafka and kafka-python can wait for a coordinator that was killed until it returns.
+    fn is_stuck(&self) -> bool {
+        let is_silent = self.busy_since.is_some_and(|since| STUCK_SESSIONS * self.session < since.elapsed());
+        is_silent && self.copier.resumes() && self.committed() < self.total()
+    }
+
+    fn committed(&self) -> usize {
+        self.outputs.iter().map(|(_, position)| position.committed).sum()
     }
 
     /// Returns the number of records in the input.
