@@ -100,7 +100,22 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("plan", &["crds", "config", "vocabulary", "authorization", "pki"]),
     ("administration", &["plan", "crds", "client", "vocabulary", "authorization", "wire"]),
     ("local", &["administration", "plan", "crds", "client", "vocabulary", "pki"]),
-    ("cli", &["local", "plan", "crds", "client", "config", "vocabulary", "server", "wire", "records", "commit-log", "metadata"]),
+    (
+        "cli",
+        &[
+            "local",
+            "plan",
+            "crds",
+            "client",
+            "config",
+            "vocabulary",
+            "server",
+            "wire",
+            "records",
+            "commit-log",
+            "metadata",
+        ],
+    ),
     ("operator", &["administration", "plan", "crds", "client", "vocabulary", "config", "pki"]),
 ];
 
