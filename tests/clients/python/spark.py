@@ -13,7 +13,7 @@ from pyspark.sql import SparkSession
 
 _, bootstrap, source, to, _, _, size = sys.argv[1:]
 spark = (SparkSession.builder.master("local[1]")
-         .config("spark.driver.extraClassPath", ":".join(glob.glob(os.environ["SPARK_JARS"])))
+         .config("spark.jars", ",".join(glob.glob(os.environ["SPARK_JARS"] + ".jar")))
          .config("spark.driver.host", "127.0.0.1")
          .config("spark.ui.enabled", False)
          .getOrCreate())
