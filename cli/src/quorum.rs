@@ -15,7 +15,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Get the active controller for a script", "ottla quorum describe --status --output json"),
 ];
 
-/// What to show of the quorum.
+/// The subcommands of `ottla quorum`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// Show the metadata quorum (the default).

@@ -49,7 +49,7 @@ pub struct GroupSettings {
     pub rebalance_max: Duration,
     /// The time after which [`GroupConsumer::next`] commits handled records. A crash repeats what was handled since.
     pub commit_interval: Duration,
-    /// Whether handled records are committed without being asked for. If not, [`GroupConsumer::next`] announces each rebalance with
+    /// Commits the offsets of handled records automatically. If false, [`GroupConsumer::next`] announces each rebalance with
     /// [`ClientError::Rebalancing`], and afterwards reads from the committed offsets.
     pub auto_commit: bool,
 }

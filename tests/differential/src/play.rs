@@ -41,7 +41,7 @@ pub struct Request {
     pub place: String,
     /// The conversation, the step and its mutation.
     pub title: String,
-    /// What it counts as.
+    /// The kind of case that this is counted as.
     pub kind: Kind,
     /// The name of its connection.
     pub connection: String,
@@ -60,7 +60,7 @@ pub struct Case {
     pub place: String,
     /// The conversation, the step and its mutation.
     pub title: String,
-    /// What it counts as.
+    /// The kind of case that this is counted as.
     pub kind: Kind,
     /// Its API.
     pub api: Api,

@@ -1,4 +1,4 @@
-//! What the coordinators achieve: small transactions and offset commits a second, and the time until a new group has settled.
+//! Measures the coordinators: small transactions and offset commits per second, and the time until a new group has settled.
 
 use std::collections::BTreeSet;
 use std::path::Path;

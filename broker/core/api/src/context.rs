@@ -29,7 +29,7 @@ pub(crate) struct View<'a> {
     pub(crate) authorizer: &'a dyn Authorizer,
     /// Whom to tell of that.
     pub(crate) audit: &'a dyn Audit,
-    /// What clients have used of their quotas.
+    /// The quota usage of each client.
     pub(crate) usage: &'a ClientUsage,
     /// The least throttle time of every answer.
     pub(crate) throttle_ms_min: u32,

@@ -37,7 +37,7 @@ pub struct Node<F: Files> {
     pub transactions: Transactions<F>,
     /// The fetch sessions of clients.
     pub fetch_sessions: Arc<FetchSessions<F>>,
-    /// What clients have used of their quotas.
+    /// The quota usage of each client.
     pub usage: ClientUsage,
     pub(crate) volumes: Option<Volumes>,
     pub(crate) requests: AtomicU64,

@@ -8,7 +8,7 @@ use crate::entity::{CLIENT_ID, Entity, IP, USER};
 #[derive(Debug)]
 pub struct Filter {
     components: BTreeMap<String, Match>,
-    /// Whether entities with further types are left out.
+    /// If set, an entity must have no types other than those in the filter.
     is_strict: bool,
 }
 

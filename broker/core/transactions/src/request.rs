@@ -41,7 +41,7 @@ pub type Reply = Result<Producer, ErrorCode>;
 /// The next state of a transactional id, if it changes, and the reply.
 pub(crate) type Decision = ottla_replicated::Decision<Transaction, Reply>;
 
-/// What a decision needs besides the request and the state.
+/// The inputs of a decision other than the request and the state.
 pub(crate) struct Circumstances<'a> {
     pub(crate) now: Timestamp,
     /// The cluster's `transaction.version`.

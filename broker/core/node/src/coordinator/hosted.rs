@@ -82,7 +82,7 @@ struct Slot<S> {
     deleted: BTreeSet<TopicName>,
 }
 
-/// Whether the shard is loaded.
+/// The loading state of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Knowledge {
     Reading,
