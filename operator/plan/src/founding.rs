@@ -7,7 +7,8 @@
 //! hold a metadata log.
 //!
 //! Several controllers without any disk have the log as long as one of their pods lives. When all have gone at once, there is nothing
-//! beside which a new log could be begun, so the cluster is founded anew, empty.
+//! beside which a new log could be begun, so the cluster is founded anew, empty. A single controller without a disk keeps the
+//! permission while it is alone. When its pool is deleted, the permission is withdrawn before the nodes that replace it start.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,8 @@ use serde_json::Value;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Founding, Node, Pool, VolumeSource};
 use crate::names;
-use crate::object::ObjectKind;
+use crate::object::{ObjectKey, ObjectKind};
+use crate::plan::Action;
 use crate::render;
 use crate::validate;
 use crate::world::{self, World};
@@ -102,6 +104,27 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
         controllers.len() == 1 && !is_forced && disk.is_some_and(is_of_strimzi) && !pod.is_some_and(world::is_ready);
     start_others(kafka.name(), pools, &founder, recorded.is_some() || is_old, world);
     Founding { is_allowed: founded_on.is_none() || is_forced, founder, founded_on, has_static_voter, outdated: None }
+}
+
+/// Starts no further node while a deleted pool may found the cluster. If the pod of that pool were recreated after others have
+/// joined it, it would lead a second quorum.
+pub(crate) fn await_withdrawal(kafka: &Kafka, pools: &mut [Pool], world: &World) {
+    if deleted_configs(kafka, pools, world).into_iter().any(permits_founding) {
+        for pool in pools {
+            pool.started = pool.started.min(running(kafka.name(), pool, world));
+        }
+    }
+}
+
+/// Withdraws the permission from deleted pools. Their configurations are `held` until their nodes have left, and are not rendered.
+pub(crate) fn withdraw(held: &BTreeSet<ObjectKey>, world: &World) -> Vec<Action> {
+    let configs = held.iter().filter(|key| key.kind == ObjectKind::ConfigMap).filter_map(|key| world.get(key));
+    let apply = |config| Action::Apply(render::without_founding(config, founded_by_pod(config, world)));
+    configs.filter(|config| permits_founding(config)).map(apply).collect()
+}
+
+fn permits_founding(config: &Value) -> bool {
+    config["data"][names::QUORUM_KEY] == names::STANDALONE
 }
 
 /// The controller that founds the cluster, or did: a pool that is added later must not begin a second one beside the first.
@@ -222,11 +245,13 @@ fn record(kafka: &Kafka, config: &Value, claims: &[&Value]) -> Option<String> {
 fn inherited(kafka: &Kafka, pools: &[Pool], world: &World) -> Option<String> {
     let deleted = deleted_configs(kafka, pools, world);
     let recorded = deleted.iter().find_map(|config| world::annotation(config, names::FOUNDED_ON));
-    recorded.map(str::to_owned).or_else(|| {
-        let founding = deleted.iter().filter(|config| config["data"][names::QUORUM_KEY] == names::STANDALONE);
-        let (_, pod) = founding.flat_map(|config| controllers_of(config, world)).find(|(_, pod)| has_formatted(pod))?;
-        Some(format!("{PODS}{}", world::uid(pod)))
-    })
+    recorded.map(str::to_owned).or_else(|| deleted.iter().find_map(|config| founded_by_pod(config, world)))
+}
+
+/// Returns a record that lists the pod which has used the permission in `config`, if there is one.
+fn founded_by_pod(config: &Value, world: &World) -> Option<String> {
+    let (_, pod) = controllers_of(config, world).into_iter().find(|(_, pod)| has_formatted(pod))?;
+    permits_founding(config).then(|| format!("{PODS}{}", world::uid(pod)))
 }
 
 /// Returns the pods of controllers whose pool was deleted, with their names.

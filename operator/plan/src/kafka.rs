@@ -13,6 +13,7 @@ use crate::certificates::{self, Certificates};
 use crate::copies;
 use crate::difference;
 use crate::finding::{Findings, Reason, Subject};
+use crate::founding;
 use crate::ground;
 use crate::hosts;
 use crate::inspect::inspect;
@@ -140,6 +141,7 @@ fn decide(
     check(kafka, cluster, &objects, inquiry, findings);
     let changes = difference::changes(&objects, world);
     let (mut actions, mut waits) = (removal.actions, removal.waits);
+    actions.extend(founding::withdraw(&removal.held, world));
     actions.extend(offsets.action.into_iter().chain(transactions.action));
     actions.extend(narrowing.claims);
     waits.extend(narrowing.waits);

@@ -127,6 +127,8 @@ pub const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 pub const QUORUM_KEY: &str = "quorum";
 /// The value of [`QUORUM_KEY`] that lets a controller found the cluster.
 pub const STANDALONE: &str = "--standalone";
+/// The value of [`QUORUM_KEY`] for nodes that join an existing cluster.
+pub const NO_INITIAL_CONTROLLERS: &str = "--no-initial-controllers";
 /// Annotation of a pool's configuration: which node id each pod has.
 pub const NODE_IDS: &str = "ottla.io/node-ids";
 /// Annotation of stateful sets: fingerprint of what they were made with and what cannot be changed afterwards.

@@ -152,6 +152,7 @@ fn read(
     let record = accepted::record(kafka, pools);
     let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
     let founding = founding::decide(kafka, &mut pools, world, findings);
+    founding::await_withdrawal(kafka, &mut pools, world);
     let mut listeners = listeners::read(&part, &pools, world, findings);
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let mut config = config::read(&part.field("config"), broker_count, &listeners, findings);

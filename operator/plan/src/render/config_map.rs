@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::{metadata, pod, properties};
+use super::{mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
@@ -14,7 +14,7 @@ use crate::reconfigure;
 use crate::upgrade::Origin;
 use crate::validate::METADATA_VERSION;
 use crate::widen;
-use crate::world::World;
+use crate::world::{self, World};
 
 /// The configuration of a pool's nodes.
 pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &World) -> Object {
@@ -22,7 +22,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         pool.nodes.iter().map(|node| (node.pod.clone(), node.id.0.into())).collect();
     let bound = Value::Object(ids).to_string();
     let storage = pool.storage.to_value().to_string();
-    let origin = serde_json::json!(origin).to_string();
+    let origin = json!(origin).to_string();
     let annotations = [(names::NODE_IDS, bound.as_str()), (names::STORAGE, &storage), (names::ORIGIN, &origin)];
     let mut annotations = names::keys(annotations);
     let is_of_founder = pool.nodes.iter().any(|node| node.pod == cluster.founding.founder);
@@ -42,11 +42,11 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         annotations.insert(names::DEFAULT_QUOTAS.to_owned(), "true".to_owned());
     }
     if !pool.removed.is_empty() {
-        annotations.insert(names::REMOVED_VOLUMES.to_owned(), serde_json::json!(pool.removed).to_string());
+        annotations.insert(names::REMOVED_VOLUMES.to_owned(), json!(pool.removed).to_string());
     }
     let keys_set = reconfigure::keys_set(cluster, pool, world);
     if !keys_set.is_empty() {
-        annotations.insert(names::SET_AT_RUN_TIME.to_owned(), serde_json::json!(keys_set).to_string());
+        annotations.insert(names::SET_AT_RUN_TIME.to_owned(), json!(keys_set).to_string());
     }
     let template = Metadata { labels: Keys::new(), annotations };
     let labels = names::keys([(names::POOL_NAME, &pool.name)]);
@@ -56,7 +56,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         founding if is_of_founder && founding.is_allowed => names::STANDALONE.to_owned(),
         // Kafka's tool takes none of the options about controllers beside static voters, and the pod passes exactly one option.
         founding if is_of_founder && founding.has_static_voter => format!("--release-version={METADATA_VERSION}"),
-        _ => "--no-initial-controllers".to_owned(),
+        _ => names::NO_INITIAL_CONTROLLERS.to_owned(),
     };
     data.insert(names::QUORUM_KEY.to_owned(), quorum);
     let map = ConfigMap {
@@ -65,6 +65,24 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         ..ConfigMap::default()
     };
     Object::new(ObjectKind::ConfigMap, &map)
+}
+
+/// Returns the `observed` configuration of a deleted pool without the permission to found the cluster. It records `founded_on`
+/// unless it has a record already.
+pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> Object {
+    let mut body = json!({"data": observed["data"]});
+    for field in ["name", "namespace", "labels", "annotations", "ownerReferences"] {
+        if let Some(value) = observed["metadata"].get(field) {
+            body["metadata"][field] = value.clone();
+        }
+    }
+    body["data"][names::QUORUM_KEY] = names::NO_INITIAL_CONTROLLERS.into();
+    if let Some(record) = founded_on.filter(|_| world::annotation(observed, names::FOUNDED_ON).is_none()) {
+        body["metadata"]["annotations"][names::FOUNDED_ON] = record.into();
+    }
+    let mut object = Object::new(ObjectKind::ConfigMap, &body);
+    mark(&mut object);
+    object
 }
 
 /// The configurations of a node: for the storage that it should have, for the one that its pod would be made with now, and for

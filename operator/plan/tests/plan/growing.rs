@@ -81,6 +81,27 @@ fn a_pool_that_replaces_an_ephemeral_one_founds_no_second_cluster() {
     }
 }
 
+/// Its StatefulSet may recreate its pod at any time, with an empty disk.
+#[test]
+fn a_single_ephemeral_controller_may_not_found_again_once_another_pool_joins_it() {
+    for is_ephemeral in [true, false] {
+        let (mut namespace, mut kafka) = built_of(&mut [dual("old", 1, true)]);
+        let mut pools = [dual("new", 3, is_ephemeral)];
+        let has_joined = |namespace: &Namespace| 1 < namespace.world.of_kind(ObjectKind::Pod).count();
+        namespace.refused.insert(ObjectKind::ConfigMap.named("my-cluster-old-config"), "forbidden".to_owned());
+        for _ in 0..2 {
+            namespace.reconcile(&mut kafka, &mut pools);
+            assert!(!has_joined(&namespace), "ephemeral: {is_ephemeral}");
+        }
+        namespace.refused.clear();
+        for _ in 0..2 {
+            namespace.reconcile(&mut kafka, &mut pools);
+            assert_eq!([quorum(&namespace, "old"), quorum(&namespace, "new")], ["--no-initial-controllers"; 2]);
+        }
+        assert!(has_joined(&namespace), "ephemeral: {is_ephemeral}");
+    }
+}
+
 #[test]
 fn a_pool_that_never_started_is_replaced_by_one_that_founds_the_cluster() {
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
