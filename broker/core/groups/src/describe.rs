@@ -57,9 +57,9 @@ pub struct Listed {
 impl<To> Shard<To> {
     pub(crate) fn describe(&self, id: &GroupId) -> Description {
         let Some(group) = self.groups.get(id) else {
-            // Committed offsets alone are a group without members, of no kind yet.
+            // Committed or pending offsets alone are a group without members, of no kind yet.
             let is_other_type = self.foreign.contains(id) || self.consumers.contains_key(id);
-            let is_simple = self.offsets.contains_key(id) && !is_other_type;
+            let is_simple = self.has_group(id) && !is_other_type;
             return Description {
                 error: if is_simple { ErrorCode::None } else { ErrorCode::GroupIdNotFound },
                 is_other_type,

@@ -325,9 +325,10 @@ impl<To> Shard<To> {
         self.has_typed_group(id) || self.offsets.contains_key(id) || self.pending.has_group(id)
     }
 
-    /// Returns the groups that consist of committed offsets alone.
+    /// Returns the groups that consist of offsets alone, committed or pending.
     pub(crate) fn simple_groups(&self) -> impl Iterator<Item = &GroupId> {
-        self.offsets.keys().filter(|id| !self.has_typed_group(id))
+        let pending = self.pending.groups().filter(|id| !self.offsets.contains_key(*id));
+        self.offsets.keys().chain(pending).filter(|id| !self.has_typed_group(id))
     }
 
     fn has_typed_group(&self, id: &GroupId) -> bool {
