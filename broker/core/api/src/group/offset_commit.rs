@@ -66,9 +66,8 @@ impl Offsets {
             let known = found.and_then(|topic| has_partition(topic, index).map(|()| topic));
             partitions.push((index, known.err()));
             if let Ok(topic) = known {
-                // Only clients that know the topic's id can have meant this very topic.
-                let topic_id = if self.by_id { topic.id } else { TopicId::default() };
-                self.accepted.push((Partition { topic: topic.name.clone(), topic_id, partition: index }, commit));
+                let partition = Partition { topic: topic.name.clone(), topic_id: topic.id, partition: index };
+                self.accepted.push((partition, commit));
             }
         }
         self.topics.push(Topic { name: name.to_owned(), id: id.0, partitions });
