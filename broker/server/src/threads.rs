@@ -104,7 +104,7 @@ impl Threads {
             let threads_max = match work {
                 Work::Serve => SERVING_MAX,
                 Work::Compact => COMPACTING_MAX,
-                Work::Arrange | Work::Sync | Work::Upkeep => 1,
+                Work::Arrange | Work::Sync | Work::Upkeep | Work::Compute => 1,
             };
             Arc::new(Lane { threads_max, state: Mutex::default() })
         };

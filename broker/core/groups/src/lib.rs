@@ -30,7 +30,7 @@ pub mod settings;
 pub mod shard;
 mod timers;
 
-pub use pattern::Pattern;
+pub use pattern::{Pattern, PatternError};
 pub use record::Record;
 pub use request::{Reply, Request};
 pub use settings::Settings;

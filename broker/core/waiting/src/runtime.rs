@@ -40,11 +40,14 @@ pub enum Work {
     Upkeep,
     /// The steps of compaction. Several at a time, of different logs.
     Compact,
+    /// Long computations that a client asks for. They need no disk, and count as work on that of the metadata log. One after the
+    /// other, so that they take at most one processor.
+    Compute,
 }
 
 impl Work {
     /// All kinds.
-    pub const ALL: [Work; 5] = [Work::Serve, Work::Arrange, Work::Sync, Work::Upkeep, Work::Compact];
+    pub const ALL: [Work; 6] = [Work::Serve, Work::Arrange, Work::Sync, Work::Upkeep, Work::Compact, Work::Compute];
 }
 
 /// The program that runs a core.

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_groups::consumer::change::{PartitionId, Partitions, by_topic};
 use ottla_groups::consumer::request::{Answer, Heartbeat, JOIN, LEAVE, LEAVE_TEMPORARILY, Refusal, Resolved};
-use ottla_groups::{Pattern, Reply, Request};
-use ottla_vocabulary::{GroupId, MemberId, PartitionIndex, TopicId};
+use ottla_groups::{PatternError, Reply, Request};
+use ottla_vocabulary::{GroupId, MemberId, Offset, PartitionIndex, TopicId};
 use ottla_wire::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use ottla_wire::{Budget, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, ErrorCode, WireError};
 
@@ -41,10 +41,13 @@ pub(crate) fn handle<F: Files>(
         let ask = |heartbeat| this.node.groups.ask(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)));
         let reply = ask(heartbeat.clone()).await;
         let Ok(Reply::ConsumerHeartbeat(Answer::Resolve(pattern))) = reply else { return Ok(reply) };
+        let image = this.node.image();
+        let image_end = image.end;
+        let matching = this.node.groups.match_topics(image, pattern.clone()).await;
         let resolved = {
             let known = this.known();
             let context = late.context(this.node.runtime().now(), known.view(&this));
-            let resolved = resolve(&context, pattern);
+            let resolved = resolve(&context, pattern, matching, image_end);
             context.ensure_decided()?;
             resolved
         };
@@ -129,21 +132,24 @@ fn read(
     })
 }
 
-/// Finds the topics that match a regular expression and that the member may describe.
-fn resolve(context: &Context<'_>, pattern: String) -> Result<Resolved, Refusal> {
-    let image = context.view.image;
-    let names = image.topics.iter().map(|topic| topic.name.as_str());
-    let matching = Pattern::compile(&pattern).and_then(|compiled| compiled.select(names)).map_err(|error| {
+/// Keeps the matching topics that the member may describe. They were found in the image that ended at `image_end`.
+fn resolve(
+    context: &Context<'_>,
+    pattern: String,
+    matching: Result<Vec<String>, PatternError>,
+    image_end: Offset,
+) -> Result<Resolved, Refusal> {
+    let matching = matching.map_err(|error| {
         let message = format!("SubscribedTopicRegex `{pattern}` is not a valid regular expression: {error}.");
         Refusal::new(ErrorCode::InvalidRegularExpression, message)
     })?;
-    let (visible, hidden): (Vec<&str>, Vec<&str>) =
+    let (visible, hidden): (Vec<String>, Vec<String>) =
         matching.into_iter().partition(|topic| context.allows_quietly(Operation::Describe, Resource::Topic(topic)));
     // The result holds for the whole group until its next refresh, long after the policy's service is back. So the client retries.
     if !hidden.is_empty() && context.inquiry.is_some_and(|inquiry| inquiry.has_failed()) {
         return Err(ErrorCode::CoordinatorLoadInProgress.into());
     }
-    Ok(Resolved { topics: visible.into_iter().map(str::to_owned).collect(), pattern, image_end: image.end })
+    Ok(Resolved { topics: visible.into_iter().collect(), pattern, image_end })
 }
 
 fn refused(refusal: Refusal) -> Reply {

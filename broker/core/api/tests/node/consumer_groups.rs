@@ -5,14 +5,17 @@ use std::sync::Arc;
 use ottla_api::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
 use ottla_api::{Apis, Hooks};
 use ottla_authorization::policy::{Action, Asking, Caller, Policy, Ruling};
+use ottla_waiting::{Disk, Work};
+use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::update_features_request::FeatureUpdateKey;
 use ottla_wire::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
-    ConsumerGroupHeartbeatResponse, ErrorCode, FindCoordinatorRequest, UpdateFeaturesRequest, UpdateFeaturesResponse,
+    ConsumerGroupHeartbeatResponse, ErrorCode, FindCoordinatorRequest, OffsetCommitRequest, UpdateFeaturesRequest,
+    UpdateFeaturesResponse,
 };
 
-use crate::configs::{SET, alter};
-use crate::world::{HELD_MS, World, read};
+use crate::configs::{SET, TOPIC, alter};
+use crate::world::{HELD_MS, World, later, read, reply};
 
 const CONFIG: &str = "offsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\n";
 const GROUP: i8 = 32;
@@ -185,4 +188,42 @@ fn a_groups_configuration_takes_effect_and_the_group_is_measured() {
     assert_eq!(states(&world), ["Stable"]);
     (0..5).for_each(|_| world.pass(1000));
     assert_eq!(states(&world), ["Empty"]);
+}
+
+#[test]
+fn an_assignment_larger_than_max_message_bytes_is_written_and_survives_a_crash() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = coordinating(World::new(folder.path(), CONFIG));
+    assert_eq!(world.create("t", 4), 0);
+    assert_eq!(alter(&mut world, TOPIC, "__consumer_offsets", &[("max.message.bytes", SET, "200")]).0, ErrorCode::None);
+    let request = ConsumerGroupHeartbeatRequest { subscribed_topic_names: Some(vec!["t".into()].into()), ..join() };
+    assert_eq!(heartbeat(&mut world, &request), Ok((2, 250)));
+    drop(world);
+    let mut world = coordinating(World::new(folder.path(), CONFIG));
+    assert_eq!(assigned_topics(&mut world), ["t"]);
+}
+
+#[test]
+fn other_members_are_served_while_a_regular_expression_is_matched() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = coordinating(World::new(folder.path(), CONFIG));
+    world.runtime.hang(Disk(0), Work::Compute, true);
+    let subscribed_topic_regex = Some("in-.*".into());
+    let request = ConsumerGroupHeartbeatRequest { member_id: "slow".into(), subscribed_topic_regex, ..join() };
+    let slow = later(&world.send(&request, 1));
+    assert_eq!(heartbeat(&mut world, &join()), Ok((1, 250)));
+    world.runtime.hang(Disk(0), Work::Compute, false);
+    assert_eq!(read::<ConsumerGroupHeartbeatResponse<'_>>(&world.late(slow).unwrap(), 1).error_code, 0);
+}
+
+#[test]
+fn a_commit_by_topic_name_stores_the_topic_id() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = coordinating(World::new(folder.path(), CONFIG));
+    assert_eq!(world.create("t", 1), 0);
+    let partitions = vec![OffsetCommitRequestPartition::default()].into();
+    let topics = vec![OffsetCommitRequestTopic { name: "t".into(), partitions, ..Default::default() }].into();
+    world.ask(&OffsetCommitRequest { group_id: "g".into(), topics, ..Default::default() }, 9);
+    let (id, records) = (world.topic_id("t"), reply(world.fetch("__consumer_offsets", 0, (0, -1), 0)));
+    assert!(records.windows(16).any(|bytes| bytes == id.0));
 }

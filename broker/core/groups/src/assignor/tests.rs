@@ -157,3 +157,24 @@ fn ranges_are_consecutive_and_static_members_come_first_by_instance_id() {
     let targets: Vec<_> = Assignor::Range.assign(&input).into_iter().map(indexes).collect();
     assert_eq!(targets, [vec![6, 7], vec![3, 4, 5], vec![0, 1, 2]]);
 }
+
+#[test]
+fn a_group_beyond_the_bound_on_work_is_balanced_over_several_assignments() {
+    // Each member shares a topic with the next one, so a pass moves the load only one step along the chain.
+    let topic = |number: u8| Topic { id: TopicId(Uuid([number; 16])), racks: vec![Vec::new(); 12] };
+    let topics: Vec<Topic<'_>> = (1..=3).map(topic).collect();
+    let subscriptions = [vec![0], vec![0, 1], vec![1, 2], vec![2]].map(BTreeSet::from_iter).to_vec();
+    let assign = |previous: &[Partitions], seats_max| {
+        let member = |(subscription, previous)| Member { instance: None, rack: None, subscription, previous };
+        let members = previous.iter().enumerate().map(member).collect();
+        let input = Input { topics: topics.clone(), subscriptions: subscriptions.clone(), members };
+        uniform::assign_within(&input, seats_max)
+    };
+    let loads = |targets: &[Partitions]| targets.iter().map(Partitions::len).collect::<Vec<_>>();
+    let all_of = |topic: &Topic<'_>| (0..12).map(|index| topic.partition(index)).collect::<Partitions>();
+    let start: Vec<Partitions> = topics.iter().map(all_of).chain([Partitions::new()]).collect();
+    assert_eq!(loads(&assign(&start, 0)), [12, 12, 6, 6]);
+    let stepwise = (0..10).fold(start.clone(), |targets, _| assign(&targets, 0));
+    assert_eq!(loads(&stepwise), loads(&assign(&start, usize::MAX)));
+    assert_ne!(loads(&stepwise), [12, 12, 6, 6]);
+}

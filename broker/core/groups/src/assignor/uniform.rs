@@ -13,6 +13,10 @@ use crate::consumer::change::{PartitionId, Partitions};
 /// Bounds the time for groups with many different subscriptions, where each pass may enable a few more moves. Kafka makes 10 passes.
 const PASSES_MAX: usize = 32;
 
+/// Bounds the subscribers of all pools, summed over all passes, to about a tenth of a second: the shard is held meanwhile. A thousand
+/// members with different subscriptions to a thousand topics get a single pass, and the next assignment goes on from its result.
+const SEATS_MAX: usize = 1_000_000;
+
 /// The partitions of a pool, and how many of them each subscriber gets.
 struct Shares<'i, 'a> {
     pool: Pool<'i, 'a>,
@@ -23,6 +27,11 @@ struct Shares<'i, 'a> {
 }
 
 pub(super) fn assign(input: &Input<'_>) -> Vec<Partitions> {
+    assign_within(input, SEATS_MAX)
+}
+
+/// Makes at least one pass, which is all that a homogeneous group needs.
+pub(super) fn assign_within(input: &Input<'_>, seats_max: usize) -> Vec<Partitions> {
     let members = input.members.iter().enumerate();
     let owners = members.flat_map(|(index, member)| member.previous.iter().map(move |partition| (*partition, index)));
     let owners: BTreeMap<PartitionId, usize> = owners.collect();
@@ -33,7 +42,8 @@ pub(super) fn assign(input: &Input<'_>) -> Vec<Partitions> {
         shares.pool.members.iter().zip(&shares.counts).for_each(|(member, count)| loads[*member] += count);
     }
     pools.iter_mut().for_each(|shares| shares.add_free(&mut loads));
-    for _ in 0..PASSES_MAX {
+    let seats: usize = pools.iter().map(|shares| shares.pool.members.len()).sum();
+    for _ in 0..(seats_max / seats.max(1)).clamp(1, PASSES_MAX) {
         let moves: usize = pools.iter_mut().map(|shares| shares.balance(&mut loads)).sum();
         if moves == 0 {
             break;

@@ -12,22 +12,28 @@ use arc_swap::ArcSwap;
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_groups::meters::Meters;
-use ottla_groups::{Action, Record, Reply, Request, Settings, Shard};
+use ottla_groups::{Action, Pattern, PatternError, Record, Reply, Request, Settings, Shard};
 use ottla_metadata::Image;
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Instant, MemberId, PartitionIndex, TopicName, Uuid};
-use ottla_waiting::{BoxFuture, Disks, all};
+use ottla_vocabulary::{Instant, MemberId, Offset, PartitionIndex, TopicName, Uuid};
+use ottla_waiting::{BoxFuture, Disks, Work, all};
 use ottla_wire::ErrorCode;
 
 use super::host::{Host, some_at_a_time};
 use super::hosted::{Coordinator, Hosted, Limits};
 use super::journal::{Journal, To};
 use super::load::{Entry, Kind, Replayed};
+use crate::controller::METADATA_DISK;
 use crate::entropy::Entropy;
 use crate::partition::Partition;
 
 /// The topic in which the state of groups is kept.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// The size up to which a change of a consumer group is written, whatever `max.message.bytes` says: one heartbeat may change the target
+/// of every member, and the group is stuck if that is refused. Several batches would let a crash leave half of a change behind.
+/// This is enough for a million partitions, and fits into a segment of the default size.
+const CONSUMER_BATCH_BYTES_MAX: usize = 32 << 20;
 
 type GroupShard = Shard<To<Reply>>;
 
@@ -44,6 +50,7 @@ pub(crate) struct Shared {
 #[derive(Debug)]
 pub struct Coordinators<F: Files> {
     host: Host<F, GroupShard>,
+    disks: Disks,
     entropy: Arc<Entropy>,
     meters: Arc<Meters>,
 }
@@ -52,7 +59,12 @@ impl<F: Files> Coordinators<F> {
     /// A node that coordinates nothing yet. `load_bytes` is `offsets.load.buffer.size`.
     pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> Coordinators<F> {
         let limits = Limits { load_bytes, commit_timeout: shared.settings.commit_timeout };
-        Coordinators { meters: Arc::clone(&shared.meters), host: Host::new(shared, limits, disks), entropy }
+        Coordinators {
+            meters: Arc::clone(&shared.meters),
+            host: Host::new(shared, limits, disks.clone()),
+            disks,
+            entropy,
+        }
     }
 
     /// Returns the metrics of the groups that are coordinated here.
@@ -90,6 +102,16 @@ impl<F: Files> Coordinators<F> {
         }
         let coordinator = partition.and_then(|index| self.host.at(index)).ok_or(ErrorCode::NotCoordinator)?;
         coordinator.ask(request).await
+    }
+
+    /// Returns the topics that match the regular expression of a subscription. That may take a few tenths of a second, so all
+    /// expressions take turns on one thread that serves no connections.
+    pub fn match_topics(&self, image: Arc<Image>, pattern: String) -> BoxFuture<Result<Vec<String>, PatternError>> {
+        self.disks.if_wanted(METADATA_DISK, Work::Compute, move || {
+            let names = image.topics.iter().map(|topic| topic.name.as_str());
+            let matching = Pattern::compile(&pattern)?.select(names)?;
+            Ok(matching.into_iter().map(str::to_owned).collect())
+        })
     }
 
     /// Asks many questions, some at a time, each of which is made when it is asked. The replies are in their order.
@@ -185,7 +207,7 @@ fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupSha
         match action {
             Action::Reply { to, reply } => journal.reply(to, reply),
             Action::Append { records, then } => {
-                let more = match journal.append(records.iter().map(Record::to_bytes)) {
+                let more = match append(journal, &records) {
                     Ok(offset) => shard.on_appended(journal.now, offset, &records, then),
                     Err(code) => shard.on_append_failed(journal.now, code, then),
                 };
@@ -195,6 +217,15 @@ fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupSha
                 }
             }
         }
+    }
+}
+
+fn append<F: Files>(journal: &Journal<'_, F, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
+    let encoded = records.iter().map(Record::to_bytes);
+    if records.iter().any(|record| matches!(record, Record::Consumer { .. })) {
+        journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
+    } else {
+        journal.append(encoded)
     }
 }
 

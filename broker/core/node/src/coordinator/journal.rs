@@ -57,6 +57,15 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
         self.append_batch(BatchOptions::default(), records, self.batch_bytes_max(), Admission::Unchecked)
     }
 
+    /// Appends records as one batch of at most `bytes_max` or `max.message.bytes`, whichever is more.
+    pub(crate) fn append_up_to(
+        &self,
+        records: impl Iterator<Item = Encoded>,
+        bytes_max: usize,
+    ) -> Result<Offset, ErrorCode> {
+        self.append_batch(BatchOptions::default(), records, bytes_max.max(self.batch_bytes_max()), Admission::Unchecked)
+    }
+
     /// Appends records even if they exceed `max.message.bytes`. The caller must bound their size.
     pub(crate) fn append_of_any_size(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
         self.append_batch(BatchOptions::default(), records, usize::MAX, Admission::Unchecked)
@@ -97,7 +106,7 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
             if code == ErrorCode::MessageTooLarge {
                 tracing::warn!(
                     partition = %partition.name,
-                    "records are not written, because they exceed the topic's max.message.bytes of {bytes_max}",
+                    "records are not written, because they exceed {bytes_max} bytes; raise the topic's max.message.bytes",
                 );
             }
             coordinator_code(code)
