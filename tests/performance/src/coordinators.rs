@@ -50,6 +50,7 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     let mut producers = (0..CLIENTS).map(|number| Producer::start(&server, number)).collect::<Result<Vec<_>>>()?;
     measure(TRANSACTIONS, rate(&server, extent, || transact(&mut producers))?);
     let mut committers = (0..CLIENTS).map(|number| committer(&server, number)).collect::<Result<Vec<_>>>()?;
+    committers.iter_mut().try_for_each(|committer| committer.connection.send(&committer.request))?;
     measure(COMMITS, rate(&server, extent, || commit(&mut committers))?);
 
     load::create_topic(&mut server.connect()?, "wide", PARTITIONS as i32)?;
@@ -162,31 +163,41 @@ fn transact(producers: &mut [Producer]) -> Result<()> {
     Ok(())
 }
 
-/// Returns a connection, and the request that commits one offset of a group without members.
-fn committer(server: &Server, number: usize) -> Result<(Connection, Vec<u8>)> {
+/// A client that commits one offset of a group without members, again and again.
+struct Committer {
+    connection: Connection,
+    request: Vec<u8>,
+    /// The answer to a commit that has succeeded. Later answers are compared with it instead of being decoded.
+    accepted: Vec<u8>,
+}
+
+fn committer(server: &Server, number: usize) -> Result<Committer> {
     let group = format!("group-{number}");
     let mut connection = coordinator(server, 0, &group)?;
     let partitions = vec![OffsetCommitRequestPartition { committed_offset: 1, ..Default::default() }].into();
     let topics = vec![OffsetCommitRequestTopic { name: "orders".into(), partitions, ..Default::default() }].into();
     let request = frame(&OffsetCommitRequest { group_id: group.into(), topics, ..Default::default() }, 9)?;
-    when_loaded(|| {
+    let accepted = when_loaded(|| {
         connection.send(&request)?;
-        Ok((committed(&mut connection)?, ()))
+        let answer = connection.receive()?;
+        Ok((commit_code(answer)?, answer.to_vec()))
     })?;
-    Ok((connection, request))
+    Ok(Committer { connection, request, accepted })
 }
 
-fn commit(committers: &mut [(Connection, Vec<u8>)]) -> Result<()> {
-    committers.iter_mut().try_for_each(|(connection, request)| connection.send(request))?;
-    for (connection, _) in committers {
-        let code = committed(connection)?;
-        ensure!(code == 0, "commit an offset: {}", ErrorCode::from_code(code));
+/// Takes the answer of each client and sends its next commit at once, as independent clients would. If the clients waited for
+/// each other, the server would run out of requests in every turn.
+fn commit(committers: &mut [Committer]) -> Result<()> {
+    for Committer { connection, request, accepted } in committers {
+        let answer = connection.receive()?;
+        ensure!(answer == accepted.as_slice(), "commit an offset: {}", ErrorCode::from_code(commit_code(answer)?));
+        connection.send(request)?;
     }
     Ok(())
 }
 
-fn committed(connection: &mut Connection) -> Result<i16> {
-    let response = OffsetCommitResponse::from_bytes(connection.receive()?, 9)?;
+fn commit_code(answer: &[u8]) -> Result<i16> {
+    let response = OffsetCommitResponse::from_bytes(answer, 9)?;
     let partition = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
     Ok(partition.context("an answer for the partition")?.error_code)
 }
