@@ -55,6 +55,17 @@ impl Copier {
         !matches!(self, Copier::Flink | Copier::Spark)
     }
 
+    /// Returns whether the library's producer can wait forever after its coordinator was killed. README.md describes both defects.
+    pub fn hangs_after_failover(self) -> bool {
+        match self {
+            Copier::Classic(client) | Copier::Consumer(client) => {
+                matches!(client, Client::Librdkafka | Client::KafkaPython)
+            }
+            Copier::RustRdkafka => true,
+            Copier::Streams | Copier::Flink | Copier::Spark => false,
+        }
+    }
+
     /// Returns a name that is valid for a topic and a group.
     pub fn name(self) -> String {
         format!("{self:?}").to_lowercase().replace('(', "-").replace(')', "")

@@ -146,10 +146,10 @@ impl Job {
         Ok(self.committed())
     }
 
-    /// Works like a liveness probe. librdkafka and kafka-python can wait for a coordinator that was killed until it returns.
+    /// Works like a liveness probe. It covers only libraries with a known defect: any other stall may be the broker's, and fails the test.
     fn is_stuck(&self) -> bool {
         let is_silent = self.busy_since.is_some_and(|since| STUCK_SESSIONS * self.session < since.elapsed());
-        is_silent && self.copier.resumes() && self.committed() < self.total()
+        is_silent && self.copier.hangs_after_failover() && self.committed() < self.total()
     }
 
     fn committed(&self) -> usize {
