@@ -52,7 +52,7 @@ fn check_binding(local: &Local) {
     assert!(!folder.exists() && folder.with_file_name("renamed").exists());
 }
 
-/// Gives the reader quotas, changes them, and deletes the reader.
+/// Gives the reader quotas, changes them, removes the field, and deletes a reader that has quotas.
 fn check_quotas(local: &Local) {
     let await_quotas = |expected: &str| {
         let rows = || local.said(&["quotas"]).map(|said| said.split_whitespace().skip(5).collect::<Vec<_>>().join(" "));
@@ -62,6 +62,10 @@ fn check_quotas(local: &Local) {
     await_quotas("reader - - consumer_byte_rate 2048");
     local.write("reader.yaml", &format!("{READER}  quotas: {{controllerMutationRate: 2.5}}\n")).unwrap();
     await_quotas("reader - - controller_mutation_rate 2.5");
+    local.write("reader.yaml", READER).unwrap();
+    await_quotas("");
+    local.write("reader.yaml", &format!("{READER}  quotas: {{requestPercentage: 55}}\n")).unwrap();
+    await_quotas("reader - - request_percentage 55");
     std::fs::remove_file(local.manifests().join("reader.yaml")).unwrap();
     await_quotas("");
 }
