@@ -1,5 +1,5 @@
 //! `cargo xtask long upgrade`: chart, operator and brokers of an earlier version become those of this one, and go back, while records
-//! are written.
+//! are written. In the end, features that the earlier version lacked are raised and used.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -39,6 +39,24 @@ fn a_cluster_changes_its_version_and_back_under_load() {
         }
     });
     check_all_there(&namespace, bootstrap, &acknowledged);
+    raise_and_use_features(&namespace, bootstrap, acknowledged.len());
     println!("three changes of the version: {} records are where they were acknowledged", acknowledged.len());
     namespace.remove().unwrap();
+}
+
+/// Commits a transaction of the second protocol, and reads it and the `earlier` records in a group of KIP-848. Kafka's Java client
+/// uses the former whenever the cluster has it, and does not fall back from the latter.
+fn raise_and_use_features(namespace: &Namespace, bootstrap: &str, earlier: usize) {
+    let tool = |main: &str, arguments: &str| {
+        let arguments: Vec<&str> = ["--bootstrap-server", bootstrap].into_iter().chain(arguments.split(' ')).collect();
+        namespace.kafka_tool(&format!("org.apache.kafka.tools.{main}"), &arguments).unwrap()
+    };
+    tool("FeatureCommand", "upgrade --feature group.version=1 --feature transaction.version=2");
+    let records = "--num-records 10 --record-size 8 --throughput -1";
+    tool("ProducerPerformance", &format!("--topic my-topic {records} --transactional-id upgraded"));
+    let total = earlier + 10;
+    let member = "--command-property group.protocol=consumer --isolation-level read_committed";
+    let all = format!("--from-beginning --max-messages {total} --timeout-ms 60000");
+    let read = tool("consumer.ConsoleConsumer", &format!("--topic my-topic {member} {all}"));
+    assert_eq!(read.lines().count(), total);
 }
