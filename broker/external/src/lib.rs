@@ -19,9 +19,11 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use ottla_authorization::policy::Policy;
 use ottla_config::BrokerConfig;
+use ottla_config::broker::oauth::OAuthConfig;
 use ottla_config::broker::policy::PolicyConfig;
 use ottla_config::broker::service::FAILURES;
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use crate::http::Connector;
@@ -33,11 +35,19 @@ use crate::opa::Opa;
 /// The services of one node. Dropping this ends their background tasks.
 #[derive(Default)]
 pub struct Services {
-    validators: BTreeMap<(String, SaslMechanism), Validator>,
+    validators: Mutex<BTreeMap<(String, SaslMechanism), Arc<Prepared>>>,
     policy: Option<Arc<dyn Policy>>,
     keycloak: Option<Arc<Keycloak>>,
     health: http::HealthTable,
     tasks: JoinSet<()>,
+}
+
+/// A validator with the settings that it was made from.
+struct Prepared {
+    config: OAuthConfig,
+    validator: Validator,
+    /// Its downloads of keys, which end with it.
+    _tasks: JoinSet<()>,
 }
 
 impl Services {
@@ -47,18 +57,8 @@ impl Services {
     /// If a trust store or policy cannot be read, or signing keys that the node must have at its start cannot be downloaded.
     pub async fn start(config: &BrokerConfig, tls: TlsSetup) -> Result<Services> {
         let mut services = Services::default();
-        let connector = |listener: Option<&str>| Connector {
-            listener: listener.map(str::to_owned),
-            tls,
-            health: Arc::clone(&services.health),
-        };
-        for (listener, mechanism, oauth) in config.oauth() {
-            let connector = connector(Some(listener));
-            let validator = Validator::start(oauth, &connector, &mut services.tasks).await;
-            let validator = validator.with_context(|| format!("prepare {mechanism} on listener {listener}"))?;
-            services.validators.insert((listener.to_owned(), mechanism), validator);
-        }
-        let connector = connector(None);
+        services.reconfigure(config, tls).await?;
+        let connector = Connector { listener: None, tls, health: Arc::clone(&services.health) };
         match config.authorization.as_ref().and_then(|authorization| authorization.policy.as_ref()) {
             Some(PolicyConfig::Opa(opa)) => services.policy = Some(Opa::start(opa, &connector, &mut services.tasks)?),
             Some(PolicyConfig::Keycloak(keycloak)) => {
@@ -69,6 +69,42 @@ impl Services {
             None => {}
         }
         Ok(services)
+    }
+
+    /// Makes the validators of access tokens match a configuration. Those whose settings are unchanged keep their keys.
+    ///
+    /// # Errors
+    /// The first reason why a validator could not be prepared. Its listener accepts no tokens until a later call succeeds.
+    pub async fn reconfigure(&self, config: &BrokerConfig, tls: TlsSetup) -> Result<()> {
+        let wanted: Vec<_> = config.oauth().collect();
+        self.validators.lock().retain(|(listener, mechanism), prepared| {
+            wanted.contains(&(listener.as_str(), *mechanism, &prepared.config))
+        });
+        let is_wanted = |name: &String| wanted.iter().any(|(listener, ..)| *listener == name.as_str());
+        self.health.lock().retain(|(listener, _), _| listener.as_ref().is_none_or(is_wanted));
+        let mut result = Ok(());
+        for (listener, mechanism, oauth) in wanted {
+            if !self.validators.lock().contains_key(&(listener.to_owned(), mechanism)) {
+                let prepared = self.prepare(listener, mechanism, oauth, tls).await;
+                result = result.and(prepared.with_context(|| format!("prepare {mechanism} on listener {listener}")));
+            }
+        }
+        result
+    }
+
+    async fn prepare(
+        &self,
+        listener: &str,
+        mechanism: SaslMechanism,
+        oauth: &OAuthConfig,
+        tls: TlsSetup,
+    ) -> Result<()> {
+        let connector = Connector { listener: Some(listener.to_owned()), tls, health: Arc::clone(&self.health) };
+        let mut tasks = JoinSet::new();
+        let validator = Validator::start(oauth, &connector, &mut tasks).await?;
+        let prepared = Prepared { config: oauth.clone(), validator, _tasks: tasks };
+        self.validators.lock().insert((listener.to_owned(), mechanism), Arc::new(prepared));
+        Ok(())
     }
 
     /// Returns the policy that authorizes requests, if one is configured.
@@ -92,8 +128,10 @@ impl Services {
         (user, secret): (Option<&str>, &Secret),
         now: Timestamp,
     ) -> Result<Identity, Rejection> {
-        let validator = self.validators.get(&(listener.to_owned(), mechanism));
-        let validator = validator.ok_or_else(|| Rejection::invalid("the listener does not accept access tokens"))?;
+        let prepared = self.validators.lock().get(&(listener.to_owned(), mechanism)).cloned();
+        let unprepared = || Rejection::Unavailable("the listener does not accept access tokens yet".to_owned());
+        let prepared = prepared.ok_or_else(unprepared)?;
+        let validator = &prepared.validator;
         let identity = match (mechanism, user) {
             (SaslMechanism::Plain, Some(user)) => validator.by_password(user, secret, now).await?,
             _ => validator.by_token(user, secret.reveal(), now).await?,

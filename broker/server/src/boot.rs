@@ -21,19 +21,21 @@ use tokio::task::JoinSet;
 use crate::audit::AuditLog;
 use crate::connection::Limits;
 use crate::crowd::Crowd;
+use crate::dynamic_listeners::DynamicListeners;
 use crate::host;
 use crate::http::Health;
 use crate::kerberos::Kerberos;
 use crate::key_files;
-use crate::listener::{Buffers, Served, accept, bind};
+use crate::listener::{Buffers, Served, accept, bind, resolve};
 use crate::logging::Levels;
 use crate::metrics::Exposition;
 use crate::options::Serve;
 use crate::peers::TcpNetwork;
+use crate::preflight::Trials;
 use crate::rack;
 use crate::security::Security;
 use crate::settings;
-use crate::shell::{Clocks, Reporters, Shell, free_buffers};
+use crate::shell::{Clocks, Reporters, Shell, free_buffers, keep_validators};
 use crate::threads::Threads;
 use crate::tls::{Stores, for_service};
 
@@ -55,7 +57,7 @@ pub struct Running {
 }
 
 /// Listeners with their bound sockets.
-type Sockets = Vec<(Arc<Served>, TcpListener)>;
+pub(crate) type Sockets = Vec<(Arc<Served>, TcpListener)>;
 
 /// How the process's descriptors are shared out, so that neither many partitions nor many clients take the others'.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,33 +135,35 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
         kerberos: kerberos.acceptor(),
         policy: services.policy(),
         reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services)))),
-        preflight: Some(Box::new(stores)),
+        preflight: Some(Box::new(Trials::new(stores.clone()))),
         ..Hooks::default()
     };
     let shell = Shell::new(Apis::new(node, hooks), Disks::new(threads), clocks, audit.clone(), services);
-    exposition.on_open(Arc::clone(&shell), sockets.iter().map(|(served, _)| Arc::clone(served)).collect());
+    let shown = watch::Sender::new(sockets.iter().map(|(served, _)| Arc::clone(served)).collect::<Vec<_>>());
+    exposition.on_open(Arc::clone(&shell), shown.subscribe());
     steps.done("opened the node");
     // 5. The tasks beside the connections.
     beside.spawn(free_buffers(Arc::clone(&shell)));
     beside.spawn(audit.keep_summing_up());
     beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
     beside.spawn(kerberos.keep_fresh(in_force));
+    beside.spawn(keep_validators(Arc::clone(&shell)));
     // 6. Other controllers, without whom it may never be known who leads; then, once the broker is in service, everybody.
     let mut accepting = JoinSet::new();
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
         sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
-    accept_all(&shell, &config, for_nodes, descriptors.controllers, &mut beside)?;
+    accept_all(&shell, for_nodes, &Arc::new(Crowd::new(descriptors.controllers)), &mut beside)?;
     shell.node.enter_service().await?;
     steps.done("entered service");
-    accept_all(&shell, &config, for_clients, descriptors.clients, &mut accepting)?;
+    let crowd = Arc::new(Crowd::new(descriptors.clients));
+    let (fixed, others): (Vec<_>, Vec<_>) =
+        for_clients.into_iter().partition(|(served, _)| config.listeners.is_fixed(&served.listener.name));
+    accept_all(&shell, fixed, &crowd, &mut accepting)?;
+    let dynamic = DynamicListeners::new(Arc::clone(&shell), stores, crowd, shown);
+    accepting.spawn(dynamic.take_over(&config, others).follow());
     steps.done("accept connections");
-    let identity = shell.node.identity();
-    tracing::info!(
-        cluster_id = %identity.cluster_id,
-        node_id = identity.node_id.0,
-        millis = steps.start.elapsed().as_millis() as u64,
-        "serving"
-    );
+    let (identity, millis) = (shell.node.identity(), steps.start.elapsed().as_millis() as u64);
+    tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id.0, millis, "serving");
     Ok(Running { shell, accepting, beside, health })
 }
 
@@ -196,9 +200,7 @@ fn bind_all(
     addresses: Vec<(Arc<Served>, SocketAddr)>,
     metrics: SocketAddr,
 ) -> Result<(Sockets, TcpListener)> {
-    let (send, receive) = (config.network.send_buffer_bytes, config.network.receive_buffer_bytes);
-    let buffers = Buffers { send, receive };
-    let backlog = config.network.listen_backlog;
+    let (buffers, backlog) = (Buffers::of(&config.network), config.network.listen_backlog);
     let (mut sockets, mut refusals) = (Vec::new(), Vec::new());
     for (served, address) in addresses {
         let Listener { name, role } = &*served.listener;
@@ -215,22 +217,12 @@ fn bind_all(
 }
 
 /// Starts accepting on listeners that share a limit on connections.
-fn accept_all(
-    shell: &Arc<Shell>,
-    config: &BrokerConfig,
-    sockets: Sockets,
-    connections_max: usize,
-    tasks: &mut JoinSet<()>,
-) -> Result<()> {
-    let limits = Limits {
-        frame_bytes_max: config.network.request_bytes_max as usize,
-        idle_max: config.network.connection_idle_max.unwrap_or(Duration::from_secs(u64::from(u32::MAX))),
-    };
-    let crowd = Arc::new(Crowd::new(connections_max));
+fn accept_all(shell: &Arc<Shell>, sockets: Sockets, crowd: &Arc<Crowd>, tasks: &mut JoinSet<()>) -> Result<()> {
+    let limits = Limits::of(&shell.node.config().network);
     for (served, socket) in sockets {
         let address = socket.local_addr().context("read a listener's address")?;
         tracing::info!(listener = %served.listener.name, %address, "listening");
-        tasks.spawn(accept(Arc::clone(shell), socket, served, limits, Arc::clone(&crowd)));
+        tasks.spawn(accept(Arc::clone(shell), socket, served, limits, Arc::clone(crowd)));
     }
     Ok(())
 }
@@ -275,10 +267,8 @@ async fn addresses(config: &BrokerConfig, stores: &Stores) -> Result<Vec<(Arc<Se
         let security = Security::of(listener, stores)?;
         let name = &listener.endpoint.name;
         let role = if config.listeners.is_controller(name) { ListenerRole::Controller } else { ListenerRole::Broker };
-        let host = if listener.endpoint.host.is_empty() { "0.0.0.0" } else { &listener.endpoint.host };
-        let found = tokio::net::lookup_host((host, listener.endpoint.port)).await;
-        let mut found = found.with_context(|| format!("find the address {host} of listener {name}"))?;
-        let address = found.next().with_context(|| format!("{host} of listener {name} has no address"))?;
+        let endpoint = listener.endpoint.clone();
+        let address = tokio::task::spawn_blocking(move || resolve(&endpoint)).await.context("look up a host")??;
         all.push((Served::new(Listener { name: name.clone(), role }, security), address));
     }
     Ok(all)

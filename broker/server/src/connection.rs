@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ottla_api::{Answer, Close, Peer, Session, expects_no_answer};
+use ottla_config::broker::sections::NetworkConfig;
 use ottla_waiting::{BoxFuture, Soon};
 use tokio::io::Interest;
 
@@ -28,6 +29,15 @@ pub(crate) struct Limits {
     pub(crate) frame_bytes_max: usize,
     /// `connections.max.idle.ms`.
     pub(crate) idle_max: Duration,
+}
+
+impl Limits {
+    pub(crate) fn of(network: &NetworkConfig) -> Limits {
+        Limits {
+            frame_bytes_max: network.request_bytes_max as usize,
+            idle_max: network.connection_idle_max.unwrap_or(Duration::from_secs(u64::from(u32::MAX))),
+        }
+    }
 }
 
 /// Serves a connection until it ends; logs the end when it is worth a line. A session is given if it ends some time.

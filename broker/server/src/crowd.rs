@@ -52,7 +52,7 @@ pub(crate) struct Admission {
 pub(crate) struct Activity {
     /// How many requests the broker had handled when the last one came over this connection.
     pub(crate) last_request: AtomicU64,
-    /// Signals that the connection has to make room.
+    /// Signals that the connection has to make room, or that its listener was removed.
     pub(crate) evicted: Notify,
 }
 
@@ -132,6 +132,13 @@ impl Crowd {
         let number =
             counts.add(Open { listener: listener.to_owned(), address, admission, activity: Arc::clone(&activity) });
         Some(Counted { crowd: Arc::clone(self), number, activity })
+    }
+
+    /// Tells all connections of a listener to close.
+    pub(crate) fn dismiss(&self, listener: &str) {
+        for open in self.counts.lock().open.values().filter(|open| open.listener == listener) {
+            open.activity.evicted.notify_one();
+        }
     }
 
     fn within_descriptors(&self, admission: Admission) -> Admission {

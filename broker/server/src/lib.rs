@@ -6,7 +6,7 @@
 //! Reading order: [`program`] the whole process, [`options`] and [`settings`] what is asked for, [`boot`] the order of the start, `shell` what tasks
 //! share, [`threads`] and `reserve` where they run; `listener`, `security`, `login`, `connection`, `frames`, `send` the way of a request
 //! over a `stream` and its `socket`, within the limits of `crowd`, `connection_rate` and `login_memory`;
-//! [`peers`] the way to other nodes; [`tls`] the certificates of both; `http` and `metrics` what is seen from
+//! `preflight` and `dynamic_listeners` changes at run time; [`peers`] the way to other nodes; [`tls`] the certificates of both; `http` and `metrics` what is seen from
 //! outside; [`logging`], `audit` with its `host_tally`, and [`format`] beside them.
 
 mod audit;
@@ -14,6 +14,7 @@ pub mod boot;
 mod connection;
 mod connection_rate;
 mod crowd;
+mod dynamic_listeners;
 pub mod format;
 mod frames;
 mod host;
@@ -28,6 +29,7 @@ mod login_memory;
 mod metrics;
 pub mod options;
 pub mod peers;
+mod preflight;
 pub mod program;
 mod rack;
 mod reserve;

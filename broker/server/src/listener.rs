@@ -1,15 +1,15 @@
-//! Listening sockets: bound at boot, accepting while the broker serves, within limits on connections.
+//! Listening sockets: binds them, and accepts while the broker serves, within limits on connections.
 
 use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 use ottla_api::Listener;
-use ottla_config::BrokerConfig;
 use ottla_config::broker::sections::NetworkConfig;
+use ottla_config::{BrokerConfig, Endpoint};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
@@ -33,6 +33,8 @@ pub(crate) struct Served {
     pub(crate) security: Security,
     /// How many of them are open.
     pub(crate) connections: AtomicI64,
+    /// Whether it was removed from the configuration, which closes its connections.
+    pub(crate) is_removed: AtomicBool,
     login_memory: LoginMemory,
 }
 
@@ -42,6 +44,7 @@ impl Served {
             listener: Arc::new(listener),
             security,
             connections: AtomicI64::new(0),
+            is_removed: AtomicBool::new(false),
             login_memory: LoginMemory::default(),
         })
     }
@@ -97,6 +100,23 @@ fn is_host(host: &str, address: IpAddr) -> bool {
 pub(crate) struct Buffers {
     pub(crate) send: Option<u32>,
     pub(crate) receive: Option<u32>,
+}
+
+impl Buffers {
+    pub(crate) fn of(network: &NetworkConfig) -> Buffers {
+        Buffers { send: network.send_buffer_bytes, receive: network.receive_buffer_bytes }
+    }
+}
+
+/// Returns the address that a listener binds. Blocks while a name is looked up.
+///
+/// # Errors
+/// When the host has no address.
+pub(crate) fn resolve(Endpoint { name, host, port }: &Endpoint) -> Result<SocketAddr> {
+    let host = if host.is_empty() { "0.0.0.0" } else { host.as_str() };
+    let found = (host, *port).to_socket_addrs();
+    let mut found = found.with_context(|| format!("find the address {host} of listener {name}"))?;
+    found.next().with_context(|| format!("{host} of listener {name} has no address"))
 }
 
 /// Binds a listener's socket. The port can be taken again at once after a stop.
@@ -213,11 +233,13 @@ async fn connection(
     served.connections.fetch_add(1, Ordering::Relaxed);
     let (claim, revoked) = served.login_memory.claim();
     let (activity, socket) = (&counted.activity, Socket::new(stream, Reading::Charged(claim)));
+    let unless_removed =
+        |why: &'static str| if served.is_removed.load(Ordering::Acquire) { "its listener was removed" } else { why };
     let admitted = tokio::select! {
         admitted = served.security.admit(&shell, socket, address, &served.listener) => admitted,
         Ok(()) = revoked => Err("the memory for unfinished logins is used up, and this one was the oldest".to_owned()),
         () = activity.evicted.notified() => {
-            Err("a limit on connections is reached, and this one had not authenticated yet".to_owned())
+            Err(unless_removed("a limit on connections is reached, and this one had not authenticated yet").to_owned())
         }
     };
     match admitted {
@@ -228,7 +250,7 @@ async fn connection(
                 () = serve(&shell, &mut stream, &peer, session, limits, activity) => {}
                 () = activity.evicted.notified() => {
                     let why = "it was silent for longest when another broker came, and max.connections is reached";
-                    shell.audit.on_closed(address, &served.listener.name, why);
+                    shell.audit.on_closed(address, &served.listener.name, unless_removed(why));
                 }
             }
             shell.apis.on_closed(&peer);

@@ -21,6 +21,7 @@ use ottla_node::measure::{PartitionMeasures, QuorumMeasures};
 use ottla_node::{Measures, Stage};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 
 use crate::http::{Answers, Standing};
 use crate::listener::Served;
@@ -35,7 +36,7 @@ pub(crate) struct Exposition {
 
 struct Open {
     shell: Arc<Shell>,
-    listeners: Vec<Arc<Served>>,
+    listeners: watch::Receiver<Vec<Arc<Served>>>,
     /// Rates are those between two readings.
     last: Mutex<Reading>,
 }
@@ -72,7 +73,7 @@ impl Exposition {
     }
 
     /// The node is open, and will be reached by these listeners.
-    pub(crate) fn on_open(&self, shell: Arc<Shell>, listeners: Vec<Arc<Served>>) {
+    pub(crate) fn on_open(&self, shell: Arc<Shell>, listeners: watch::Receiver<Vec<Arc<Served>>>) {
         let last = Mutex::new(Reading::take(&self.runtime, &shell.node.measure().quorum));
         let open = self.open.set(Open { shell, listeners, last });
         debug_assert!(open.is_ok(), "a process has one node");
@@ -135,7 +136,7 @@ impl Open {
         let traffic = &self.shell.traffic;
         page.family("kafka_server_socket_server_metrics_connection_count", "gauge", "Open connections.");
         // One of Kafka's threads serves one listener; any of ours serves all, and the label's 0 stands for them.
-        for served in &self.listeners {
+        for served in self.listeners.borrow().iter() {
             let labels = [("listener", served.listener.name.as_str()), ("networkProcessor", "0")];
             page.sample(&labels, served.connections.load(Ordering::Relaxed));
         }

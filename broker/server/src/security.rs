@@ -63,7 +63,7 @@ impl Security {
         let in_force = tls.in_force();
         in_force.server.as_ref().with_context(|| format!("listener {name} has no certificate of its own"))?;
         in_force.check_suites(host::is_pod()).with_context(|| format!("listener {name}"))?;
-        Ok(Security { tls: Some(Arc::clone(tls)), has_logins })
+        Ok(Security { tls: Some(tls), has_logins })
     }
 
     /// Authenticates the peer of a new connection. Returns `None` if the peer closes it first.

@@ -15,6 +15,9 @@ const METRICS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 940
 /// What sets the address of health and metrics, as messages name it.
 pub const METRICS_SETTING: &str = "the option --metrics or the configuration key ottla.metrics.listener";
 
+/// The key with the addresses of listeners, as messages name it.
+pub(crate) const LISTENERS_SETTING: &str = "the configuration key listeners";
+
 /// The settings that the options ask for, as text.
 ///
 /// # Errors
@@ -81,7 +84,7 @@ pub async fn metrics_address(options: &Serve, config: &BrokerConfig) -> Result<S
 pub fn listener_setting(options: &Serve, role: ListenerRole) -> &'static str {
     let is_overridden = options.overrides.iter().any(|(key, _)| key == "listeners");
     match role {
-        _ if !options.dev || is_overridden => "the configuration key listeners",
+        _ if !options.dev || is_overridden => LISTENERS_SETTING,
         ListenerRole::Broker => "the option --listen or the configuration key listeners",
         ListenerRole::Controller => "the option --controller-listen or the configuration key listeners",
     }

@@ -13,7 +13,7 @@ use ottla_waiting::Disks;
 
 use crate::audit::AuditLog;
 use crate::frames::{BUDGET_BYTES, Pool};
-use crate::tls::Stores;
+use crate::tls::{Stores, for_service};
 
 /// The open file of a span.
 pub(crate) type OpenFile = DescriptorOf<Disk>;
@@ -113,5 +113,27 @@ pub(crate) async fn free_buffers(shell: Arc<Shell>) {
             shell.login_pool.shrink();
         }
         handled_before = handled;
+    }
+}
+
+/// How soon a provider is called again whose keys a new listener lacks.
+const PREPARE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Keeps the validators of access tokens as the configuration in force says, until the task is dropped.
+pub(crate) async fn keep_validators(shell: Arc<Shell>) {
+    loop {
+        let config = shell.node.config();
+        let prepared = tokio::select! {
+            prepared = shell.services.reconfigure(&config, for_service) => prepared,
+            // A provider that hangs must not delay the next change.
+            _ = shell.node.next_config(&config) => continue,
+        };
+        if let Err(error) = &prepared {
+            tracing::error!("access tokens are not accepted yet: {error:#}");
+        }
+        tokio::select! {
+            _ = shell.node.next_config(&config) => {}
+            () = tokio::time::sleep(PREPARE_INTERVAL), if prepared.is_err() => {}
+        }
     }
 }

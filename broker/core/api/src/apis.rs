@@ -93,7 +93,6 @@ impl Known {
             throttle_ms_min: apis.hooks.throttle_ms_min,
             loggers: apis.hooks.loggers.as_ref(),
             reports: apis.hooks.reports.as_deref(),
-            preflight: apis.hooks.preflight.as_deref(),
             cluster_id: &identity.cluster_id,
             node_id: identity.node_id,
             controller: apis.node.controller.leader(),

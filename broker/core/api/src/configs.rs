@@ -6,9 +6,13 @@ pub(crate) mod describe;
 pub(crate) mod forwarding;
 pub(crate) mod list;
 mod loggers;
+pub(crate) mod preflight;
+
+use std::sync::Arc;
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::image::ResourceType;
+use ottla_waiting::BoxFuture;
 use ottla_wire::ErrorCode;
 
 use crate::authorizer::{Operation, Resource};
@@ -20,13 +24,11 @@ pub trait Reports: Send + Sync {
     fn entries(&self) -> Vec<(String, String)>;
 }
 
-/// Checks what only the shell can know of a new configuration: whether the certificates that it names can be used.
+/// Checks what only the shell can know of a new configuration: whether the certificates and addresses that it names can be used.
 pub trait Preflight: Send + Sync {
-    /// Checks the settings that differ from those in force. Changes nothing.
-    ///
-    /// # Errors
-    /// Why the configuration could not take effect.
-    fn check(&self, current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String>;
+    /// Checks the settings that differ from those in force, without blocking the calling thread. Changes nothing. The error
+    /// says why the configuration could not take effect.
+    fn check(&self, current: Arc<BrokerConfig>, changed: BrokerConfig) -> BoxFuture<Result<(), String>>;
 }
 
 /// The levels of a process' loggers, which the shell keeps.

@@ -13,7 +13,7 @@ use ottla_vocabulary::{Duration, NodeId, Now};
 use crate::answer::Failure;
 use crate::audit::{Audit, Judged, Purpose};
 use crate::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
-use crate::configs::{Loggers, Preflight, Reports};
+use crate::configs::{Loggers, Reports};
 use crate::inquiry::Inquiry;
 use crate::peer::{ListenerRole, Peer};
 use crate::response::Head;
@@ -37,8 +37,6 @@ pub(crate) struct View<'a> {
     pub(crate) loggers: &'a dyn Loggers,
     /// The state that the shell reports to administrators.
     pub(crate) reports: Option<&'a dyn Reports>,
-    /// The shell's check of a change to this node's configuration.
-    pub(crate) preflight: Option<&'a dyn Preflight>,
     /// The cluster's id.
     pub(crate) cluster_id: &'a str,
     /// This node.
@@ -62,6 +60,8 @@ pub(crate) struct Context<'a> {
     pub(crate) view: View<'a>,
     /// The questions to the policy, if one decides about this peer.
     pub(crate) inquiry: Option<&'a Arc<Inquiry>>,
+    /// Why the shell cannot use the configuration that the request sets for this node.
+    pub(crate) veto: Option<&'a str>,
 }
 
 /// Kafka's "not asked for" in fields of authorized operations.
@@ -202,6 +202,7 @@ pub(crate) struct Late {
     /// What the client calls itself.
     pub(crate) client_id: Option<String>,
     inquiry: Option<Arc<Inquiry>>,
+    veto: Option<String>,
 }
 
 impl Late {
@@ -212,6 +213,7 @@ impl Late {
             peer: context.peer.clone(),
             client_id: context.client_id.map(str::to_owned),
             inquiry: context.inquiry.cloned(),
+            veto: context.veto.map(str::to_owned),
         }
     }
 
@@ -224,6 +226,7 @@ impl Late {
             client_id: self.client_id.as_deref(),
             view,
             inquiry: self.inquiry.as_ref(),
+            veto: self.veto.as_deref(),
         }
     }
 }

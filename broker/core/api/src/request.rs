@@ -76,7 +76,7 @@ pub(crate) fn receive<'a>(
         return Err(Close::Unserved { key: api.key(), version });
     }
     let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms: view.throttle_ms_min };
-    Ok((Context { now, head, peer, client_id, view, inquiry: None }, Body::new(frame, reader.position())))
+    Ok((Context { now, head, peer, client_id, view, inquiry: None, veto: None }, Body::new(frame, reader.position())))
 }
 
 fn read<'a, M: Message<'a>>(context: &Context<'a>, reader: &mut Reader<'a>) -> Result<M, WireError> {
@@ -155,6 +155,7 @@ fn ask<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<
         ApiKey::TxnOffsetCommit => group::txn_offset_commit::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DescribeTransactions => transaction::describe::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::ListTransactions => transaction::list::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => configs::preflight::handle(apis, context, body),
         _ => apis.hand_over(context, body),
     }
 }

@@ -190,6 +190,21 @@ fn what_is_unsafe_or_without_effect_is_warned_of() {
 }
 
 #[test]
+fn the_listeners_that_others_rely_on_do_not_change_while_a_broker_runs() {
+    let file = "process.roles=broker\nnode.id=1\nlisteners=A://h:1,B://h:2\ninter.broker.listener.name=A\n\
+                listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,C:SSL\ncontroller.listener.names=C\n\
+                controller.quorum.bootstrap.servers=h:3\nssl.truststore.type=PEM\nssl.truststore.location=/trusted.pem";
+    let (config, _) = BrokerConfig::load(&Properties::parse(file).expect("properties")).expect("a good file");
+    for (change, why) in [
+        ("listeners=A://h:1", "Listener B cannot be removed"),
+        ("listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT", "for controller listener C"),
+    ] {
+        let refusal = config.with_dynamic(Properties::new(), Properties::parse(change).expect("properties"));
+        assert!(refusal.expect_err(change).to_string().contains(why), "{change}");
+    }
+}
+
+#[test]
 fn passwords_and_mechanisms_change_while_a_broker_runs() {
     let (config, _) = load("").expect("a good file");
     let jaas = format!("{PLAIN} user_alice=\"p1\";");

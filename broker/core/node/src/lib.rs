@@ -64,4 +64,3 @@ pub use format::{Format, InitialVoter, InitialVoters, format, format_if_new, met
 pub use measure::Measures;
 pub use metadata_log::METADATA_TOPIC;
 pub use node::{Identity, Node, Volumes};
-pub use reconfigure::keeps_listeners;

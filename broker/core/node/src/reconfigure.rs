@@ -7,17 +7,8 @@
 use ottla_config::error::{ConfigErrors, Warnings};
 use ottla_config::{BrokerConfig, Properties};
 
-/// The keys that say where a node listens, as far as they are dynamic.
-const LISTENER_KEYS: &[&str] = &["listeners", "listener.security.protocol.map"];
-
-/// Whether a node listens, and tells others where, by one configuration as by the other. Its sockets are opened once, at the
-/// start, so nothing else can come into force while it runs.
-pub fn keeps_listeners(one: &BrokerConfig, other: &BrokerConfig) -> bool {
-    let (one, other) = (&one.listeners, &other.listeners);
-    one.all == other.all
-        && one.advertised_broker == other.advertised_broker
-        && one.advertised_controller == other.advertised_controller
-}
+/// Keys that depend on each other: without either one, the other may contradict the file in its place.
+const LISTENER_KEYS: [&str; 2] = ["listeners", "listener.security.protocol.map"];
 
 /// The two dynamic layers of a broker.
 #[derive(Clone)]
@@ -42,24 +33,14 @@ pub(crate) fn in_force(now: &BrokerConfig, mut dynamic: Dynamic) -> Result<InFor
     let mut left_out: Vec<(String, String)> = Vec::new();
     // Every round takes a key out, so there are as many as there are keys at the most.
     loop {
-        let (names, errors) = match dynamic.load(now) {
-            Ok((config, warnings)) if keeps_listeners(now, &config) => {
-                return Ok(InForce { config, warnings, left_out });
-            }
-            Ok(_) => {
-                let why = "a node listens where its file said at the start";
-                let names = LISTENER_KEYS.iter().map(|name| ((*name).to_owned(), why.to_owned()));
-                (names.collect::<Vec<_>>(), ConfigErrors(Vec::new()))
-            }
-            Err(errors) => {
-                let named = errors.0.iter().map(|complaint| (complaint.key.clone(), complaint.to_string()));
-                (named.collect(), errors)
-            }
+        let errors = match dynamic.load(now) {
+            Ok((config, warnings)) => return Ok(InForce { config, warnings, left_out }),
+            Err(errors) => errors,
         };
         let before = left_out.len();
-        for (name, why) in names {
-            if dynamic.remove(&name) {
-                left_out.push((name, why));
+        for complaint in &errors.0 {
+            if dynamic.remove(&complaint.key) {
+                left_out.push((complaint.key.clone(), complaint.to_string()));
             }
         }
         if left_out.len() == before {
@@ -85,7 +66,7 @@ impl Dynamic {
         self.broker.remove(name).is_some() || self.cluster.remove(name).is_some()
     }
 
-    /// A name without which there are fewer complaints than so many.
+    /// Returns a name without which there are fewer complaints, or else one of the keys that help only together.
     fn culprit(&self, config: &BrokerConfig, complaints: usize) -> Option<String> {
         let names = self.broker.iter().chain(self.cluster.iter()).map(|(name, _)| name);
         let helps = |name: &&str| {
@@ -93,6 +74,10 @@ impl Dynamic {
             without.remove(name);
             without.load(config).err().map_or(0, |errors| errors.0.len()) < complaints
         };
-        names.into_iter().find(helps).map(str::to_owned)
+        names
+            .into_iter()
+            .find(helps)
+            .or_else(|| LISTENER_KEYS.into_iter().find(|name| self.contains(name)))
+            .map(str::to_owned)
     }
 }

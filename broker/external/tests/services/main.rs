@@ -7,10 +7,9 @@ mod keycloak;
 mod oauth;
 mod policies;
 
-use ottla_config::broker::service::HttpConfig;
 use ottla_config::{BrokerConfig, Properties};
-use ottla_external::Services;
 use ottla_external::oauth::Rejection;
+use ottla_external::{Services, TlsSetup};
 use ottla_test_provider::{ISSUER, now};
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
 use rustls::{ClientConfig, RootCertStore};
@@ -25,11 +24,11 @@ fn config(more: &str) -> Result<BrokerConfig, String> {
     loaded.map(|(config, _)| config).map_err(|errors| errors.to_string())
 }
 
+const TLS: TlsSetup =
+    |_| Ok(ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth());
+
 async fn start(more: &str) -> Result<Services, String> {
-    let tls = |_: &HttpConfig| {
-        Ok(ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth())
-    };
-    Services::start(&config(more)?, tls).await.map_err(|error| format!("{error:#}"))
+    Services::start(&config(more)?, TLS).await.map_err(|error| format!("{error:#}"))
 }
 
 /// Returns the properties of OAUTHBEARER with Strimzi's options.

@@ -4,10 +4,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use ottla_config::Properties;
 use ottla_external::oauth::Rejection;
-use ottla_test_provider::{CLIENT_SECRET, Key, Provider, claims, with};
+use ottla_test_provider::{CLIENT_SECRET, Key, Provider, claims, now, with};
+use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
 use serde_json::json;
 
-use crate::{config, eventually, kafka, log_in, start, strimzi};
+use crate::{TLS, config, eventually, kafka, log_in, start, strimzi};
 
 fn by_keys(provider: &Provider, more: &str) -> String {
     strimzi(&format!(
@@ -128,4 +129,29 @@ fn the_provider_cannot_be_changed_at_run_time() {
     assert!(change("log.retention.ms=1").is_ok());
     let refusal = change(&strimzi("oauth.jwks.endpoint.uri='https://evil/'")).unwrap_err().to_string();
     assert!(refusal.contains("cannot be changed dynamically"), "{refusal}");
+}
+
+#[tokio::test]
+async fn an_added_listener_may_use_a_provider_of_the_file_with_its_own_rules() {
+    let provider = Provider::start(None);
+    let running = config(&by_keys(&provider, "")).unwrap();
+    let services = start(&by_keys(&provider, "")).await.unwrap();
+    let add = |oauth: String| {
+        let listeners = "listeners=NODES://a:1,CLIENTS://a:2,ADDED://a:4\nlistener.security.protocol.map=\
+                         NODES:PLAINTEXT,CLIENTS:SASL_PLAINTEXT,ADDED:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\n";
+        let text = listeners.to_owned() + &oauth.replace(".clients.", ".added.");
+        running.with_dynamic(Properties::new(), Properties::parse(&text).unwrap())
+    };
+    let refusal = add(strimzi("oauth.jwks.endpoint.uri='https://evil/'")).unwrap_err().to_string();
+    assert!(refusal.contains("must name the provider exactly as"), "{refusal}");
+    let (token, now) = (Secret::new(provider.token("alice")), Timestamp(now() * 1000));
+    let at_added = || services.authenticate("ADDED", SaslMechanism::OAuthBearer, (None, &token), now);
+    services.reconfigure(&add(by_keys(&provider, "")).unwrap().0, TLS).await.unwrap();
+    assert_eq!(at_added().await.unwrap().user, "alice");
+    let stricter = add(by_keys(&provider, "oauth.check.audience=true oauth.client.id=another")).unwrap().0;
+    services.reconfigure(&stricter, TLS).await.unwrap();
+    assert!(matches!(at_added().await, Err(Rejection::Invalid(_))));
+    services.reconfigure(&running, TLS).await.unwrap();
+    assert!(matches!(at_added().await, Err(Rejection::Unavailable(_))));
+    assert_eq!(log_in(&services, token.reveal()).await.unwrap(), "alice");
 }

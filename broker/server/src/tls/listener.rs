@@ -111,6 +111,14 @@ impl Tls {
         self.changed(tls).map(drop)
     }
 
+    /// Checks that a new listener could use these settings.
+    ///
+    /// # Errors
+    /// As [`Tls::load`], and when the key fits none of the cipher suites.
+    pub(crate) fn check_new(tls: &TlsConfig) -> Result<()> {
+        InForce::new(MadeOf::read(tls)?)?.check_suites(host::is_pod())
+    }
+
     fn changed(&self, tls: &TlsConfig) -> Result<Option<InForce>> {
         let made_of = MadeOf::read(tls)?;
         let before = self.in_force();

@@ -26,8 +26,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use ottla_api::Preflight;
 use ottla_config::BrokerConfig;
+use ottla_config::broker::tls::TlsConfig;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
@@ -42,7 +43,7 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The TLS of all listeners that use it, by listener name.
 #[derive(Clone, Debug, Default)]
-pub struct Stores(Arc<BTreeMap<String, Arc<Tls>>>);
+pub struct Stores(Arc<Mutex<BTreeMap<String, Arc<Tls>>>>);
 
 impl Stores {
     /// Reads the stores of all listeners.
@@ -58,20 +59,44 @@ impl Stores {
             }
         }
         anyhow::ensure!(refusals.is_empty(), "{}", refusals.join("\n"));
-        Ok(Stores(Arc::new(found)))
+        Ok(Stores(Arc::new(Mutex::new(found))))
     }
 
     /// Returns the TLS of a listener, if it uses TLS.
-    pub(crate) fn of(&self, listener: &str) -> Option<&Arc<Tls>> {
-        self.0.get(listener)
+    pub(crate) fn of(&self, listener: &str) -> Option<Arc<Tls>> {
+        self.0.lock().get(listener).cloned()
+    }
+
+    /// Reads the stores of a listener that is added at run time.
+    ///
+    /// # Errors
+    /// When a store cannot be read or used.
+    pub(crate) fn add(&self, listener: &str, tls: &TlsConfig) -> Result<()> {
+        let loaded = Arc::new(Tls::load(listener, tls)?);
+        self.0.lock().insert(listener.to_owned(), loaded);
+        Ok(())
+    }
+
+    /// Forgets the stores of a listener that was removed.
+    pub(crate) fn remove(&self, listener: &str) {
+        self.0.lock().remove(listener);
+    }
+
+    /// Checks that the TLS settings that differ from those in force could be applied. Reads files.
+    ///
+    /// # Errors
+    /// Why a listener could not use its settings.
+    pub(crate) fn check(&self, current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String> {
+        for (name, tls) in changed.tls.iter().filter(|(name, tls)| current.tls.get(*name) != Some(tls)) {
+            let checked = self.of(name).map_or_else(|| Tls::check_new(tls), |loaded| loaded.check(tls));
+            checked.map_err(|error| format!("listener {name} cannot use the new TLS settings: {error:#}"))?;
+        }
+        Ok(())
     }
 
     /// Applies changes of files and of the configuration until the task is dropped. Open connections are not affected. If
     /// changed stores cannot be used, the previous ones stay in force.
     pub async fn keep_fresh(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
-        if self.0.is_empty() {
-            return;
-        }
         let mut ticks = tokio::time::interval(LOOK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -80,6 +105,9 @@ impl Stores {
                 Ok(()) = config.changed() => {}
             }
             let (stores, config) = (self.clone(), Arc::clone(&config.borrow_and_update()));
+            if config.tls.is_empty() {
+                continue;
+            }
             // Files may lie on a disk that hangs.
             let looking = tokio::task::spawn_blocking(move || stores.refresh(&config));
             if let Err(error) = looking.await {
@@ -89,8 +117,8 @@ impl Stores {
     }
 
     fn refresh(&self, config: &BrokerConfig) {
-        for (name, loaded) in self.0.iter() {
-            if let Some(tls) = config.tls.get(name) {
+        for (name, tls) in &config.tls {
+            if let Some(loaded) = self.of(name) {
                 loaded.refresh(tls);
             }
         }
@@ -99,21 +127,11 @@ impl Stores {
     /// Returns the fingerprints of the loaded certificates as configuration entries.
     pub(crate) fn fingerprints(&self) -> Vec<(String, String)> {
         let mut entries = Vec::new();
-        for (listener, tls) in self.0.iter() {
+        for (listener, tls) in self.0.lock().iter() {
             for (key, value) in &tls.in_force().fingerprints {
                 entries.push((format!("listener.name.{}.{key}", listener.to_lowercase()), value.clone()));
             }
         }
         entries
-    }
-}
-
-impl Preflight for Stores {
-    fn check(&self, current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String> {
-        for (name, tls) in changed.tls.iter().filter(|(name, tls)| current.tls.get(*name) != Some(tls)) {
-            let checked = self.of(name).map_or(Ok(()), |loaded| loaded.check(tls));
-            checked.map_err(|error| format!("listener {name} cannot use the new TLS settings: {error:#}"))?;
-        }
-        Ok(())
     }
 }

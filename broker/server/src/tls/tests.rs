@@ -5,7 +5,6 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ottla_api::Preflight;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_node::network::{Address, Link, Lost, Network};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};

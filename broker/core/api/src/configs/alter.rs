@@ -9,15 +9,14 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use ottla_commit_log::Files;
-use ottla_config::Properties;
 use ottla_config::dynamic::{Scope, validate_dynamic_configs};
+use ottla_config::{BrokerConfig, Properties};
 use ottla_metadata::decide::configs::{
     ConfigChange, Operation as Change, changed_value, decide_alter_configs, decide_incremental_alter_configs,
 };
 use ottla_metadata::decide::{Decision, Refusal};
 use ottla_metadata::image::{Resource, ResourceType, Settings};
 use ottla_node::controller::Controller;
-use ottla_node::keeps_listeners;
 use ottla_wire::alter_configs_request::AlterableConfig as WholeConfig;
 use ottla_wire::incremental_alter_configs_request::AlterableConfig;
 use ottla_wire::{
@@ -60,11 +59,7 @@ pub(super) fn sort_incremental(
     let mut asked: Vec<(Resource, Checked<Vec<ConfigChange>>)> = Vec::new();
     for resource in request.resources.collect(budget)? {
         let configs = resource.configs.collect(budget)?;
-        let changes = distinct(configs.iter().map(|config| config.name.as_ref())).and_then(|()| {
-            let change =
-                |config: &AlterableConfig<'_>| change(config.config_operation, &config.name, config.value.as_deref());
-            configs.iter().map(change).collect()
-        });
+        let changes = changes_of(&configs);
         asked.push((Resource::new(ResourceType(resource.resource_type), resource.resource_name), changes));
     }
     let (mut recorded, mut loggers, mut refused) = (Vec::new(), Vec::new(), Vec::new());
@@ -106,13 +101,7 @@ pub(super) fn sort(
     let mut asked = Vec::new();
     for resource in request.resources.collect(budget)? {
         let configs = resource.configs.collect(budget)?;
-        let settings = distinct(configs.iter().map(|config| config.name.as_ref())).and_then(|()| {
-            let setting = |config: &WholeConfig<'_>| {
-                let value = config.value.as_deref().ok_or_else(|| null_value(&config.name))?;
-                Ok((config.name.to_string(), value.to_owned()))
-            };
-            configs.iter().map(setting).collect::<Checked<Settings>>()
-        });
+        let settings = settings_of(&configs);
         asked.push((Resource::new(ResourceType(resource.resource_type), resource.resource_name), settings));
     }
     let (mut recorded, mut refused) = (Vec::new(), Vec::new());
@@ -152,6 +141,22 @@ fn conclude<F: Files, T>(
         let tried: Vec<_> = tried.into_iter().map(|(resource, _)| (resource, Err(Refusal::of(code)))).collect();
         encode(head, &tried, &refused)
     }))
+}
+
+/// Reads the changes of one resource of IncrementalAlterConfigs.
+pub(super) fn changes_of(configs: &[AlterableConfig<'_>]) -> Checked<Vec<ConfigChange>> {
+    distinct(configs.iter().map(|config| config.name.as_ref()))?;
+    configs.iter().map(|config| change(config.config_operation, &config.name, config.value.as_deref())).collect()
+}
+
+/// Reads the settings of one resource of AlterConfigs.
+pub(super) fn settings_of(configs: &[WholeConfig<'_>]) -> Checked<Settings> {
+    distinct(configs.iter().map(|config| config.name.as_ref()))?;
+    let setting = |config: &WholeConfig<'_>| {
+        let value = config.value.as_deref().ok_or_else(|| null_value(&config.name))?;
+        Ok((config.name.to_string(), value.to_owned()))
+    };
+    configs.iter().map(setting).collect()
 }
 
 fn null_value(name: &str) -> Refusal {
@@ -194,7 +199,7 @@ fn distinct<'n>(mut names: impl Iterator<Item = &'n str>) -> Checked<()> {
 }
 
 /// What a resource would set after these changes.
-fn changed(context: &Context<'_>, resource: &Resource, changes: &[ConfigChange]) -> Checked<Properties> {
+pub(super) fn changed(context: &Context<'_>, resource: &Resource, changes: &[ConfigChange]) -> Checked<Properties> {
     let before = context.view.image.configs.properties(resource);
     let mut after = before.clone();
     for change in changes {
@@ -206,7 +211,7 @@ fn changed(context: &Context<'_>, resource: &Resource, changes: &[ConfigChange])
     Ok(after)
 }
 
-fn properties(settings: &Settings) -> Properties {
+pub(super) fn properties(settings: &Settings) -> Properties {
     let mut properties = Properties::new();
     settings.iter().for_each(|(name, value)| properties.set(name, value));
     properties
@@ -222,7 +227,9 @@ fn no_list(change: &ConfigChange) -> Refusal {
 fn check(context: &Context<'_>, resource: &Resource, after: impl FnOnce() -> Checked<Properties>) -> Checked<()> {
     check_right(context, Operation::AlterConfigs, resource.kind, &resource.name).map_err(Refusal::of)?;
     match resource.kind {
-        ResourceType::BROKER if resource.name.is_empty() => check_broker(context, resource, Scope::Cluster, after()?),
+        ResourceType::BROKER if resource.name.is_empty() => {
+            check_broker(context, resource, Scope::Cluster, after()?).map(drop)
+        }
         // Another broker forwarded this about itself, after it had checked that the values fit its file.
         ResourceType::BROKER if context.is_at_controller() && check_own(context, &resource.name).is_err() => {
             let refuse = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
@@ -230,7 +237,8 @@ fn check(context: &Context<'_>, resource: &Resource, after: impl FnOnce() -> Che
         }
         ResourceType::BROKER => {
             check_own(context, &resource.name)?;
-            check_broker(context, resource, Scope::Broker, after()?)
+            check_broker(context, resource, Scope::Broker, after()?)?;
+            context.veto.map_or(Ok(()), |why| Err(Refusal::new(ErrorCode::InvalidRequest, why.to_owned())))
         }
         ResourceType::BROKER_LOGGER => check_own(context, &resource.name),
         ResourceType::TOPIC | ResourceType::GROUP | ResourceType::CLIENT_METRICS => Ok(()),
@@ -257,7 +265,13 @@ fn check_own(context: &Context<'_>, name: &str) -> Checked<()> {
 /// stand beside what its file and the other layer set: what passes here must also be in force after a restart.
 ///
 /// What was set before and is not in force, such as a directory that is gone since, is no fault of this change.
-fn check_broker(context: &Context<'_>, resource: &Resource, scope: Scope, mut after: Properties) -> Checked<()> {
+/// Returns the configuration that would be in force.
+pub(super) fn check_broker(
+    context: &Context<'_>,
+    resource: &Resource,
+    scope: Scope,
+    mut after: Properties,
+) -> Checked<BrokerConfig> {
     let refuse = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
     validate_dynamic_configs(&after, scope).map_err(|complaint| refuse(complaint.message))?;
     let config = context.view.config;
@@ -278,12 +292,8 @@ fn check_broker(context: &Context<'_>, resource: &Resource, scope: Scope, mut af
         let first = errors.0.into_iter().next().map(|complaint| complaint.message);
         refuse(first.unwrap_or_else(|| "Invalid dynamic configuration".to_owned()))
     })?;
-    if !keeps_listeners(config, &changed) {
-        let message =
-            "Listeners cannot be added, removed or moved while the broker runs: change its file, and restart it";
-        return Err(refuse(message.to_owned()));
-    }
-    context.view.preflight.map_or(Ok(()), |preflight| preflight.check(config, &changed).map_err(refuse))
+    config.listeners.check_change(&changed.listeners).map_err(|complaint| refuse(complaint.message))?;
+    Ok(changed)
 }
 
 /// The answer; `tried` are the resources that were tried, with what became of each.

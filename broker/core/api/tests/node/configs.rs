@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use ottla_api::{Apis, Hooks, Loggers, Preflight};
 use ottla_config::BrokerConfig;
+use ottla_waiting::BoxFuture;
 use ottla_wire::describe_configs_request::DescribeConfigsResource;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{
@@ -14,7 +15,7 @@ use ottla_wire::{
 };
 
 use crate::controller::{Other, listener};
-use crate::world::{HELD_MS, World, read};
+use crate::world::{HELD_MS, World, later, read};
 
 pub(crate) const TOPIC: i8 = 2;
 pub(crate) const BROKER: i8 = 4;
@@ -115,8 +116,14 @@ fn a_brokers_change_that_contradicts_what_else_is_set_is_refused() {
 struct Picky;
 
 impl Preflight for Picky {
-    fn check(&self, _: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String> {
-        if changed.network.connections_max == 13 { Err("unusable".to_owned()) } else { Ok(()) }
+    fn check(&self, _: Arc<BrokerConfig>, changed: BrokerConfig) -> BoxFuture<Result<(), String>> {
+        Box::pin(async move {
+            match changed.network.connections_max {
+                12 => std::future::pending().await,
+                13 => Err("unusable".to_owned()),
+                _ => Ok(()),
+            }
+        })
     }
 }
 
@@ -132,7 +139,14 @@ fn the_shell_may_refuse_a_change_and_hears_of_the_others() {
     let heard = world.runtime.start(async move { node.next_config(&node.config()).await });
     let refused = alter(&mut world, BROKER, "1", &[("max.connections", SET, "13"), ("log.retention.ms", SET, "5")]);
     assert_eq!(refused, (ErrorCode::InvalidRequest, "unusable".to_owned()));
-    assert!(heard.take().is_none());
+    assert_eq!(replace(&mut world, BROKER, "1", &[("max.connections", "13")]), refused);
+    // A check that hangs delays only its own request.
+    let config = AlterableConfig { name: "max.connections".into(), config_operation: SET, value: Some("12".into()) };
+    let resource =
+        AlterConfigsResource { resource_type: BROKER, resource_name: "1".into(), configs: vec![config].into() };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource].into(), validate_only: false };
+    let hanging = later(&world.send(&request, 1));
+    assert!(world.late(hanging).is_none() && heard.take().is_none());
     assert!(is_fine(&alter(&mut world, BROKER, "1", &[("max.connections", SET, "14")])));
     assert_eq!(heard.take().unwrap().network.connections_max, 14);
 }
@@ -170,29 +184,54 @@ fn a_node_registers_where_it_listens_whatever_is_set_for_it() {
     };
     {
         let mut world = world(folder.path(), "");
-        for elsewhere in [
-            "PLAINTEXT://127.0.0.1:9099,CONTROLLER://127.0.0.1:9093",
-            "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9099",
-            "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093,OTHER://127.0.0.1:9094",
+        let map = |other: &str| format!("PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OTHER:{other}");
+        let mut listen = |[broker, controller, other]: [u16; 3], protocol: &str| {
+            let listeners =
+                format!("PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller},OTHER://127.0.0.1:{other}");
+            let map = map(protocol);
+            let scram = ("listener.name.other.sasl.enabled.mechanisms", SET, "SCRAM-SHA-256");
+            let changes =
+                [("listeners", SET, listeners.as_str()), ("listener.security.protocol.map", SET, map.as_str()), scram];
+            alter(&mut world, BROKER, "1", &changes)
+        };
+        assert!(is_fine(&listen([9092, 9093, 9094], "PLAINTEXT")));
+        for (ports, protocol, why) in [
+            ([9099, 9093, 9094], "PLAINTEXT", "address cannot be updated for existing listener PLAINTEXT; change the"),
+            ([9092, 9099, 9094], "PLAINTEXT", "address cannot be updated for existing listener CONTROLLER; change the"),
+            ([9092, 9093, 9099], "PLAINTEXT", "address cannot be updated for existing listener OTHER; remove it"),
+            ([9092, 9093, 9094], "SASL_PLAINTEXT", "protocol cannot be updated for existing listener OTHER"),
         ] {
-            let told = alter(
-                &mut world,
-                BROKER,
-                "1",
-                &[
-                    ("listeners", SET, elsewhere),
-                    ("listener.security.protocol.map", SET, "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OTHER:PLAINTEXT"),
-                ],
-            );
-            assert_eq!(told.0, ErrorCode::InvalidRequest, "{elsewhere}");
-            assert!(told.1.starts_with("Listeners cannot be added, removed or moved"), "{}", told.1);
+            let told = listen(ports, protocol);
+            assert!(told.0 == ErrorCode::InvalidRequest && told.1.contains(why), "{told:?}");
         }
-        let same = ("listeners", SET, "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093");
-        assert!(is_fine(&alter(&mut world, BROKER, "1", &[same])));
+        let config = world.node.config();
+        assert_eq!((config.listeners.all.len(), config.listeners.advertised_broker.len()), (3, 1));
     }
     let world = world(folder.path(), "listeners=PLAINTEXT://127.0.0.1:9095,CONTROLLER://127.0.0.1:9093");
     assert_eq!(ports(&world), [9095]);
     assert_eq!(world.node.config().listeners.all[0].endpoint.port, 9095);
+}
+
+#[test]
+fn stored_listeners_that_lack_one_of_a_new_file_are_passed_over_and_nothing_else() {
+    let folder = tempfile::tempdir().unwrap();
+    let listeners =
+        |name: &str| format!("PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093,{name}://127.0.0.1:9094");
+    let map = |name: &str| format!("PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{name}:PLAINTEXT");
+    let (added, mapped) = (listeners("ADDED"), map("ADDED"));
+    let changes = [
+        ("listeners", SET, added.as_str()),
+        ("listener.security.protocol.map", SET, mapped.as_str()),
+        ("log.retention.ms", SET, "777000"),
+    ];
+    assert!(is_fine(&alter(&mut world(folder.path(), ""), BROKER, "1", &changes)));
+    let file = format!(
+        "listeners={0}\nadvertised.listeners={0}\nlistener.security.protocol.map={1}",
+        listeners("TOLD"),
+        map("TOLD")
+    );
+    let config = world(folder.path(), &file).node.config();
+    assert_eq!((config.listeners.all[2].endpoint.name.as_str(), config.topic_defaults.retention_ms), ("TOLD", 777_000));
 }
 
 #[test]

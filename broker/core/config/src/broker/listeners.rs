@@ -9,6 +9,8 @@ use crate::endpoint::{Endpoint, SecurityProtocol};
 use crate::error::Complaint;
 use crate::values::Values;
 
+const PROTOCOLS: &str = "listener.security.protocol.map";
+
 /// The listeners of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listeners {
@@ -52,6 +54,54 @@ impl Listeners {
         self.controller_names.iter().any(|one| one == name)
     }
 
+    /// Returns whether only the node's file can change a listener, because other nodes or clients are told to use it.
+    pub fn is_fixed(&self, name: &str) -> bool {
+        self.is_controller(name) || self.advertised_broker.iter().any(|listener| listener.endpoint.name == name)
+    }
+
+    /// Checks that listeners are only added and removed.
+    ///
+    /// # Errors
+    /// When a listener that stays has another protocol or address.
+    pub fn check_change(&self, changed: &Listeners) -> Result<(), Complaint> {
+        for before in &self.all {
+            let name = &before.endpoint.name;
+            let (key, what) = match changed.all.iter().find(|after| after.endpoint.name == *name) {
+                Some(after) if after.protocol != before.protocol => (PROTOCOLS, "Security protocol"),
+                Some(after) if after.endpoint != before.endpoint => ("listeners", "The address"),
+                _ => continue,
+            };
+            let advice = if self.is_fixed(name) {
+                "change the node's file and restart it"
+            } else {
+                "remove it and add it again"
+            };
+            return Err(Complaint::new(
+                key,
+                format!("{what} cannot be updated for existing listener {name}; {advice}"),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks that dynamic settings leave the fixed listeners as they are, and the protocol that controllers are reached by.
+    pub(super) fn check_fixed(&self, changed: &Listeners) -> Result<(), Complaint> {
+        let mut fixed = self.clone();
+        fixed.all.retain(|listener| self.is_fixed(&listener.endpoint.name));
+        fixed.check_change(changed)?;
+        if let Some(removed) = fixed.all.iter().find(|listener| !changed.all.contains(listener)) {
+            let message = format!("Listener {} cannot be removed, because it is advertised", removed.endpoint.name);
+            return Err(Complaint::new("listeners", message));
+        }
+        let mut controllers = self.controller_names.iter().map(|name| name.to_uppercase());
+        controllers.find(|name| self.protocols.get(name) != changed.protocols.get(name)).map_or(Ok(()), |name| {
+            Err(Complaint::new(
+                PROTOCOLS,
+                format!("Security protocol cannot be updated for controller listener {name}"),
+            ))
+        })
+    }
+
     pub(super) fn read(values: &Values) -> Result<Listeners, Vec<Complaint>> {
         let one = |complaint| vec![complaint];
         let controller_names = values.list("controller.listener.names");
@@ -87,7 +137,7 @@ fn told_to_voters(listener: &Listener) -> Listener {
 }
 
 fn protocols(values: &Values, controller_names: &[String]) -> Result<BTreeMap<String, SecurityProtocol>, Complaint> {
-    const KEY: &str = "listener.security.protocol.map";
+    const KEY: &str = PROTOCOLS;
     let mut map = BTreeMap::new();
     for entry in values.text(KEY).unwrap_or_default().split(',').filter(|entry| !entry.trim().is_empty()) {
         let Some((name, protocol)) = entry.rsplit_once(':') else {

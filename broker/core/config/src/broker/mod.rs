@@ -118,14 +118,18 @@ impl BrokerConfig {
     /// The same node with these dynamic settings in place of those it had.
     ///
     /// # Errors
-    /// When together they contradict each other; the old configuration then stays in force.
+    /// When together they contradict each other, or change what only the file may set; the old configuration then stays in force.
     pub fn with_dynamic(
         &self,
         cluster: Properties,
         broker: Properties,
     ) -> Result<(BrokerConfig, Warnings), ConfigErrors> {
-        let (changed, warnings) = BrokerConfig::of_layers(Layers { file: self.layers.file.clone(), cluster, broker })?;
-        sasl::check_providers_unchanged(self, &changed)?;
+        let layers = Layers { file: self.layers.file.clone(), cluster, broker };
+        let (mut changed, warnings) = BrokerConfig::of_layers(layers)?;
+        self.listeners.check_fixed(&changed.listeners).map_err(|complaint| ConfigErrors(vec![complaint]))?;
+        // A broker registers once, so a listener that is added later is not advertised, even without `advertised.listeners`.
+        changed.listeners.advertised_broker.clone_from(&self.listeners.advertised_broker);
+        sasl::check_providers(&changed)?;
         Ok((changed, warnings))
     }
 

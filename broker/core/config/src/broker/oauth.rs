@@ -111,6 +111,13 @@ pub struct Exchange {
     pub form: Vec<(&'static str, String)>,
 }
 
+impl OAuthConfig {
+    /// Returns whether both call the same provider in the same way. Their conditions on claims may differ.
+    pub(super) fn has_provider_of(&self, other: &OAuthConfig) -> bool {
+        self.method == other.method && self.exchange == other.exchange && self.http == other.http
+    }
+}
+
 impl Keys<'_> {
     /// Reads how a mechanism validates tokens; `None` if it does not use tokens.
     pub(super) fn oauth(&mut self, mechanism: SaslMechanism, module: Option<&LoginModule>) -> Option<OAuthConfig> {

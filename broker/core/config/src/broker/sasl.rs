@@ -67,23 +67,38 @@ pub(super) fn read(
     Ok(found)
 }
 
-/// Rejects dynamic settings that change how tokens are validated. They would let an administrator of configurations choose
-/// which URLs and files a node reads, and whose tokens it believes.
-pub(super) fn check_providers_unchanged(current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), ConfigErrors> {
-    let added_to = |base: &BrokerConfig| changed.oauth().find(|one| !base.oauth().any(|known| known == *one));
-    if added_to(current).is_none() {
-        return Ok(());
+/// Rejects dynamic settings that change how a listener of the file validates tokens, or that name a provider which the file
+/// does not use. They would let an administrator of configurations choose which URLs a node calls, and which files it sends there.
+pub(super) fn check_providers(changed: &BrokerConfig) -> Result<(), ConfigErrors> {
+    for (listener, mechanism, oauth) in changed.oauth() {
+        let names = changed.layers.broker.iter().map(|(name, _)| name);
+        let dynamic: Vec<&str> = names.filter(|name| is_oauth_key(name, listener, mechanism)).collect();
+        if dynamic.is_empty() {
+            continue;
+        }
+        let (of_file, _) = BrokerConfig::load(&changed.layers.file)?;
+        let why = if of_file.listeners.all.iter().any(|known| known.endpoint.name == listener) {
+            let is_same = of_file.oauth().any(|known| known == (listener, mechanism, oauth));
+            (!is_same).then_some("cannot be changed dynamically; change them in the node's file and restart it")
+        } else {
+            let is_known = of_file.oauth().any(|(_, _, known)| known.has_provider_of(oauth));
+            (!is_known).then_some("must name the provider exactly as a listener in the node's file does")
+        };
+        if let Some(why) = why {
+            let message = format!("the OAuth settings of {mechanism} on listener {listener} {why}");
+            return Err(ConfigErrors(dynamic.into_iter().map(|name| Complaint::new(name, message.clone())).collect()));
+        }
     }
-    // A mechanism that was disabled dynamically may come back with the settings of the file.
-    let (of_file, _) = BrokerConfig::load(&changed.layers.file)?;
-    let Some((listener, mechanism, _)) = added_to(&of_file) else {
-        return Ok(());
+    Ok(())
+}
+
+/// Returns whether a key can affect how a mechanism of a listener validates tokens.
+fn is_oauth_key(name: &str, listener: &str, mechanism: SaslMechanism) -> bool {
+    let Some((_, key)) = listener_key(name).filter(|(name, _)| name.eq_ignore_ascii_case(listener)) else {
+        return false;
     };
-    let message = format!(
-        "the OAuth settings of {mechanism} on listener {listener} cannot be changed dynamically; change them in the \
-         node's file and restart it"
-    );
-    Err(ConfigErrors(vec![Complaint::new(JAAS, message)]))
+    let is_of_mechanism = |(name, bare): (&str, &str)| name.eq_ignore_ascii_case(mechanism.name()) && bare != SESSION;
+    key.starts_with("sasl.oauthbearer.") || mechanism_key(key).is_some_and(is_of_mechanism)
 }
 
 impl BrokerConfig {

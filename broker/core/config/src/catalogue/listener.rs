@@ -38,7 +38,8 @@ pub(super) const BROKER: &[Key] = &[
     ),
     list("listeners", "PLAINTEXT://:9092").bounds(DISTINCT_SOME).high().per_broker().by("listeners").doc(
         "Where the process listens, as NAME://host:port entries. An empty host means all addresses of the \
-         machine; controllers list their own listener here as well.",
+         machine; controllers list their own listener here as well. At run time, listeners that are not advertised \
+         can be added and removed.",
     ),
     int("max.connection.creation.rate", MAX_INT).at_least(0).cluster_wide().by("connections").doc(
         "The most connections that are accepted in a second. It can also be set for one listener. \

@@ -1,0 +1,158 @@
+//! Opens and closes the listeners that are not advertised, as the configuration in force says.
+//!
+//! A listener that cannot be opened is logged and tried again; it affects neither the others nor the start of the broker. Deliberately
+//! not here: the advertised listeners and the controller's, which `boot` opens for the life of the process.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use ottla_api::ListenerRole;
+use ottla_config::broker::listeners::Listener;
+use ottla_config::{BrokerConfig, Endpoint};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::boot::Sockets;
+use crate::connection::Limits;
+use crate::crowd::Crowd;
+use crate::listener::{Buffers, Served, accept, bind, resolve};
+use crate::security::Security;
+use crate::settings::LISTENERS_SETTING;
+use crate::shell::Shell;
+use crate::tls::Stores;
+
+/// How soon a listener that could not be opened is tried again.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The listeners that can be added and removed at run time.
+pub(crate) struct DynamicListeners {
+    shell: Arc<Shell>,
+    stores: Stores,
+    /// Their connections count together with those of the advertised listeners.
+    crowd: Arc<Crowd>,
+    /// All listeners of the process, for its metrics.
+    shown: watch::Sender<Vec<Arc<Served>>>,
+    open: Vec<Open>,
+    /// Why listeners could not be opened, by name, to log each reason once.
+    faults: BTreeMap<String, String>,
+}
+
+struct Open {
+    listener: Listener,
+    served: Arc<Served>,
+    /// The task that owns the socket.
+    accepting: JoinSet<()>,
+}
+
+impl DynamicListeners {
+    pub(crate) fn new(
+        shell: Arc<Shell>,
+        stores: Stores,
+        crowd: Arc<Crowd>,
+        shown: watch::Sender<Vec<Arc<Served>>>,
+    ) -> DynamicListeners {
+        DynamicListeners { shell, stores, crowd, shown, open: Vec::new(), faults: BTreeMap::new() }
+    }
+
+    /// Takes the sockets that were bound as the node's file says. A listener that was removed at run time accepts nobody.
+    pub(crate) fn take_over(mut self, file: &BrokerConfig, sockets: Sockets) -> DynamicListeners {
+        let config = self.shell.node.config();
+        for (served, socket) in sockets {
+            let of_file = file.listeners.all.iter().find(|listener| listener.endpoint.name == served.listener.name);
+            match of_file.filter(|listener| config.listeners.all.contains(listener)) {
+                Some(listener) => self.begin_accepting(listener.clone(), served, socket),
+                None => self.forget(&served),
+            }
+        }
+        self
+    }
+
+    /// Applies each configuration that comes into force, until the task is dropped.
+    pub(crate) async fn follow(mut self) {
+        loop {
+            let config = self.shell.node.config();
+            // Closing comes first, because a new listener may take the port of a removed one.
+            self.close_removed(&config).await;
+            self.open_added(&config).await;
+            tokio::select! {
+                _ = self.shell.node.next_config(&config) => {}
+                () = tokio::time::sleep(RETRY_INTERVAL), if !self.faults.is_empty() => {}
+            }
+        }
+    }
+
+    async fn close_removed(&mut self, config: &BrokerConfig) {
+        let removed: Vec<Open> =
+            self.open.extract_if(.., |open| !config.listeners.all.contains(&open.listener)).collect();
+        for Open { served, mut accepting, .. } in removed {
+            accepting.shutdown().await;
+            served.is_removed.store(true, Ordering::Release);
+            self.crowd.dismiss(&served.listener.name);
+            self.forget(&served);
+        }
+    }
+
+    fn forget(&self, served: &Arc<Served>) {
+        self.stores.remove(&served.listener.name);
+        self.shown.send_modify(|shown| shown.retain(|other| !Arc::ptr_eq(other, served)));
+        tracing::info!(listener = %served.listener.name, "closed a listener that was removed");
+    }
+
+    async fn open_added(&mut self, config: &Arc<BrokerConfig>) {
+        let known_faults = std::mem::take(&mut self.faults);
+        for listener in &config.listeners.all {
+            let name = &listener.endpoint.name;
+            if config.listeners.is_fixed(name) || self.open.iter().any(|open| open.listener == *listener) {
+                continue;
+            }
+            let (config, stores, added) = (Arc::clone(config), self.stores.clone(), listener.clone());
+            let opening = tokio::task::spawn_blocking(move || open(&config, &stores, &added));
+            match opening.await.context("open a listener").and_then(|opened| opened) {
+                Ok((served, socket)) => {
+                    self.shown.send_modify(|shown| shown.push(Arc::clone(&served)));
+                    self.begin_accepting(listener.clone(), served, socket);
+                }
+                Err(error) => {
+                    self.stores.remove(name);
+                    let why = format!("{error:#}");
+                    if known_faults.get(name) != Some(&why) {
+                        tracing::error!(listener = %name, "an added listener stays closed and is tried again: {why}");
+                    }
+                    self.faults.insert(name.clone(), why);
+                }
+            }
+        }
+    }
+
+    fn begin_accepting(&mut self, listener: Listener, served: Arc<Served>, socket: TcpListener) {
+        if let Ok(address) = socket.local_addr() {
+            tracing::info!(listener = %served.listener.name, %address, "listening");
+        }
+        let (limits, mut accepting) = (Limits::of(&self.shell.node.config().network), JoinSet::new());
+        accepting.spawn(accept(Arc::clone(&self.shell), socket, Arc::clone(&served), limits, Arc::clone(&self.crowd)));
+        self.open.push(Open { listener, served, accepting });
+    }
+}
+
+/// Binds the socket of a listener that is added at run time. Blocks while a name is looked up.
+///
+/// # Errors
+/// When the address is unknown, taken, or not this machine's.
+pub(crate) fn bind_added(config: &BrokerConfig, endpoint: &Endpoint) -> Result<TcpListener> {
+    let network = &config.network;
+    bind(&endpoint.name, resolve(endpoint)?, LISTENERS_SETTING, network.listen_backlog, Buffers::of(network))
+}
+
+/// Binds a listener and reads its stores.
+fn open(config: &BrokerConfig, stores: &Stores, listener: &Listener) -> Result<(Arc<Served>, TcpListener)> {
+    let (name, socket) = (&listener.endpoint.name, bind_added(config, &listener.endpoint)?);
+    if let Some(tls) = config.tls.get(name) {
+        stores.add(name, tls)?;
+    }
+    let described = ottla_api::Listener { name: name.clone(), role: ListenerRole::Broker };
+    Ok((Served::new(described, Security::of(listener, stores)?), socket))
+}
