@@ -70,8 +70,8 @@ impl Codec {
 pub struct Compression {
     /// The codec.
     pub codec: Codec,
-    /// The level in the codec's own scale. Gzip: 1 to 9, and −1 for its default. Zstandard: −131072 to 22. LZ4: Kafka
-    /// takes 1 to 17; the library here knows one way, so every level gives the same bytes. Snappy has none. What lies
+    /// The level in the codec's own scale. Gzip: 1 to 9, and −1 for its default. Zstandard: −131072 to 22. LZ4: 1 to 17,
+    /// of which 9 selects the fast compressor and every other one LZ4 HC, as in Kafka. Snappy has none. What lies
     /// outside is clamped: the configuration has refused it already.
     pub level: i32,
 }
@@ -106,7 +106,7 @@ impl Compression {
             Codec::None => out.extend_from_slice(bytes),
             Codec::Gzip => gzip::compress(bytes, self.level, out).map_err(|error| failed(error.to_string()))?,
             Codec::Snappy => snappy::compress(bytes, out).map_err(|error| failed(error.to_string()))?,
-            Codec::Lz4 => lz4::compress(bytes, out).map_err(|error| failed(error.to_string()))?,
+            Codec::Lz4 => lz4::compress(bytes, self.level, out).map_err(|error| failed(error.to_string()))?,
             Codec::Zstd => zstd::compress(bytes, self.level, out).map_err(|error| failed(error.to_string()))?,
         }
         Ok(())

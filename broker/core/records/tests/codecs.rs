@@ -48,6 +48,21 @@ fn every_codec_gives_back_what_it_took() {
 }
 
 #[test]
+fn lz4_levels_other_than_the_default_compress_harder_into_independent_blocks() {
+    let noise = (0..20_000_u32).flat_map(|number| ottla_records::crc::crc32c(&number.to_be_bytes()).to_be_bytes());
+    let plain: Vec<u8> = text().into_iter().take(200_000).chain(noise).collect();
+    let lengths = [9, 3, 17].map(|level| {
+        let (mut bytes, mut decompressor) = (Vec::new(), Decompressor::new());
+        Compression::with_level(Codec::Lz4, level).compress(&plain, &mut bytes).unwrap();
+        check(Codec::Lz4, &format!("level {level}"), &bytes, &plain);
+        let mut pieces = decompressor.pieces(Codec::Lz4, &bytes, u64::MAX);
+        assert!(pieces.advance().unwrap() && pieces.readable_by_all(), "level {level}");
+        bytes.len()
+    });
+    assert!(lengths[2] < lengths[1] && lengths[2] < lengths[0], "{lengths:?}");
+}
+
+#[test]
 fn a_decompressor_starts_every_batch_afresh() {
     let mut decompressor = Decompressor::new();
     let plain = text();

@@ -24,7 +24,7 @@ pub(super) const TOPIC: &[Key] = &[
         .between(1, 17)
         .cluster_wide()
         .falls_back_to(&["compression.lz4.level"])
-        .no_effect("lz4 is always compressed in its fast mode, as at Kafka's default level")
+        .by("produce validation")
         .doc("The level at which the broker compresses with lz4 where compression.type asks for it."),
     string("compression.type", "producer")
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])

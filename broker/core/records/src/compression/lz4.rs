@@ -7,14 +7,18 @@
 
 use core::hash::Hasher;
 use core::ops::Range;
+use std::io;
 
+use lz4::block::{CompressionMode, compress_to_buffer};
 use lz4_flex::block::{compress_into, decompress_into, decompress_into_with_dict, get_maximum_output_size};
 use twox_hash::XxHash32;
 
 use super::{Codec, DecompressError, grow};
 
-/// Kafka's default. The library has one level; see [`Compression::level`](super::Compression).
+/// Kafka's default, which selects the fast compressor. Every other level selects LZ4 HC at that level.
 pub const LEVEL_DEFAULT: i32 = 9;
+/// The highest level of LZ4 HC. Kafka accepts up to 17, which its library treats as this one too.
+const LEVEL_MAX: i32 = 12;
 
 const MAGIC: [u8; 4] = 0x184d_2204_u32.to_le_bytes();
 const VERSION: u8 = 0b0100_0000;
@@ -34,7 +38,7 @@ const HISTORY_BYTES: usize = 64 * 1024;
 const EXPANSION_MAX: usize = 256;
 
 /// Appends `bytes` as one frame.
-pub(super) fn compress(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), lz4_flex::block::CompressError> {
+pub(super) fn compress(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Result<()> {
     let descriptor = [VERSION | INDEPENDENT, BLOCK_64_KIB << 4];
     out.extend_from_slice(&MAGIC);
     out.extend_from_slice(&descriptor);
@@ -43,7 +47,7 @@ pub(super) fn compress(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), lz4_flex::
         let length_at = out.len();
         let start = length_at + 4;
         out.resize(start + get_maximum_output_size(block.len()), 0);
-        let written = compress_into(block, &mut out[start..])?;
+        let written = compress_block(block, level, &mut out[start..])?;
         let length = if written < block.len() {
             out.truncate(start + written);
             written as u32
@@ -56,6 +60,14 @@ pub(super) fn compress(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), lz4_flex::
     }
     out.extend_from_slice(&END_MARK);
     Ok(())
+}
+
+/// Compresses one independent block, and returns its length.
+fn compress_block(block: &[u8], level: i32, out: &mut [u8]) -> io::Result<usize> {
+    if level == LEVEL_DEFAULT {
+        return compress_into(block, out).map_err(io::Error::other);
+    }
+    compress_to_buffer(block, Some(CompressionMode::HIGHCOMPRESSION(level.clamp(1, LEVEL_MAX))), false, out)
 }
 
 /// A frame that is being read.
