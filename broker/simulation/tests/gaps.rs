@@ -112,3 +112,14 @@ fn what_a_disk_cannot_read_hides_nothing_before_it() {
     assert_eq!(read(0).unwrap().read().unwrap(), batch(0));
     assert!(matches!(read(1), Err(ReadError::Storage(_))));
 }
+
+#[test]
+fn a_log_that_is_cut_in_a_gap_ends_with_its_last_batch() {
+    // The segments begin at 0, 4 and 9.
+    for (offset, end) in [(2, 1), (3, 1), (4, 4), (6, 4), (8, 8), (10, 9)] {
+        let mut log = open(&log_of([0, 3, 7, 8, 12]));
+        log.truncate_unchecked(Offset(offset), Now::default()).unwrap();
+        assert_eq!(log.log_end(), Offset(end), "cut at {offset}");
+        log.append_replicated(&batch(end), Now::default()).unwrap();
+    }
+}

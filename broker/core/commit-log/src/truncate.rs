@@ -53,8 +53,8 @@ struct Cut {
 }
 
 impl<F: Files> Log<F> {
-    /// Drops this and all later offsets; when a batch goes beyond it, that whole batch. Answers the log's end. Before the
-    /// log's start, where nothing is left to keep, it is begun anew.
+    /// Drops this and all later offsets; when a batch goes beyond it, that whole batch. Answers the log's end, which is
+    /// that of the last batch that stays. Before the log's start, where nothing is left to keep, it is begun anew.
     ///
     /// # Errors
     /// When the recovery-point checkpoint was not lowered, or the disk refuses.
@@ -89,7 +89,8 @@ impl<F: Files> Log<F> {
     /// # Errors
     /// When the disk refuses to tell where that is.
     pub fn lower_recovery_point(&mut self, offset: Offset) -> Result<(), FileError> {
-        let end = if offset < self.log_start { offset } else { self.decide_cut(offset)?.end };
+        let is_within = (self.log_start..self.log_end).contains(&offset);
+        let end = if is_within { self.decide_cut(offset)?.end } else { offset };
         self.recovery_point = self.recovery_point.min(end);
         if end < self.active().1.base() {
             self.lineage = Arc::default();
@@ -128,15 +129,33 @@ impl<F: Files> Log<F> {
     }
 
     fn decide_cut(&mut self, offset: Offset) -> Result<Cut, FileError> {
-        let index = self.segment_of(offset);
-        let (place, segment) = self.segment(index);
-        let batch = segment.find(place, offset).map_err(|error| match error {
+        self.find_cut(offset).map_err(|error| match error {
             WalkError::File(error) => error,
             // What cannot be walked cannot be cut at a batch: it takes the walk of a recovery.
-            WalkError::Batch { .. } | WalkError::Misdirected { .. } => recover::unreadable(place.folder, &error),
-        })?;
-        let end = batch.map_or(offset, |batch| offset.min(batch.header.base_offset)).max(self.log_start);
-        Ok(Cut { segment: index, batch, end })
+            WalkError::Batch { .. } | WalkError::Misdirected { .. } => recover::unreadable(&self.folder, &error),
+        })
+    }
+
+    /// A log never ends in a gap that compaction left: readers and followers get to its end only by a batch that ends there.
+    fn find_cut(&mut self, offset: Offset) -> Result<Cut, WalkError> {
+        let end = self.end_of_batches_before(offset)?.max(self.log_start);
+        let index = self.segment_of(end);
+        let (place, segment) = self.segment(index);
+        Ok(Cut { segment: index, batch: segment.find(place, end)?, end })
+    }
+
+    /// Returns the end of the last batch that lies wholly before an offset, or the log's start without one.
+    fn end_of_batches_before(&mut self, offset: Offset) -> Result<Offset, WalkError> {
+        for index in (self.segment_of(self.log_start)..=self.segment_of(offset)).rev() {
+            let (place, segment) = self.segment(index);
+            let kept_bytes = segment.find(place, offset)?.map_or(segment.size(), |batch| batch.position);
+            let Some(last_byte) = kept_bytes.checked_sub(1) else { continue };
+            let position = segment.boundary(place, 0, last_byte)?;
+            if let Some(last) = segment.batch_at(place, position)? {
+                return Ok(last.header.next_offset());
+            }
+        }
+        Ok(self.log_start)
     }
 
     fn cut_at(&mut self, cut: &Cut, now: Now) -> Result<(), FileError> {
