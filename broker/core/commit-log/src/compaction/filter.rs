@@ -22,6 +22,9 @@ use crate::files::Files;
 use crate::producer_state::ProducerState;
 use crate::walk::marker_of;
 
+/// How many keys are hashed before the map is consulted. A compressed batch can have millions, and each takes 32 bytes here.
+const KEYS_AT_ONCE: usize = 1024;
+
 /// What becomes of a batch.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Fate {
@@ -60,10 +63,11 @@ pub(super) struct Filter {
     /// Producers with a batch since their last marker.
     in_transaction: BTreeSet<ProducerId>,
     last_batches: LastBatches,
-    /// For each record of the batch at hand. Kept for their memory.
+    /// Keys on their way to the map, at most [`KEYS_AT_ONCE`].
     keys: Vec<Option<Fingerprint>>,
+    /// For each record of the batch at hand. Kept for their memory.
     stays: Vec<bool>,
-    tombstones: Vec<usize>,
+    is_tombstone: Vec<bool>,
 }
 
 impl LastBatches {
@@ -108,7 +112,7 @@ impl Filter {
             last_batches: LastBatches::default(),
             keys: Vec::new(),
             stays: Vec::new(),
-            tombstones: Vec::new(),
+            is_tombstone: Vec::new(),
         }
     }
 
@@ -140,13 +144,7 @@ impl Filter {
         {
             let header = batch.header();
             if !header.attributes.is_control() && source.aborted(header).is_none() {
-                let mut has_tombstones = false;
-                self.keys.clear();
-                self.unpacker.visit(&batch, |record| {
-                    self.keys.push(record.key.map(|key| self.map.fingerprint(key)));
-                    has_tombstones |= record.value.is_none();
-                })?;
-                self.map.add_batch(&self.keys, has_tombstones);
+                self.map_batch(&batch)?;
             }
             self.mapped.end = header.next_offset();
         }
@@ -154,6 +152,23 @@ impl Filter {
             self.mapped.end = source.end;
         }
         Ok(u64::from(source.position - from))
+    }
+
+    fn map_batch(&mut self, batch: &BatchView<'_>) -> Result<(), CompactionError> {
+        let place = self.map.begin_batch();
+        self.keys.clear();
+        self.unpacker.visit(batch, |record| {
+            self.keys.push(record.key.map(|key| self.map.fingerprint(key)));
+            if self.keys.len() == KEYS_AT_ONCE {
+                self.map.add_records(&self.keys);
+                self.keys.clear();
+            }
+            if record.value.is_none() {
+                self.map.mark_tombstones(place);
+            }
+        })?;
+        self.map.add_records(&self.keys);
+        Ok(())
     }
 }
 
@@ -215,24 +230,28 @@ impl Filter {
             }
         }
         let (has_expired, new_horizon) = (self.has_expired(header), self.new_horizon(header));
-        let mut index = 0;
         self.keys.clear();
-        self.tombstones.clear();
+        self.is_tombstone.clear();
         let records = self.unpacker.visit(batch, |record| {
             if !is_mapped {
                 self.keys.push(record.key.map(|key| self.map.fingerprint(key)));
             }
-            self.tombstones.extend(record.value.is_none().then_some(index));
-            index += 1;
+            if self.keys.len() == KEYS_AT_ONCE {
+                self.map.look_up(&self.keys, &mut self.stays);
+                self.keys.clear();
+            }
+            self.is_tombstone.push(record.value.is_none());
         })?;
         self.map.look_up(&self.keys, &mut self.stays);
         if has_expired {
-            self.tombstones.iter().for_each(|index| self.stays[*index] = false);
+            self.stays.iter_mut().zip(&self.is_tombstone).for_each(|(stays, is_tombstone)| *stays &= !is_tombstone);
         }
         if !self.stays.contains(&true) {
             return Ok(self.emptied(header));
         }
-        let new_horizon = new_horizon.filter(|_| self.tombstones.iter().any(|index| self.stays[*index]));
+        let keeps_tombstone =
+            self.stays.iter().zip(&self.is_tombstone).any(|(stays, is_tombstone)| stays & is_tombstone);
+        let new_horizon = new_horizon.filter(|_| keeps_tombstone);
         if new_horizon.is_none() && !self.stays.contains(&false) {
             return Ok(Fate::Keep);
         }
@@ -295,4 +314,39 @@ fn rebuild(
     }
     let rebuilt = builder.finish_at(header.last_offset_delta);
     rebuilt.map(Fate::Replace).map_err(|error| CompactionError::batch(offset, error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::LogSettings;
+
+    const COUNT: u16 = 20_000;
+
+    /// Builds a batch of tombstones with these keys.
+    fn batch(base_offset: Offset, keys: impl Iterator<Item = u16>) -> Vec<u8> {
+        let mut builder = BatchBuilder::new(BatchOptions { base_offset, ..BatchOptions::default() });
+        for key in keys {
+            builder.push(Timestamp(0), Some(&key.to_be_bytes()), None, &[]);
+        }
+        builder.finish().unwrap()
+    }
+
+    #[test]
+    fn a_batch_of_tiny_records_takes_a_few_bytes_for_each() {
+        let dirty = Offset(COUNT.into())..Offset(2 * i64::from(COUNT));
+        let batches = [batch(Offset::ZERO, 0..COUNT), batch(dirty.start, (0..COUNT).map(|key| key % 5000))];
+        let [old, new] = batches.each_ref().map(|bytes| BatchView::parse(bytes).unwrap());
+        let (map, unpacker) = (OffsetMap::new(1 << 20, 0.9), Unpacker::new(&LogSettings::default()));
+        let mut filter = Filter::new(map, unpacker, dirty.clone(), None, 0);
+        filter.map_batch(&new).unwrap();
+        filter.mapped = dirty;
+        for (batch, left) in [(old, 15_000), (new, 5000)] {
+            let Ok(Fate::Replace(bytes)) = filter.decide(&batch, false) else { panic!("the batch changes") };
+            assert_eq!(BatchHeader::parse(&bytes).unwrap().records_count, left);
+        }
+        let key_bytes = filter.keys.capacity() * size_of::<Option<Fingerprint>>();
+        let bytes = key_bytes + filter.stays.capacity() + filter.is_tombstone.capacity();
+        assert!(bytes < 6 * usize::from(COUNT), "{bytes} bytes");
+    }
 }

@@ -95,10 +95,20 @@ impl OffsetMap {
         self.bit_count
     }
 
-    /// Adds the records of a batch. A record without a key is never the last of one.
-    pub(super) fn add_batch(&mut self, keys: &[Option<Fingerprint>], has_tombstones: bool) {
+    /// Begins a batch without tombstones, and returns its place.
+    pub(super) fn begin_batch(&mut self) -> u32 {
+        self.push_bit(false);
+        self.bit_count - 1
+    }
+
+    /// Notes that the batch at `place` has tombstones.
+    pub(super) fn mark_tombstones(&mut self, place: u32) {
+        self.bits[place as usize / 64] |= 1 << (place % 64);
+    }
+
+    /// Adds records to the batch that was begun last. A record without a key is never the last of one.
+    pub(super) fn add_records(&mut self, keys: &[Option<Fingerprint>]) {
         self.prefetch(keys);
-        self.push_bit(has_tombstones);
         for key in keys {
             let number = self.bit_count;
             self.push_bit(key.is_some());
@@ -224,7 +234,9 @@ mod tests {
         for bytes_max in [0, 4096, 1 << 20] {
             let mut map = OffsetMap::new(bytes_max, 0.9);
             let numbers: Vec<u32> = (0..30_000u32).map(|place| place.wrapping_mul(place) % 9973).collect();
-            map.add_batch(&keys(&map, numbers.iter().copied()), true);
+            let batch = map.begin_batch();
+            map.add_records(&keys(&map, numbers.iter().copied()));
+            map.mark_tombstones(batch);
             let last: BTreeMap<u32, usize> = numbers.iter().enumerate().map(|(place, key)| (*key, place)).collect();
             let (mut place, mut is_last) = (0, Vec::new());
             assert!(map.read_batch(&mut place, 30_000, &mut is_last));
@@ -239,12 +251,12 @@ mod tests {
     fn memory_follows_the_number_of_keys_up_to_the_limit() {
         let mut map = OffsetMap::new(4 << 20, 0.9);
         for _ in 0..100 {
-            map.add_batch(&keys(&map, 0..100), false);
+            map.add_records(&keys(&map, 0..100));
         }
         assert!(bytes(&map) < 32 << 10, "{} bytes for 100 keys", bytes(&map));
         let mut count = 0;
         while !map.is_full() {
-            map.add_batch(&keys(&map, count..count + 100), false);
+            map.add_records(&keys(&map, count..count + 100));
             count += 100;
         }
         assert_eq!(count, 221_200);
