@@ -11,10 +11,11 @@ use ottla_records::{BatchError, BatchHeader, BatchView, batches};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::epoch_history::EpochHistory;
-use crate::files::{FileError, Files};
+use crate::files::{FileError, FileFault, Files, LogFile};
 use crate::log::Log;
 use crate::producer_state::{Marker, Origin, ProducerRefusal, Verdict};
 use crate::segment::{AppendFault, BatchFacts};
+use crate::transaction_index::{self, AbortedTransaction};
 use crate::walk::marker_of;
 
 /// A batch to append as a leader.
@@ -170,8 +171,8 @@ impl<F: Files> Log<F> {
         };
         let rolled = self.roll_before(&whole, first.base_offset, now).map_err(|error| self.noted(error))?;
         let former_epochs = self.assign_epochs(found)?;
-        let (place, active) = self.active();
-        if let Err(fault) = active.append(place, slices, &facts) {
+        let aborted = self.producers.aborted_by(found);
+        if let Err(fault) = self.write_batches(slices, &facts, &aborted) {
             self.restore_epochs(former_epochs);
             return Err(AppendError::Storage(match fault {
                 AppendFault::Refused(error) => self.noted(error),
@@ -183,8 +184,35 @@ impl<F: Files> Log<F> {
         }
         self.log_end = last.next_offset();
         self.unflushed_bytes += bytes;
-        self.take_in(found)?;
+        for (header, marker) in found {
+            self.producers.replay(header, *marker);
+        }
         Ok(rolled)
+    }
+
+    /// Writes batches and the index entries of the transactions that they abort: both or neither. The entries come first, because they
+    /// are easier to take back. After a crash in between, recovery rebuilds the index.
+    fn write_batches(
+        &mut self,
+        slices: &[IoSlice<'_>],
+        facts: &[BatchFacts],
+        aborted: &[AbortedTransaction],
+    ) -> Result<(), AppendFault> {
+        let (place, active) = self.active();
+        if aborted.is_empty() {
+            return active.append(place, slices, facts);
+        }
+        let (index, length) = active.open_transaction_index(place)?;
+        let written = match transaction_index::append_all(&index, length, aborted) {
+            Ok(()) => active.append(place, slices, facts),
+            // The file could not be opened, so there is nothing to cut off.
+            Err(error) if error.fault == FileFault::Descriptors => return Err(error.into()),
+            Err(error) => Err(error.into()),
+        };
+        match written {
+            Err(AppendFault::Refused(error)) if index.truncate(length).is_err() => Err(AppendFault::Torn(error)),
+            written => written,
+        }
     }
 
     /// Notes epochs that begin with these batches, before the first record of one is written. Returns what was known before, if that
@@ -214,21 +242,6 @@ impl<F: Files> Log<F> {
         if let Some(former) = former {
             (self.epochs, self.are_epochs_unwritten) = (former, true);
         }
-    }
-
-    /// Lets the producers' state follow what is in the log now. A transaction that was aborted must be found by readers,
-    /// so when its entry cannot be written the log goes no further; recovery makes the entry again.
-    fn take_in(&mut self, found: &[(BatchHeader, Option<Marker>)]) -> Result<(), FileError> {
-        for (header, marker) in found {
-            if let Some(aborted) = self.producers.replay(header, *marker) {
-                let (place, active) = self.active();
-                if let Err(error) = active.note_aborted(place, &aborted) {
-                    self.fail(&error);
-                    return Err(error);
-                }
-            }
-        }
-        Ok(())
     }
 }
 

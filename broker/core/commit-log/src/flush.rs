@@ -15,6 +15,7 @@ use ottla_vocabulary::{Now, Offset};
 use crate::failure::Failure;
 use crate::files::{Act, Descriptor, FileError, Files, LogFile};
 use crate::log::Log;
+use crate::segment::INDEXES;
 
 /// After so many new bytes a log is due to be written to disk although nobody waits for it. Linux delays whoever writes once
 /// the unwritten data exceed some 15 % of the memory of a pod, 300 MiB of 2 GiB: this leaves room for four logs that
@@ -185,7 +186,7 @@ impl<F: Files> Log<F> {
             self.finish_flush(work.run_in_turn())?;
         }
         let (place, active) = self.active();
-        for descriptor in active.index_descriptors(place)? {
+        for descriptor in active.index_descriptors(place, &INDEXES)? {
             descriptor.sync()?;
         }
         self.files.sync_folder(&self.folder)?;

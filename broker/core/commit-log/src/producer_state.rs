@@ -5,7 +5,7 @@
 //! batch that is in the log and refuses nothing, so that appending, following and recovering share it. Reading and
 //! writing the `.snapshot` files is [`crate::producer_snapshot`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_records::BatchHeader;
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
@@ -294,6 +294,20 @@ impl ProducerState {
             self.open.insert(header.base_offset, header.producer_id);
         }
         None
+    }
+
+    /// Returns the transactions that replaying these batches will abort, and changes nothing.
+    pub(crate) fn aborted_by(&self, batches: &[(BatchHeader, Option<Marker>)]) -> Vec<AbortedTransaction> {
+        if !batches.iter().any(|(_, marker)| marker.is_some_and(|marker| marker.aborts)) {
+            return Vec::new();
+        }
+        let mut producers: BTreeSet<ProducerId> = batches.iter().map(|(header, _)| header.producer_id).collect();
+        // Of all other transactions, only the oldest can decide a last stable offset.
+        let oldest_other = self.open.values().copied().find(|producer| !producers.contains(producer));
+        producers.extend(oldest_other);
+        let entries = producers.into_iter().filter_map(|producer| Some((producer, self.get(producer)?.clone())));
+        let mut draft = ProducerState::from_entries(self.end, entries);
+        batches.iter().filter_map(|(header, marker)| draft.replay(header, *marker)).collect()
     }
 
     fn replay_marker(&mut self, header: &BatchHeader, marker: Marker) -> Option<AbortedTransaction> {

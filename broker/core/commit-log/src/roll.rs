@@ -10,9 +10,10 @@ use std::io::IoSlice;
 use ottla_vocabulary::{Now, Offset};
 
 use crate::files::{Descriptor, FileError, Files, LogFile};
+use crate::layout::TRANSACTION_INDEX;
 use crate::log::Log;
 use crate::producer_snapshot;
-use crate::segment::{BatchFacts, Segment};
+use crate::segment::{BatchFacts, INDEXES, Segment};
 
 /// What becomes of the old segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,9 +67,10 @@ impl<F: Files> Log<F> {
             // missing. This is a log that is synced with each append: three more syncs a segment are nothing to it.
             let (place, active) = self.active();
             active.sync_cut(place)?;
-            // Should a segment that is removed come back by a loss of power, indexes that are missing are made again.
-            let descriptors = if old == After::Kept { active.index_descriptors(place)? } else { Vec::new() };
-            for descriptor in descriptors {
+            // Should a segment that is removed come back by a loss of power, its other indexes are made again. Nothing
+            // would rebuild that of transactions, and consumers would take aborted records for committed ones.
+            let suffixes = if old == After::Kept { &INDEXES[..] } else { &[TRANSACTION_INDEX] };
+            for descriptor in active.index_descriptors(place, suffixes)? {
                 descriptor.sync()?;
             }
         }

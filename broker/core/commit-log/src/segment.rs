@@ -18,6 +18,9 @@ use crate::time_index::{TimeIndex, TimestampOffset};
 use crate::transaction_index::{self, AbortedTransaction, Extent};
 use crate::walk::{FoundBatch, LOOKUP_BYTES, SCAN_BYTES, Walk, WalkError};
 
+/// The suffixes of a segment's indexes.
+pub(crate) const INDEXES: [&str; 3] = [OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
+
 /// Where a partition's files are.
 #[derive(Debug)]
 pub(crate) struct Place<'p, F> {
@@ -88,7 +91,7 @@ impl<F: Files> Segment<F> {
     pub(crate) fn create(place: Place<'_, F>, base: Offset, now: Timestamp) -> Result<Segment<F>, FileError> {
         let log = place.files.create(&segment_path(place.folder, base, LOG))?;
         // Of a segment of that name that was removed just now, by a truncation, nothing may be left.
-        for suffix in [OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX] {
+        for suffix in INDEXES {
             place.files.remove(&segment_path(place.folder, base, suffix))?;
         }
         let mut segment = Segment::found(base, 0, now);
@@ -428,13 +431,18 @@ impl<F: Files> Segment<F> {
 
     /// Stores that a transaction was aborted by a marker in this segment.
     pub(crate) fn note_aborted(&mut self, place: Place<'_, F>, aborted: &AbortedTransaction) -> Result<(), FileError> {
+        let (file, length) = self.open_transaction_index(place)?;
+        transaction_index::append(&file, length, aborted)
+    }
+
+    /// Returns the transaction index for writing, with its length. Creates it if needed.
+    pub(crate) fn open_transaction_index(&mut self, place: Place<'_, F>) -> Result<(F::File, u64), FileError> {
         self.aborted = None;
         let path = segment_path(place.folder, self.base, TRANSACTION_INDEX);
-        let (file, length) = match place.files.facts(&path)? {
+        Ok(match place.files.facts(&path)? {
             Some(facts) => (place.files.file(&path), facts.length),
             None => (place.files.create(&path)?, 0),
-        };
-        transaction_index::append(&file, length, aborted)
+        })
     }
 
     /// Adds the transactions that a marker in this segment aborted and that have records among these offsets.
@@ -489,13 +497,14 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// The files of its indexes, opened to be synced. Those that are not there need not be.
+    /// The files of its indexes with these suffixes, opened to be synced. Those that are not there need not be.
     pub(crate) fn index_descriptors(
         &mut self,
         place: Place<'_, F>,
+        suffixes: &[&str],
     ) -> Result<Vec<<F::File as LogFile>::Descriptor>, FileError> {
         let mut descriptors = Vec::new();
-        for suffix in [OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX] {
+        for suffix in suffixes {
             match place.files.file(&segment_path(place.folder, self.base, suffix)).descriptor() {
                 Ok(descriptor) => descriptors.push(descriptor),
                 Err(error) if error.is_not_found() => {}
@@ -618,7 +627,7 @@ pub(crate) enum AppendFault {
     /// The segment is as it was.
     #[error(transparent)]
     Refused(#[from] FileError),
-    /// The file has bytes at its end that are no batch and could not be removed.
+    /// A file has bytes of the failed append at its end that could not be removed.
     #[error(transparent)]
     Torn(FileError),
 }

@@ -14,8 +14,8 @@ use crate::script::partition;
 /// The offset after the aborted transaction.
 const END: Offset = Offset(2);
 
-/// Returns a synced log whose only sealed segment holds an aborted transaction and is due for removal.
-fn aborted(disk: &SimulatedDisk) -> Log<SimulatedDisk> {
+/// Returns a synced log whose only segment with records holds an aborted transaction, and is sealed or still active.
+fn aborted(disk: &SimulatedDisk, is_sealed: bool) -> Log<SimulatedDisk> {
     let (settings, now) = (Arc::new(LogSettings::default()), Now::default());
     let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
     let mut log = directory.create_log(&partition(), TopicId(Uuid::ONE), settings, now).unwrap();
@@ -30,20 +30,26 @@ fn aborted(disk: &SimulatedDisk) -> Log<SimulatedDisk> {
         let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
         log.append(batch, LeaderEpoch(0), Origin::Coordinator, now).unwrap();
     }
-    log.roll(now).unwrap();
+    if is_sealed {
+        log.roll(now).unwrap();
+    }
     log.advance_high_watermark(END);
-    log.delete_records(END).unwrap();
     log.flush().unwrap();
     log
 }
 
 #[test]
 fn aborted_records_do_not_come_back_without_their_index() {
+    [true, false].into_iter().for_each(check_removal);
+}
+
+fn check_removal(is_sealed: bool) {
+    let expired = Now { wall: Timestamp(1 << 40), ..Now::default() };
     for operation in 0.. {
         let disk = SimulatedDisk::new(1);
-        let mut log = aborted(&disk);
+        let mut log = aborted(&disk, is_sealed);
         disk.plan(disk.operations() + operation, Fault::PowerLoss);
-        let removed = log.retain(true, Now::default());
+        let removed = log.retain(true, expired);
         for after in (0..8).map(|seed| disk.after_power_loss(seed)).chain([disk.after_kill(0)]) {
             let checkpointed = Checkpointed { recovery_point: END, ..Checkpointed::default() };
             let opened = Log::open(after, log.folder().to_owned(), Arc::default(), checkpointed, Now::default());
