@@ -5,7 +5,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{Log, ReadError};
+use ottla_commit_log::{CompactionLimits, CompactionSettings, Log, ReadError};
 use ottla_commit_log::{LogDirectory, LogSettings, NewBatch, Origin, ReadLimits};
 use ottla_disk::Disk;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, Codec, Compression, Decompressor, batches};
@@ -166,4 +166,38 @@ fn a_record_is_found_by_its_time_in_a_batch_that_unpacks_to_more_than_memory_sho
     log.append(batch, LeaderEpoch(3), Origin::Client, Now::default()).unwrap();
     let found = log.offset_for_time(Timestamp(1011)).unwrap().unwrap();
     assert_eq!((found.offset, found.timestamp), (Offset(11), Timestamp(1011)));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_space_of_a_discarded_output_is_freed_with_the_pass_and_not_with_the_log_at_hand() {
+    let (folder, now) = (tempfile::tempdir().unwrap(), Now::default());
+    let settings = LogSettings { compaction: Some(CompactionSettings::default()), ..LogSettings::default() };
+    let mut directory = open(folder.path());
+    let mut log = directory.create_log(&partition(0), TopicId(Uuid::ONE), Arc::new(settings), now).unwrap();
+    append(&mut log, 1000, &["without a key"]);
+    log.roll(now).unwrap();
+    log.advance_high_watermark(log.log_end());
+    log.flush().unwrap();
+    directory.checkpoint([(&partition(0), log.positions())]).unwrap();
+    let limits = CompactionLimits { map_bytes: 4096, load_factor: 0.9, buffer_bytes: 4096 };
+    let mut pass =
+        directory.recovery_points().begin_compaction(&partition(0), &mut log, limits, None).unwrap().unwrap();
+    while pass.progress().written_bytes == 0 {
+        assert!(log.advance_compaction(&mut pass).unwrap());
+        pass.work().unwrap();
+    }
+    // Retention takes the segment that the finished output was to replace.
+    log.delete_records(log.log_end()).unwrap();
+    assert_eq!(log.retain(false, now), Ok(1));
+    let error = log.advance_compaction(&mut pass).unwrap_err();
+    log.abandon_compaction(&pass, error);
+    let output = log.folder().canonicalize().unwrap().join("00000000000000000000.log.cleaned (deleted)");
+    let is_open = || {
+        let mut descriptors = std::fs::read_dir("/proc/self/fd").unwrap().flatten();
+        descriptors.any(|descriptor| descriptor.path().read_link().is_ok_and(|path| path == output))
+    };
+    assert!(is_open());
+    drop(pass);
+    assert!(!is_open());
 }

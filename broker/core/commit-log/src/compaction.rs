@@ -36,6 +36,9 @@ use crate::read::ReadError;
 /// How many buffers [`Compaction::work`] reads before it returns: 4 MiB by default, a few milliseconds.
 const READS_PER_STEP: usize = 16;
 
+/// The most free space that a pass leaves to producers. They get at least as much as its output takes, up to this.
+const RESERVE_BYTES_MAX: u64 = 256 << 20;
+
 /// The memory of one pass.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct CompactionLimits {
@@ -69,6 +72,14 @@ pub enum CompactionError {
     /// The disk refused.
     #[error(transparent)]
     Storage(#[from] FileError),
+    /// Going on would leave producers too little free space.
+    #[error("the pass needs {needed_bytes} bytes of free space, and the disk has {free_bytes}")]
+    NoRoom {
+        /// The bytes of the next step, and the reserve for producers.
+        needed_bytes: u64,
+        /// The free space of the volume.
+        free_bytes: u64,
+    },
     /// A batch is corrupt, or exceeds a limit.
     #[error("cannot compact at offset {offset}: {reason}")]
     Batch {
@@ -92,10 +103,17 @@ pub struct Compaction<F: Files> {
     next: Offset,
     source: Option<Source<F>>,
     group: Option<Group<F>>,
-    /// The sync that makes the last swap durable, and the files that the swap made obsolete.
-    swapped: Option<(Option<FlushWork<F>>, Vec<PathBuf>)>,
+    swapped: Option<Swapped<F>>,
     flushed: Option<FlushOutcome>,
     progress: CompactionProgress,
+}
+
+/// The work that a swap leaves to be done without the log.
+struct Swapped<F: Files> {
+    /// The sync that makes the swap durable, or why it could not be prepared.
+    flush: Result<Option<FlushWork<F>>, FileError>,
+    /// The replaced files, which are removed even without that sync.
+    obsolete: Vec<PathBuf>,
 }
 
 impl<F: Files> RecoveryPoints<F> {
@@ -139,15 +157,33 @@ impl<F: Files> Compaction<F> {
         CompactionProgress { map_utilization: self.filter.map_utilization(), ..self.progress }
     }
 
+    /// Checks that the next [`Compaction::work`] fits into the free space of the volume and leaves a reserve for producers.
+    ///
+    /// The size of the result is not known in advance. Demanding room for a whole segment would keep a nearly full disk from the very
+    /// passes that free it, so the reserve grows with the output instead.
+    ///
+    /// # Errors
+    /// [`CompactionError::NoRoom`]. [`Log::abandon_compaction`] must follow.
+    pub fn check_room(&self, free_bytes: u64) -> Result<(), CompactionError> {
+        let Some(source) = &self.source else { return Ok(()) };
+        let step_bytes = source.bytes_left().min(READS_PER_STEP * self.buffer_bytes) as u64;
+        let output = self.group.as_ref().and_then(|group| group.output.as_ref());
+        let output_bytes = output.map_or(0, |output| u64::from(output.size)) + step_bytes;
+        let needed_bytes = step_bytes + output_bytes.min(RESERVE_BYTES_MAX);
+        if needed_bytes <= free_bytes { Ok(()) } else { Err(CompactionError::NoRoom { needed_bytes, free_bytes }) }
+    }
+
     /// Does the next piece of reading, writing or syncing.
     ///
     /// # Errors
     /// When the disk refuses or a batch is corrupt. [`Log::abandon_compaction`] must follow.
     pub fn work(&mut self) -> Result<(), CompactionError> {
-        if let Some((flush, obsolete)) = self.swapped.take() {
-            self.flushed = flush.map(FlushWork::run);
+        if let Some(Swapped { flush, obsolete }) = self.swapped.take() {
+            let flushed = flush.map(|flush| flush.map(FlushWork::run));
             // Readers have their own descriptors, so the space is freed at once: the next group needs it.
-            return Ok(obsolete.iter().try_for_each(|path| self.files.remove(path))?);
+            obsolete.iter().try_for_each(|path| self.files.remove(path))?;
+            self.flushed = flushed?;
+            return Ok(());
         }
         for _ in 0..READS_PER_STEP {
             let Some(source) = &mut self.source else { break };
@@ -184,14 +220,12 @@ impl<F: Files> Log<F> {
         if pass.is_mapping && self.advance_mapping(pass)? {
             return Ok(true);
         }
-        if let Some(group) = pass.group.take_if(|group| group.is_sealed)
-            && let Some(output) = group.output
-        {
-            let obsolete = self.swap_in(&output, group.offsets)?;
-            pass.swapped = Some((self.begin_flush_of_rolled()?, obsolete));
+        if let Some(Group { is_sealed: true, output: Some(output), offsets, .. }) = &pass.group {
+            let obsolete = self.swap_in(output, offsets.clone())?;
+            (pass.group, pass.swapped) = (None, Some(Swapped { flush: self.begin_flush_of_rolled(), obsolete }));
             return Ok(true);
         }
-        if pass.group.is_none() {
+        if pass.group.as_ref().is_none_or(|group| group.is_sealed) {
             pass.group = self.next_group(pass.next, pass.filter.mapped_end());
         }
         let Some(group) = &mut pass.group else {
@@ -216,10 +250,17 @@ impl<F: Files> Log<F> {
     }
 
     /// Removes the files of a pass that failed. Returns the cause: an error that came of the log's changing is none of the disk.
+    ///
+    /// Only their names go here. Freeing their space can take seconds, and happens when the pass is dropped.
     pub fn abandon_compaction(&mut self, pass: &Compaction<F>, error: CompactionError) -> CompactionError {
         // Files that cannot be removed now are removed by the next pass, or the next start.
         let _refused = self.discard_output();
         self.check_lineage(pass).err().unwrap_or(error)
+    }
+
+    /// Ends the pass that is under way, if there is one, before it replaces another segment.
+    pub fn interrupt_compaction(&mut self) {
+        self.lineage = Arc::default();
     }
 
     fn check_lineage(&self, pass: &Compaction<F>) -> Result<(), CompactionError> {

@@ -69,7 +69,7 @@ pub struct Log<F: Files> {
     pub(crate) failure: Arc<Failure>,
     /// Up to where the log is compacted.
     pub(crate) cleaned: Offset,
-    /// Replaced by every truncation. A pass of compaction goes on only while it shares this with the log.
+    /// Replaced by every truncation and interruption. A pass of compaction goes on only while it shares this with the log.
     pub(crate) lineage: Arc<()>,
     /// The base offset of `.cleaned` files that may lie in the folder.
     pub(crate) unfinished_output: Option<Offset>,

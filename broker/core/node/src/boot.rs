@@ -285,7 +285,7 @@ fn assemble<F: Files>(
     let shared =
         GroupsShared { settings, config: Arc::clone(&config), image: Arc::clone(&image), meters: Arc::default() };
     let groups = Arc::new(Coordinators::new(shared, load_bytes, disks.clone(), Arc::clone(&entropy)));
-    let replicas = Replicas::new(files, disks.clone(), identity.node_id, Arc::clone(&entropy), directories);
+    let replicas = Replicas::new(files, volumes, disks.clone(), identity.node_id, Arc::clone(&entropy), directories);
     let replicas = Arc::new(replicas);
     let peers = Arc::new(Peers::new(network, disks.clone(), format!("ottla-{}", identity.node_id)));
     let controller = ControllerThread::new(controller, Arc::clone(&config), peers, disks);
@@ -307,7 +307,6 @@ fn assemble<F: Files>(
         replicas,
         groups,
         fetch_sessions: Arc::new(FetchSessions::new(slots, first_session)),
-        volumes,
         requests: AtomicU64::new(0),
     }))
 }

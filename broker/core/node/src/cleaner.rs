@@ -60,11 +60,14 @@ impl<F: Files> Replicas<F> {
     }
 
     fn park(&self, partition: &Arc<Partition<F>>, error: &CompactionError) {
-        let mut time = PARKED;
-        if let CompactionError::Storage(error) = error {
-            partition.directory().health.on_refusal(error);
-            time = if error.may_pass() { PARKED_BRIEFLY } else { time };
-        }
+        let time = match error {
+            CompactionError::Storage(error) => {
+                partition.directory().health.on_refusal(error);
+                if error.may_pass() { PARKED_BRIEFLY } else { PARKED }
+            }
+            CompactionError::NoRoom { .. } => PARKED_BRIEFLY,
+            CompactionError::Interrupted | CompactionError::Batch { .. } => PARKED,
+        };
         let (until, seconds) = (self.disks.runtime().now().instant + time, time.as_secs());
         tracing::error!(partition = %partition.name, "compact the log: {error}; trying again in {seconds} s");
         self.cleaner.with(|schedule| schedule.park(partition, until));
@@ -109,9 +112,12 @@ impl<F: Files> Replicas<F> {
         let mut pass = self.disks.later(partition.disk(), Work::Upkeep, move || this.begin_pass(&of, limits)).await?;
         let mut charged = 0;
         loop {
-            let of = Arc::clone(partition);
-            // The last step frees the map, here on the thread of the disk.
-            let step = move || of.compact(&mut pass).map(|has_more| (pass.progress(), has_more.then_some(pass)));
+            let (of, volumes) = (Arc::clone(partition), self.volumes.clone());
+            // The last step frees the map and any discarded output, here on the thread of the disk.
+            let step = move || {
+                let free_bytes = volumes.and_then(|measure| measure(&of.directory().path)).map(|(_, free)| free);
+                of.compact(&mut pass, free_bytes).map(|has_more| (pass.progress(), has_more.then_some(pass)))
+            };
             let (progress, unfinished) = self.disks.later(partition.disk(), Work::Compact, step).await?;
             let Some(unfinished) = unfinished else { return Ok(progress) };
             pass = unfinished;
@@ -126,9 +132,10 @@ impl<F: Files> Replicas<F> {
         partition: &Partition<F>,
         limits: CompactionLimits,
     ) -> Result<Box<Compaction<F>>, CompactionError> {
-        // A copy in another directory would miss tombstones that expire before it gets to them.
+        // A copy in another directory would miss tombstones that expire before it gets to them. A move that begins later
+        // reads on this thread too, and interrupts the pass.
         let is_it = |key: &(_, _)| self.get(key.0, key.1).is_ok_and(|moving| moving.name == partition.name);
-        if self.relocations.all().iter().any(|(key, _)| is_it(key)) {
+        if self.relocations.copying().iter().any(is_it) {
             return Err(CompactionError::Interrupted);
         }
         let (directory, wall) = (partition.directory(), self.trusted_wall(self.disks.runtime().now()));

@@ -237,7 +237,7 @@ impl<F: Files> Node<F> {
         asked: Option<&BTreeSet<(TopicName, PartitionIndex)>>,
     ) -> Vec<DirectoryMeasures> {
         let volumes = self.replicas.directories.iter().map(|directory| {
-            let (volumes, path) = (self.volumes.clone(), directory.path.clone());
+            let (volumes, path) = (self.replicas.volumes.clone(), directory.path.clone());
             let asked =
                 self.replicas.disks.later(directory.disk, Work::Serve, move || volumes.and_then(|of| of(&path)));
             let deadline = self.replicas.disks.sleep(VOLUME_MAX);

@@ -39,7 +39,6 @@ pub struct Node<F: Files> {
     pub fetch_sessions: Arc<FetchSessions<F>>,
     /// The quota usage of each client.
     pub usage: ClientUsage,
-    pub(crate) volumes: Option<Volumes>,
     pub(crate) requests: AtomicU64,
 }
 

@@ -73,6 +73,11 @@ impl Relocations {
         self.0.look(|moving| moving.wanted.iter().map(|(key, relocation)| (*key, *relocation)).collect())
     }
 
+    /// Returns the replicas that may have a copy, including those whose move was given up just now and could be wanted again.
+    pub(crate) fn copying(&self) -> Vec<Key> {
+        self.0.look(|moving| moving.tasks.iter().copied().collect())
+    }
+
     /// Ends all moves, and waits until no file is touched for them.
     pub(crate) async fn stop(&self) {
         drop(self.0.turn(|moving| moving.is_closing = true).1);

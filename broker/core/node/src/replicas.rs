@@ -28,6 +28,7 @@ use crate::directories::{FoundDirectory, SILENCE_MAX};
 use crate::directory::Directory;
 use crate::entropy::Entropy;
 use crate::metadata_log::metadata_partition;
+use crate::node::Volumes;
 use crate::partition::{Followers, Partition, Phase};
 use crate::ranks;
 use crate::refusal_log::RefusalLog;
@@ -50,9 +51,9 @@ struct ClosedLogs {
 }
 
 /// All replicas of this node.
-#[derive(Debug)]
 pub struct Replicas<F: Files> {
     pub(crate) files: F,
+    pub(crate) volumes: Option<Volumes>,
     pub(crate) disks: Disks,
     own: NodeId,
     pub(crate) entropy: Arc<Entropy>,
@@ -79,9 +80,16 @@ pub struct Replicas<F: Files> {
     pub(crate) cleaner: Lock<Schedule<F>>,
 }
 
+impl<F: Files> core::fmt::Debug for Replicas<F> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Replicas").field("own", &self.own).finish_non_exhaustive()
+    }
+}
+
 impl<F: Files> Replicas<F> {
     pub(crate) fn new(
         files: F,
+        volumes: Option<Volumes>,
         disks: Disks,
         own: NodeId,
         entropy: Arc<Entropy>,
@@ -99,6 +107,7 @@ impl<F: Files> Replicas<F> {
             directories.into_iter().enumerate().map(|(place, found)| Arc::new(Directory::new(place, found)));
         Replicas {
             files,
+            volumes,
             disks,
             own,
             entropy,

@@ -137,6 +137,12 @@ impl SimulatedDisk {
         self.state.lock().faults.capacity = capacity;
     }
 
+    /// Returns the capacity and the free space, if a capacity is set.
+    pub fn volume(&self) -> Option<(u64, u64)> {
+        let state = self.state.lock();
+        state.faults.capacity.map(|capacity| (capacity, capacity.saturating_sub(state.image.used())))
+    }
+
     /// Lets all reads fail, or none.
     pub fn set_reads_fail(&self, fail: bool) {
         self.state.lock().faults.reads_fail = fail;

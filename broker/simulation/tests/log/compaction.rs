@@ -1,6 +1,7 @@
-//! Compaction on a simulated disk: its [`rules`] by example, its [`laws`] under random acts and faults, and the comparison with
-//! [`kafka`].
+//! Compaction on a simulated disk: its [`rules`] by example, its [`laws`] under random acts and faults, single [`faults`],
+//! and the comparison with [`kafka`].
 
+mod faults;
 mod kafka;
 mod laws;
 mod relocation;

@@ -8,7 +8,7 @@ use ottla_commit_log::{Files, LogFile};
 use ottla_node::cleaner::CleanerMeasures;
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_simulation::SimulatedDisk;
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, PartitionIndex, TopicName, TopicPartition};
 use ottla_waiting::{Disk, Runtime, Work};
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{DeleteTopicsRequest, ErrorCode, IncrementalAlterConfigsRequest};
@@ -123,4 +123,43 @@ fn a_pass_leaves_the_next_topic_of_its_name_alone() {
     world.pass(SURVEYS_MS);
     assert_eq!((world.kilobytes("table"), world.cleaner().passes), (3, 1));
     assert_eq!(world.apis.node().measure().offline_directories, 0);
+}
+
+#[test]
+fn a_pass_gives_up_before_it_fills_the_disk_and_a_small_result_still_fits() {
+    for (keys, kilobytes, parked) in [(99, 100, 1), (1, 1, 0)] {
+        let world = World::open(SimulatedDisk::new(1));
+        world.set_for_broker("log.cleaner.io.buffer.size", "1000");
+        world.create_compacted("table");
+        world.fill("table", 100, keys);
+        world.disk.set_capacity(Some(world.disk.used() + 60_000));
+        world.pass(SURVEYS_MS);
+        assert_eq!(world.disk.refusals(), []);
+        assert_eq!((world.kilobytes("table"), world.cleaner().uncleanable[0].1), (kilobytes, parked));
+        world.disk.set_capacity(None);
+        world.pass(3 * SURVEYS_MS);
+        assert_eq!(world.kilobytes("table"), u64::from(keys));
+    }
+}
+
+#[test]
+fn a_move_to_another_directory_stops_a_running_pass() {
+    let world = World::start_in(SimulatedDisk::new(1), "/data,/other").unwrap();
+    let hang = |hangs| [1, 2].into_iter().for_each(|disk| world.runtime.hang(Disk(disk), Work::Compact, hangs));
+    world.set_for_broker("replica.alter.log.dirs.io.max.bytes.per.second", "1000");
+    world.create_compacted("table");
+    world.fill("table", 100, 1);
+    hang(true);
+    world.pass(SURVEYS_MS);
+    assert_eq!([1, 2].map(|disk| world.runtime.queued(Disk(disk), Work::Compact)).iter().sum::<usize>(), 1);
+    let to = if world.disk.facts(Path::new("/data/table-0")).unwrap().is_some() { "/other" } else { "/data" };
+    let name = TopicPartition::new(TopicName::new("table").unwrap(), PartitionIndex(0));
+    world.apis.node().relocate(&name, to).unwrap();
+    world.pass(100);
+    hang(false);
+    world.pass(1000);
+    assert_eq!((world.kilobytes("table"), world.cleaner().passes), (100, 0));
+    world.pass(10 * SURVEYS_MS);
+    assert!(world.disk.facts(&Path::new(to).join("table-0")).unwrap().is_some());
+    assert_eq!(world.kilobytes("table"), 1);
 }

@@ -1,11 +1,12 @@
 //! A node on a simulated disk, and its clients.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use ottla_api::{Answer, Apis, Hooks, Listener, ListenerRole, Peer};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_node::network::Alone;
-use ottla_node::{BootError, Node, Setup, format_if_new};
+use ottla_node::{BootError, Node, Setup, Volumes, format_if_new};
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_simulation::SimulatedDisk;
 use ottla_simulation::disk::SimulatedDescriptor;
@@ -19,7 +20,7 @@ use ottla_wire::{
     ApiKey, CreateTopicsRequest, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, ResponseHeader,
 };
 
-const CONFIG: &str = "process.roles=broker,controller\nnode.id=1\nlog.dirs=/data\n\
+const CONFIG: &str = "process.roles=broker,controller\nnode.id=1\n\
     listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\ncontroller.listener.names=CONTROLLER\n\
     controller.quorum.bootstrap.servers=127.0.0.1:9093\noffsets.topic.replication.factor=1\n\
     offsets.topic.num.partitions=1\noffsets.load.buffer.size=1000\n";
@@ -41,11 +42,19 @@ impl World {
 
     /// Opens a node on a disk that may refuse.
     pub(crate) fn start(disk: SimulatedDisk) -> Result<World, BootError> {
+        World::start_in(disk, "/data")
+    }
+
+    /// Opens a node with this value of `log.dirs`.
+    pub(crate) fn start_in(disk: SimulatedDisk, directories: &str) -> Result<World, BootError> {
         let runtime = Simulated::new(3);
-        let config = BrokerConfig::load(&Properties::parse(CONFIG).unwrap()).unwrap().0;
+        let text = format!("{CONFIG}log.dirs={directories}\n");
+        let config = BrokerConfig::load(&Properties::parse(&text).unwrap()).unwrap().0;
         format_if_new(&disk, &config, 7, runtime.now()).unwrap();
         let (runtime_of, network) = (Arc::new(runtime.clone()), Arc::new(Alone));
-        let setup = Setup { files: disk.clone(), config, seed: 8, volumes: None, runtime: runtime_of, network };
+        let measured = disk.clone();
+        let volumes = Some(Arc::new(move |_: &Path| measured.volume()) as Volumes);
+        let setup = Setup { files: disk.clone(), config, seed: 8, volumes, runtime: runtime_of, network };
         let opening = runtime.start(Node::start(setup));
         runtime.pass(runtime.now().instant + Duration::from_secs(1));
         let opened = opening.take().expect("it opens at once, or not at all");

@@ -17,6 +17,8 @@ use crate::transaction_index::{self, AbortedTransaction};
 /// A segment that is being written.
 pub(super) struct Output<F: Files> {
     log: F::File,
+    /// Keeps the file open, so that removing it with the log locked does not wait for its blocks to be freed.
+    _open: <F::File as LogFile>::Descriptor,
     offset_index: (OffsetIndex, F::File),
     time_index: (TimeIndex, F::File),
     transaction_index: F::File,
@@ -37,6 +39,7 @@ impl<F: Files> Output<F> {
         let create = |suffix| place.files.create(&staged_path(place.folder, base, suffix, CLEANED));
         let (log, offset_file, time_file) = (create(LOG)?, create(OFFSET_INDEX)?, create(TIME_INDEX)?);
         Ok(Output {
+            _open: log.descriptor()?,
             log,
             offset_index: (OffsetIndex::of_length(base, 0), offset_file),
             time_index: (TimeIndex::of_length(base, 0, &time_file)?, time_file),

@@ -44,13 +44,17 @@ impl<F: Files> Source<F> {
         self.position == self.size
     }
 
+    pub(super) fn bytes_left(&self) -> usize {
+        (self.size - self.position) as usize
+    }
+
     pub(super) fn rewind(&mut self) {
         (self.position, self.next) = (0, self.base);
     }
 
     /// Reads about `bytes` from the position on: at least one whole batch, unless the segment ends.
     pub(super) fn read<'b>(&self, buffer: &'b mut Vec<u8>, bytes: usize) -> Result<&'b [u8], CompactionError> {
-        let left = (self.size - self.position) as usize;
+        let left = self.bytes_left();
         let mut length = bytes.max(HEADER_BYTES).min(left);
         while 0 < length {
             if buffer.len() < length {

@@ -33,14 +33,15 @@ impl<F: Files> Partition<F> {
         begun.unwrap_or(Ok(None))
     }
 
-    /// Does the next step of a pass. Returns whether there is another.
-    pub(crate) fn compact(&self, pass: &mut Compaction<F>) -> Result<bool, CompactionError> {
+    /// Does the next step of a pass, given the free space of the volume if that is known. Returns whether there is another.
+    pub(crate) fn compact(&self, pass: &mut Compaction<F>, free_bytes: Option<u64>) -> Result<bool, CompactionError> {
         let mut step = || {
             if self.directory().health.failure().is_some() {
                 return Err(CompactionError::Interrupted);
             }
             let has_more = self.with_log(|log| log.advance_compaction(pass)).ok_or(CompactionError::Interrupted)??;
             if has_more {
+                free_bytes.map_or(Ok(()), |bytes| pass.check_room(bytes))?;
                 pass.work()?;
             }
             Ok(has_more)

@@ -93,8 +93,12 @@ pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>
 impl<F: Files> Partition<F> {
     /// Reads what a copy lacks, for as long as the disk takes.
     pub(crate) fn lacking(&self, end: (LeaderEpoch, Offset), bytes_max: u32) -> Result<Lacking<Vec<u8>>, NotRelocated> {
-        let found = self.with_log(|log| lacking(log, end, bytes_max)).ok_or(NotRelocated::Closed)??;
-        Ok(found.read()?)
+        let found = self.with_log(|log| {
+            // A pass could remove a tombstone whose older value is in the copy already. No pass begins during a move.
+            log.interrupt_compaction();
+            lacking(log, end, bytes_max)
+        });
+        Ok(found.ok_or(NotRelocated::Closed)??.read()?)
     }
 
     /// Goes on with a copy in another directory. What it still lacks is copied while nobody can write; that should be little.
