@@ -4,14 +4,14 @@
 //! `cleaner-offset-checkpoint` has reached the active segment.
 
 use std::path::Path;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use ottla_records::builder::{BatchBuilder, BatchOptions};
-use ottla_vocabulary::Timestamp;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, Message};
 
+use crate::batch;
 use crate::connection::{Connection, frame};
 use crate::load;
 use crate::report::{Figure, Report};
@@ -68,8 +68,7 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
 /// Writes at least so many bytes, with the same keys in every run. Returns the number of records.
 fn fill(connection: &mut Connection, bytes: u64) -> Result<i64> {
     let keys = ((bytes * 1_000_000) >> 30).max(1);
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).context("read the clock")?;
-    let now = Timestamp(i64::try_from(now.as_millis()).context("the clock fits")?);
+    let now = batch::now()?;
     let (mut written, mut records, mut random) = (0, 0, 1u64);
     while written < bytes {
         let mut builder = BatchBuilder::new(BatchOptions::default());
