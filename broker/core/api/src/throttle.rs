@@ -12,7 +12,7 @@ use ottla_metadata::decide::Refusal;
 use ottla_node::client_usage::Quota;
 use ottla_quotas::Kind;
 use ottla_vocabulary::Instant;
-use ottla_waiting::Soon;
+use ottla_waiting::{Account, Soon};
 use ottla_wire::{ApiKey, ErrorCode, FetchRequest, Message, Reader};
 
 use crate::answer::{Answer, DescriptorOf};
@@ -39,27 +39,30 @@ impl<F: Files> Apis<F> {
             return self.dispatch(&context, body);
         };
         context.head = context.head.throttled(quota.charge(0.0, arrival));
-        let answer = self.dispatch(&context, body);
-        self.charge_time(quota, arrival);
+        let account = self.account(&context);
+        let answer = Account::within(Some(&account), || self.dispatch(&context, body));
+        account.charge(arrival);
         let Soon::Later(mut answer) = answer else { return answer };
-        let (this, principal) = (Arc::clone(self), context.peer.principal.clone());
-        let client_id = context.client_id.unwrap_or_default().to_owned();
+        let runtime = Arc::clone(self.node.runtime());
         // Only the time in which the request runs counts, not the time in which it waits.
         Soon::Later(Box::pin(poll_fn(move |task| {
-            let resumed = this.node.runtime().now().instant;
-            let polled = answer.as_mut().poll(task);
-            if let Some(quota) = this.node.usage.quota(&this.node.image(), Kind::Request, principal.name(), &client_id)
-            {
-                this.charge_time(quota, resumed);
-            }
+            let resumed = runtime.now().instant;
+            let polled = Account::within(Some(&account), || answer.as_mut().poll(task));
+            account.charge(resumed);
             polled
         })))
     }
 
-    /// Charges the time since `start`, in percent of a second.
-    fn charge_time(&self, quota: Quota<'_>, start: Instant) {
-        let now = self.node.runtime().now().instant;
-        quota.add(now.since(start).as_secs_f64() * 100.0, now);
+    /// Returns the account that charges time to the client's request quota, in percent of a second.
+    fn account(&self, context: &Context<'_>) -> Account {
+        let (node, principal) = (Arc::clone(&self.node), context.peer.principal.clone());
+        let client_id = context.client_id.unwrap_or_default().to_owned();
+        Account::new(move |start| {
+            if let Some(quota) = node.usage.quota(&node.image(), Kind::Request, principal.name(), &client_id) {
+                let now = node.runtime().now().instant;
+                quota.add(now.since(start).as_secs_f64() * 100.0, now);
+            }
+        })
     }
 }
 
@@ -126,5 +129,5 @@ pub(crate) fn admit_fetch(context: &Context<'_>, record_bytes: u64) -> Result<()
     if is_over_request_quota {
         return Err(context.head.throttle_ms);
     }
-    context.quota(Kind::Fetch).map_or(Ok(()), |quota| quota.admit(record_bytes as f64, context.now.instant))
+    context.quota(Kind::Fetch).map_or(Ok(()), |quota| quota.admit_whole(record_bytes as f64, context.now.instant))
 }

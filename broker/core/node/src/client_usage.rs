@@ -74,6 +74,14 @@ impl Quota<'_> {
         self.meters.with(|meters| meters.admit(self.limit, amount, now))
     }
 
+    /// See [`Meters::admit_whole`].
+    ///
+    /// # Errors
+    /// The throttle time in milliseconds.
+    pub fn admit_whole(self, amount: f64, now: Instant) -> Result<(), u32> {
+        self.meters.with(|meters| meters.admit_whole(self.limit, amount, now))
+    }
+
     /// See [`Meters::burst`].
     pub fn burst(self) -> f64 {
         self.meters.with(|meters| meters.burst(self.limit))

@@ -1,4 +1,5 @@
 //! The token bucket of the controller mutation quota (KIP-599). It can go into debt, so that a large topic can be created at all.
+//! The fetch quota uses it in the same way for a large batch.
 
 use crate::rate::Windows;
 

@@ -108,6 +108,26 @@ impl Meters {
         throttle_ms.map_or(Ok(()), |throttle_ms| Err(self.on_throttled(limit, throttle_ms, now)))
     }
 
+    /// Like [`Meters::admit`], for an amount that cannot be split, such as a batch. The windows never allow more than the burst, and
+    /// forget too soon to make a client pay for it. So a larger amount is taken on credit, and nothing else is admitted until that
+    /// is paid off.
+    ///
+    /// # Errors
+    /// The throttle time in milliseconds.
+    pub fn admit_whole(&mut self, limit: Limit<'_>, amount: f64, now: Instant) -> Result<(), u32> {
+        let (windows, now_ms, burst) = (self.windows, now.as_millis(), self.burst(limit));
+        let meter = self.meter(limit, now);
+        meter.advance(windows, now_ms);
+        match meter.bucket.debt_ms(limit.rate) {
+            Some(debt_ms @ 1..) => Err(self.on_throttled(limit, debt_ms, now)),
+            _ if amount <= burst => self.admit(limit, amount, now),
+            _ => {
+                self.add(limit, amount, now);
+                Ok(())
+            }
+        }
+    }
+
     /// Returns the largest amount that an idle client can use at once without being throttled.
     pub fn burst(&self, limit: Limit<'_>) -> f64 {
         limit.rate * self.windows.full_ms() as f64 / 1000.0
@@ -245,5 +265,23 @@ mod tests {
         assert_eq!(found, [("busy", 90.0, 0.0), ("refused", 0.0, 5000.0)]);
         assert_eq!(meters.totals(), Totals { throttles: 1, throttle_ms: 5000 });
         assert_eq!(meters.readings(2, now + Duration::from_secs(11)), []);
+    }
+
+    #[test]
+    fn amounts_beyond_the_burst_are_admitted_at_the_average_rate() {
+        for amounts in [&[1050.0][..], &[5000.0], &[5000.0, 900.0, 10.0], &[1000.0, 1001.0]] {
+            let (mut meters, mut millis, mut sum) = (Meters::new(Kind::Fetch, WINDOWS), 0, 0.0);
+            for amount in amounts.iter().cycle().take(120) {
+                let mut refusals = 0;
+                while let Err(throttle_ms) = meters.admit_whole(limit("a"), *amount, Instant::from_millis(millis)) {
+                    (millis, refusals) = (millis + u64::from(throttle_ms), refusals + 1);
+                    assert!(refusals < 100, "{amounts:?}");
+                }
+                sum += amount;
+            }
+            let rate = sum / (millis as f64 / 1000.0);
+            // As in Kafka, an amount just within the burst waits for empty windows, and loses some of its rate.
+            assert!((65.0..104.0).contains(&rate), "{amounts:?}: {rate}");
+        }
     }
 }

@@ -6,7 +6,7 @@
 //!
 //! Deliberately not here: what is waited for. Nothing in this crate knows a partition or a request.
 //!
-//! Reading order: [`lock`], [`watched`], [`runtime`], [`wanted`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`runtime`], [`wanted`], [`account`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -23,12 +23,14 @@
 //! assert_eq!(committed.take(), Some("a partition"));
 //! ```
 
+pub mod account;
 pub mod lock;
 pub mod runtime;
 pub mod simulation;
 pub mod wanted;
 pub mod watched;
 
+pub use account::Account;
 pub use lock::{Lock, Rank};
 pub use runtime::{BoxFuture, Disk, Disks, Job, Runtime, Soon, Work, all, before};
 pub use wanted::{Claim, Wanted};

@@ -15,6 +15,7 @@ use std::task::Poll;
 use futures_channel::oneshot;
 use ottla_vocabulary::{Duration, Instant, Now};
 
+use crate::account::Account;
 use crate::wanted::Wanted;
 
 /// A future that some task runs.
@@ -186,8 +187,15 @@ impl Disks {
     /// Does something on a thread of the disk, and waits for nothing.
     pub fn queue(&self, disk: Disk, work: Work, act: impl FnOnce() + Send + 'static) {
         let served = (work == Work::Serve).then(|| Arc::clone(&self.served));
+        // A sync serves all who wrote before it, whoever happened to ask first.
+        let payer =
+            Account::current().filter(|_| work != Work::Sync).map(|account| (account, Arc::clone(&self.runtime)));
         let job = move || {
+            let payer = payer.map(|(account, runtime)| (account, runtime.now().instant));
             act();
+            if let Some((account, start)) = payer {
+                account.charge(start);
+            }
             if let Some(served) = served {
                 served[usize::from(disk.0) % COUNTERS].fetch_add(1, Ordering::Relaxed);
             }

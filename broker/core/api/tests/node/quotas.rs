@@ -3,8 +3,11 @@
 
 use std::sync::Arc;
 
-use ottla_api::{Listener, ListenerRole};
+use ottla_api::audit::Judged;
+use ottla_api::{Apis, Audit, Hooks, Listener, ListenerRole};
 use ottla_vocabulary::Duration;
+use ottla_waiting::Runtime;
+use ottla_waiting::simulation::Simulated;
 use ottla_wire::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -175,6 +178,22 @@ fn a_throttled_fetch_is_empty_and_its_session_loses_nothing() {
     assert_eq!(values(&world.ask(&unchanged, 17)).unwrap(), texts[1..2]);
 }
 
+#[test]
+fn a_batch_larger_than_the_burst_is_delivered_and_paid_for_afterwards() {
+    let (_folder, mut world) = world_with("user consumer_byte_rate=1000");
+    let text = "x".repeat(50_000);
+    for _ in 0..2 {
+        world.produce("flights", &batch(&[&text], None), -1).unwrap();
+    }
+    let fetch = |world: &mut World, offset| values(&reply(world.fetch("flights", offset, (0, -1), 0))).unwrap().len();
+    assert_eq!((fetch(&mut world, 0), fetch(&mut world, 1)), (1, 0));
+    assert!((39_000..40_000).contains(&world.mute_ms), "{} ms", world.mute_ms);
+    world.pass(30_000);
+    assert_eq!(fetch(&mut world, 1), 0, "the debt outlasts the windows");
+    world.pass(world.mute_ms.into());
+    assert_eq!(fetch(&mut world, 1), 1);
+}
+
 /// Sends a request that takes this long: the clock is ahead of the request's arrival.
 fn ask_slowly<'a>(world: &mut World, request: &impl Message<'a>, version: i16, millis: u64) {
     world.runtime.pass(world.now.instant + Duration::from_millis(millis));
@@ -203,6 +222,27 @@ fn request_time_is_throttled_by_at_most_a_window_and_never_between_nodes() {
     world.peer.listener = Arc::new(Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller });
     world.ask(&BrokerHeartbeatRequest::default(), 1);
     assert_eq!(world.mute_ms, HELD_MS);
+}
+
+/// Makes each authorization take half a second.
+struct Slow(Simulated);
+
+impl Audit for Slow {
+    fn note(&self, _judged: &Judged<'_>) {
+        self.0.pause(self.0.now().instant + Duration::from_millis(500));
+    }
+}
+
+#[test]
+fn time_on_the_controllers_thread_counts_as_request_time() {
+    let (_folder, mut world) = world_with("user request_percentage=1");
+    let hooks = Hooks { audit: Box::new(Slow(world.runtime.clone())), throttle_ms_min: HELD_MS, ..Hooks::default() };
+    world.apis = Apis::new(Arc::clone(&world.node), hooks);
+    world.ask(&ListPartitionReassignmentsRequest::default(), 0);
+    assert_eq!(world.mute_ms, HELD_MS);
+    world.now = world.runtime.now();
+    world.ask(&MetadataRequest::default(), 12);
+    assert_eq!(world.mute_ms, 1000);
 }
 
 /// Creates topics of 15 partitions. Returns their error codes and the throttle time.
