@@ -13,6 +13,6 @@ pub struct Settings {
     pub id_expiration_check_interval: Duration,
     /// `add.partitions.to.txn.retry.backoff.max.ms`: how long a request waits for the markers of the previous transaction.
     pub marker_wait: Duration,
-    /// The memory for transactional ids. Beyond it the ids that have been idle longest expire early.
+    /// The memory for transactional ids. Beyond it idle ids of the principal that has the most expire early.
     pub bytes_max: usize,
 }

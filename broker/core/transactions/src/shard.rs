@@ -4,9 +4,10 @@
 //! CONCURRENT_TRANSACTIONS instead, and the client's backoff then limits the rate of small transactions.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Duration, Instant, Now, Offset, ProducerId, Timestamp, TopicPartition};
+use ottla_vocabulary::{Duration, Instant, Now, Offset, Principal, ProducerId, Timestamp, TopicPartition};
 use ottla_wire::ErrorCode;
 
 use crate::add::decide_add;
@@ -20,7 +21,7 @@ use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersi
 
 /// How many requests may wait for one transaction. A producer causes one for each broker that it writes to.
 const WAITING_MAX: usize = 256;
-/// An id is not expired early before it has been idle for this long: its producer is probably about to use it.
+/// An id that has been idle for less than this is probably about to be used. Only a lighter principal may displace it.
 const IDLE_MIN: Duration = Duration::from_secs(60);
 /// The size at which a batch of tombstones is closed, well below the default `max.message.bytes`.
 const TOMBSTONES_BYTES_MAX: usize = 64 << 10;
@@ -79,6 +80,7 @@ pub struct Shard<To> {
 #[derive(Debug)]
 struct Waiting<To> {
     request: Request,
+    client: Option<Principal>,
     to: To,
     until: Instant,
 }
@@ -117,10 +119,17 @@ impl<To> Shard<To> {
             .for_each(|one| host.write_markers(one));
     }
 
-    /// Handles a request. The reply goes to `to`, now or later.
-    pub fn on_request(&mut self, host: &mut impl Host<To>, id: &TransactionalId, request: Request, to: To) {
+    /// Handles a request. The reply goes to `to`, now or later. `client` is `None` if a broker asks for a producer.
+    pub fn on_request(
+        &mut self,
+        host: &mut impl Host<To>,
+        id: &TransactionalId,
+        request: Request,
+        client: Option<Principal>,
+        to: To,
+    ) {
         let until = host.now().instant + self.settings.marker_wait;
-        self.serve(host, id, Waiting { request, to, until });
+        self.serve(host, id, Waiting { request, client, to, until });
     }
 
     /// Completes a prepared transaction, and serves the requests that waited for it.
@@ -167,7 +176,7 @@ impl<To> Shard<To> {
     }
 
     fn serve(&mut self, host: &mut impl Host<To>, id: &TransactionalId, asked: Waiting<To>) {
-        let reply = self.perform(host, id, &asked.request);
+        let reply = self.perform(host, id, &asked.request, asked.client.as_ref());
         let may_wait = host.now().instant < asked.until && self.waiting.get(id).map_or(0, Vec::len) < WAITING_MAX;
         if reply == Err(ErrorCode::ConcurrentTransactions) && may_wait {
             self.waiting_due = Some(self.waiting_due.map_or(asked.until, |due| due.min(asked.until)));
@@ -177,11 +186,20 @@ impl<To> Shard<To> {
         }
     }
 
-    fn perform(&mut self, host: &mut impl Host<To>, id: &TransactionalId, request: &Request) -> Reply {
+    fn perform(
+        &mut self,
+        host: &mut impl Host<To>,
+        id: &TransactionalId,
+        request: &Request,
+        client: Option<&Principal>,
+    ) -> Reply {
         let Decision { records, reply } = with_circumstances(host, |known| self.decide(id, request, known))?;
         for next in records {
-            self.make_room(host, id, &next)?;
+            self.make_room(host, id, &next, client)?;
             self.write(host, id, next)?;
+            if let Some(client) = client {
+                self.table.claim(id, client);
+            }
         }
         reply
     }
@@ -213,22 +231,44 @@ impl<To> Shard<To> {
         host: &mut impl Host<To>,
         id: &TransactionalId,
         next: &Transaction,
+        client: Option<&Principal>,
     ) -> Result<(), ErrorCode> {
         if let Some(current) = self.table.get(id) {
             let growth = bytes_of_partitions(next).saturating_sub(bytes_of_partitions(current));
             let fits = growth == 0 || self.table.partition_bytes() + growth <= self.settings.bytes_max;
             return if fits { Ok(()) } else { Err(ErrorCode::CoordinatorNotAvailable) };
         }
-        let mut excess = (self.table.id_bytes() + bytes_of_id(id)).saturating_sub(self.settings.bytes_max);
+        let excess = (self.table.id_bytes() + bytes_of_id(id)).saturating_sub(self.settings.bytes_max);
+        if excess == 0 {
+            return Ok(());
+        }
+        let displaced = self.decide_displaced(id, client, excess, host.now());
+        self.forget(host, displaced.ok_or(ErrorCode::CoordinatorNotAvailable)?)
+    }
+
+    /// Chooses idle ids that free `excess` bytes for a new one: those of the heaviest owner, then the client's own. So a flood of ids
+    /// takes nothing from a principal that has fewer.
+    fn decide_displaced(
+        &self,
+        id: &TransactionalId,
+        client: Option<&Principal>,
+        mut excess: usize,
+        now: Now,
+    ) -> Option<Vec<TransactionalId>> {
+        let (asker, rested) = (client.cloned().map(Arc::new), ago(now, IDLE_MIN));
+        // A principal must not be able to hold all memory by keeping its ids fresh. Ids without an owner may be anybody's.
+        let heaviest = self.table.heavier_than(&asker, bytes_of_id(id));
+        let heaviest =
+            heaviest.map(|owner| (owner.clone(), if owner.is_some() { Timestamp(i64::MAX) } else { rested }));
+        let payers = heaviest.into_iter().chain([(asker, rested)]);
+        let mut idle = payers.flat_map(|(owner, time)| self.table.idle_of(owner, time));
         let mut displaced = Vec::new();
-        let mut idle = self.table.idle_since(ago(host.now(), IDLE_MIN));
         while 0 < excess {
-            let oldest = idle.next().ok_or(ErrorCode::CoordinatorNotAvailable)?;
+            let oldest = idle.next()?;
             excess = excess.saturating_sub(bytes_of_id(oldest));
             displaced.push(oldest.clone());
         }
-        drop(idle);
-        self.forget(host, displaced)
+        Some(displaced)
     }
 
     fn abort_timed_out(&mut self, host: &mut impl Host<To>) {

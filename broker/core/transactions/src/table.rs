@@ -1,9 +1,11 @@
-//! The transactional ids of one partition. The table changes by replay only.
+//! The transactional ids of one partition. The table changes by replay only, except for the owners of ids: Kafka's
+//! records have no field for them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{Offset, Principal, Timestamp};
 
 use crate::record::Record;
 use crate::transaction::{State, Transaction, TransactionalId};
@@ -15,14 +17,19 @@ const PARTITION_BYTES: usize = 48;
 /// The memory of the first node of a transaction's set of partitions.
 const PARTITION_SET_BYTES: usize = 256;
 
+/// The principal that an id's memory is charged to. `None` for ids that no client has used since the table was loaded.
+pub(crate) type Owner = Option<Arc<Principal>>;
+
 /// The state of all transactional ids of a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Table {
-    by_id: BTreeMap<TransactionalId, Transaction>,
+    by_id: BTreeMap<TransactionalId, (Transaction, Owner)>,
     /// Ids with an open transaction, by the time at which it times out.
     ongoing: BTreeSet<(Timestamp, TransactionalId)>,
-    /// Ids without a transaction, by the time of their last change.
-    idle: BTreeSet<(Timestamp, TransactionalId)>,
+    /// Ids without a transaction, by owner and the time of their last change.
+    idle: BTreeSet<(Owner, Timestamp, TransactionalId)>,
+    /// The memory of each owner's ids.
+    owners: BTreeMap<Owner, usize>,
     /// The memory of the ids, and that of the partitions of their transactions.
     id_bytes: usize,
     partition_bytes: usize,
@@ -44,12 +51,12 @@ pub struct Counts {
 impl Table {
     /// Returns the state of an id.
     pub fn get(&self, id: &TransactionalId) -> Option<&Transaction> {
-        self.by_id.get(id)
+        self.by_id.get(id).map(|(transaction, _)| transaction)
     }
 
     /// Returns all ids with their states.
     pub fn iter(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
-        self.by_id.iter()
+        self.by_id.iter().map(|(id, (transaction, _))| (id, transaction))
     }
 
     /// Returns the size.
@@ -72,28 +79,72 @@ impl Table {
     /// clock, counts too: it would hold up consumers until this clock has caught up.
     pub(crate) fn timed_out(&self, now: Timestamp) -> impl Iterator<Item = &TransactionalId> {
         let is_late = move |(deadline, id): &&(Timestamp, TransactionalId)| {
-            *deadline < now || 2 * i64::from(self.by_id[id].timeout_ms) < deadline.0.saturating_sub(now.0)
+            *deadline < now || 2 * i64::from(self.by_id[id].0.timeout_ms) < deadline.0.saturating_sub(now.0)
         };
         self.ongoing.iter().filter(is_late).map(|(_, id)| id)
     }
 
-    /// Returns the ids that have had no transaction since a time, the oldest first.
+    /// Returns the ids that have had no transaction since a time.
     pub(crate) fn idle_since(&self, time: Timestamp) -> impl Iterator<Item = &TransactionalId> {
-        self.idle.iter().take_while(move |(updated, _)| *updated <= time).map(|(_, id)| id)
+        self.idle.iter().filter(move |(_, updated, _)| *updated <= time).map(|(.., id)| id)
     }
 
-    /// Returns the index that lists a transaction, and its time there.
-    fn index_of(
-        &mut self,
-        transaction: &Transaction,
-    ) -> Option<(&mut BTreeSet<(Timestamp, TransactionalId)>, Timestamp)> {
-        let deadline = Timestamp(transaction.started.0.saturating_add(transaction.timeout_ms.into()));
-        match transaction.state {
-            State::Ongoing => Some((&mut self.ongoing, deadline)),
-            State::Empty | State::Complete(_) => Some((&mut self.idle, transaction.updated)),
-            State::Prepare(_) => None,
+    /// Returns those of one owner, the oldest first.
+    pub(crate) fn idle_of(&self, owner: Owner, time: Timestamp) -> impl Iterator<Item = &TransactionalId> {
+        let from = self.idle.range((owner.clone(), Timestamp(i64::MIN), TransactionalId::new(""))..);
+        from.take_while(move |(other, updated, _)| *other == owner && *updated <= time).map(|(.., id)| id)
+    }
+
+    /// Returns the owner whose ids take the most memory, if that is more than `asker` would have with `bytes` more.
+    pub(crate) fn heavier_than(&self, asker: &Owner, bytes: usize) -> Option<&Owner> {
+        let own = self.owners.get(asker).unwrap_or(&0) + bytes;
+        self.owners.iter().max_by_key(|(_, bytes)| **bytes).filter(|(_, bytes)| own < **bytes).map(|(owner, _)| owner)
+    }
+
+    /// Gives an id an owner, unless it has one.
+    pub(crate) fn claim(&mut self, id: &TransactionalId, principal: &Principal) {
+        if self.by_id.get(id).is_some_and(|(_, owner)| owner.is_none())
+            && let Some((id, transaction, _)) = self.remove(id)
+        {
+            // All ids of an owner share one copy of its name.
+            let owner = Some(Arc::new(principal.clone()));
+            let owner = self.owners.get_key_value(&owner).map_or(owner, |(known, _)| known.clone());
+            self.insert(id, transaction, owner);
         }
     }
+
+    fn insert(&mut self, id: TransactionalId, transaction: Transaction, owner: Owner) {
+        self.id_bytes += bytes_of_id(&id);
+        self.partition_bytes += bytes_of_partitions(&transaction);
+        *self.owners.entry(owner.clone()).or_default() += bytes_of_id(&id);
+        match transaction.state {
+            State::Ongoing => self.ongoing.insert((deadline(&transaction), id.clone())),
+            State::Empty | State::Complete(_) => self.idle.insert((owner.clone(), transaction.updated, id.clone())),
+            State::Prepare(_) => false,
+        };
+        self.by_id.insert(id, (transaction, owner));
+    }
+
+    fn remove(&mut self, id: &TransactionalId) -> Option<(TransactionalId, Transaction, Owner)> {
+        let (id, (transaction, owner)) = self.by_id.remove_entry(id)?;
+        self.id_bytes -= bytes_of_id(&id);
+        self.partition_bytes -= bytes_of_partitions(&transaction);
+        let owned = self.owners.get_mut(&owner).expect("every id is charged to its owner");
+        *owned -= bytes_of_id(&id);
+        if *owned == 0 {
+            self.owners.remove(&owner);
+        }
+        match transaction.state {
+            State::Ongoing => self.ongoing.remove(&(deadline(&transaction), id.clone())),
+            State::Empty | State::Complete(_) => self.idle.remove(&(owner.clone(), transaction.updated, id.clone())),
+            State::Prepare(_) => false,
+        };
+        Some((id, transaction, owner))
+    }
+}
+
+fn deadline(transaction: &Transaction) -> Timestamp {
+    Timestamp(transaction.started.0.saturating_add(transaction.timeout_ms.into()))
 }
 
 /// Estimates the memory of an id without a transaction.
@@ -112,21 +163,9 @@ impl Machine for Table {
     type Refusal = core::convert::Infallible;
 
     fn replay(&mut self, _offset: Offset, record: &Record) -> Result<(), Self::Refusal> {
-        let id = &record.id;
-        if let Some(former) = self.by_id.remove(id) {
-            self.id_bytes -= bytes_of_id(id);
-            self.partition_bytes -= bytes_of_partitions(&former);
-            if let Some((index, time)) = self.index_of(&former) {
-                index.remove(&(time, id.clone()));
-            }
-        }
+        let owner = self.remove(&record.id).and_then(|(.., owner)| owner);
         if let Some(transaction) = &record.transaction {
-            self.id_bytes += bytes_of_id(id);
-            self.partition_bytes += bytes_of_partitions(transaction);
-            if let Some((index, time)) = self.index_of(transaction) {
-                index.insert((time, id.clone()));
-            }
-            self.by_id.insert(id.clone(), transaction.clone());
+            self.insert(record.id.clone(), transaction.clone(), owner);
         }
         Ok(())
     }

@@ -13,7 +13,7 @@ use ottla_transactions::{
     Ending, Host, Outcome, Producer, Record, Reply, Request, Settings, Shard, Transaction, TransactionVersion,
     TransactionalId,
 };
-use ottla_vocabulary::{Duration, Now, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
+use ottla_vocabulary::{Duration, Now, Offset, Principal, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 use ottla_wire::ErrorCode;
 
 /// Kafka's defaults, and room for three ids.
@@ -92,7 +92,8 @@ fn obey(shard: &mut Shard<String>, node: &mut Node, command: &str) {
         }
         other => panic!("no command {other}"),
     };
-    shard.on_request(node, &id, request, words[0].to_owned());
+    let client = Principal::new("User", value("user").unwrap_or("alice"));
+    shard.on_request(node, &id, request, Some(client), words[0].to_owned());
 }
 
 fn wait(shard: &mut Shard<String>, node: &mut Node, time: Duration) {

@@ -38,7 +38,8 @@ impl<F: Files> Apis<F> {
             Err(code) => return answer(context, Err(code)).map(now::<F>),
         };
         let (transactions, id) = (self.node.transactions.clone(), TransactionalId::new(id));
-        Ok(self.answer_later(context, async move { transactions.ask(&id, request).await }, answer))
+        let client = Some(context.peer.principal.clone());
+        Ok(self.answer_later(context, async move { transactions.ask(&id, request, client).await }, answer))
     }
 }
 

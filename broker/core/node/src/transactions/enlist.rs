@@ -39,7 +39,7 @@ impl<F: Files> Transactions<F> {
                 return Err(ErrorCode::InvalidRequest);
             }
             if let Some(version) = adds {
-                self.ask(&id, Request::Add { producer, partitions, version }).await?;
+                self.ask(&id, Request::Add { producer, partitions, version }, None).await?;
                 return Ok(vec![ErrorCode::None; count]);
             }
             let verified = look(self.coordinator(&id)?, move |table| {

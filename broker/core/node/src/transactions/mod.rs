@@ -22,7 +22,7 @@ use ottla_metadata::Image;
 use ottla_transactions::table::Table;
 use ottla_transactions::{Reply, Request, Transaction, TransactionalId};
 use ottla_vocabulary::group::coordinator_partition;
-use ottla_vocabulary::{Duration, NodeId, PartitionIndex};
+use ottla_vocabulary::{Duration, NodeId, PartitionIndex, Principal};
 use ottla_waiting::{BoxFuture, Disks, all};
 use ottla_wire::ErrorCode;
 
@@ -105,16 +105,19 @@ impl<F: Files> Transactions<F> {
         Transactions { broker }
     }
 
-    /// Asks the coordinator of a transactional id, and waits until its reply is committed.
+    /// Asks the coordinator of a transactional id, and waits until its reply is committed. `client` is `None` if a broker asks
+    /// for a producer.
     ///
     /// # Errors
     /// Kafka's code, when the id is not coordinated here or the request is refused.
-    pub async fn ask(&self, id: &TransactionalId, request: Request) -> Reply {
+    pub async fn ask(&self, id: &TransactionalId, request: Request, client: Option<Principal>) -> Reply {
         let coordinator = self.coordinator(id)?;
         let submit = |request| {
-            let id = id.clone();
+            let (id, client) = (id.clone(), client.clone());
             Arc::clone(&coordinator).submit(move |hosted, journal, to| {
-                hosted.step(journal, |shard, step: &mut Step<'_, '_, F>| shard.on_request(step, &id, request, to));
+                hosted.step(journal, |shard, step: &mut Step<'_, '_, F>| {
+                    shard.on_request(step, &id, request, client, to);
+                });
             })
         };
         let again = (!matches!(request, Request::Add { .. })).then(|| request.clone());
