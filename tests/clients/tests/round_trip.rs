@@ -1,8 +1,17 @@
-//! Every client library produces with every codec it has, and every library reads all of it back, in groups.
+//! Every client library produces with every codec it has, and every library reads all of it back, in groups. The Java client's own
+//! metrics reach the metrics page.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
-use ottla_test_clients::{Broker, Client, Record, client};
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use ottla_harness::OttlaBroker;
+use ottla_test_clients::{Broker, Client, Peer, Record, client};
+use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_wire::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
 fn records(who: Client, codec: &str) -> Vec<Record> {
     (0..120)
@@ -78,4 +87,44 @@ fn what_java_wrote_every_library_reads() {
         let read = who.consume(broker.bootstrap(), "from-java", &format!("{who:?}"), sent.len()).unwrap();
         assert_eq!(contents(&read), contents(&sent), "{who:?}");
     }
+}
+
+fn metrics_page(broker: &OttlaBroker) -> String {
+    let (mut stream, mut page) = (TcpStream::connect(&broker.http).unwrap(), String::new());
+    stream.write_all(b"GET /metrics HTTP/1.1\r\nhost: broker\r\nconnection: close\r\n\r\n").unwrap();
+    stream.read_to_string(&mut page).unwrap();
+    page
+}
+
+#[test]
+fn metrics_that_java_pushes_appear_on_the_metrics_page() {
+    const CLIENT_METRICS: i8 = 16;
+    let folder = tempfile::tempdir().unwrap();
+    let broker = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
+    let configs = [("metrics", "org.apache.kafka.producer."), ("interval.ms", "100")]
+        .map(|(name, value)| AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) });
+    let configs = configs.into_iter().collect();
+    let resources = vec![AlterConfigsResource { resource_type: CLIENT_METRICS, resource_name: "all".into(), configs }];
+    let mut peer = Peer::connect(&broker.bootstrap).unwrap();
+    let request = IncrementalAlterConfigsRequest { resources: resources.into(), validate_only: false };
+    let answer = peer.ask(&request, 1).unwrap();
+    assert!(peer.read::<IncrementalAlterConfigsResponse<'_>>(&answer).responses.iter().all(|one| one.error_code == 0));
+
+    // The producer runs, and pushes, until its input is closed.
+    let mut command = Client::Java.command().unwrap();
+    command.args(["produce", &broker.bootstrap, "unused"]).stdin(Stdio::piped()).stdout(Stdio::null());
+    let mut producer = command.spawn().unwrap();
+    let has_series = |page: &str, name: &str| {
+        let labels = [r#"client_software_name="apache-kafka-java""#, r#"user="ANONYMOUS""#];
+        page.lines().any(|line| line.starts_with(name) && labels.iter().all(|label| line.contains(label)))
+    };
+    let names = ["kafka_client_producer_connection_count{", "kafka_client_producer_connection_creation_total{"];
+    let (deadline, mut page) = (Instant::now() + Duration::from_secs(120), String::new());
+    while !names.iter().all(|name| has_series(&page, name)) && Instant::now() < deadline {
+        std::thread::sleep(Duration::from_millis(100));
+        page = metrics_page(&broker);
+    }
+    producer.kill().unwrap();
+    producer.wait().unwrap();
+    assert!(names.iter().all(|name| has_series(&page, name)), "{page}");
 }

@@ -11,11 +11,12 @@ use ottla_wire::ErrorCode;
 use crate::series::{Series, label_value};
 use crate::subscription::{Client, Subscription};
 
-/// Kafka's number. The instance that would expire first makes room; its client loses nothing but the sums of its counters.
+/// Kafka's number. The user with the most instances gives up the one that would expire first; its client loses nothing but the sums
+/// of its counters.
 const INSTANCES_MAX: usize = 16_384;
 /// An instance is forgotten after three intervals of silence, but not sooner than this.
 const LIFETIME_MIN: Duration = Duration::from_secs(60);
-/// The text of all series on the metrics page: about 50,000 series.
+/// The text of all series on the metrics page: about 50,000 series. The user with the most text makes room for others.
 const SERIES_BYTES_MAX: usize = 16 << 20;
 
 /// The client instances of one broker.
@@ -23,8 +24,16 @@ const SERIES_BYTES_MAX: usize = 16 << 20;
 pub struct Instances {
     by_key: BTreeMap<Key, Instance>,
     by_expiry: BTreeSet<(Instant, Key)>,
+    shares: BTreeMap<Arc<str>, Share>,
     series_bytes: usize,
     counts: Counts,
+}
+
+/// One user's part of the bounded resources.
+#[derive(Clone, Copy, Debug, Default)]
+struct Share {
+    instances: usize,
+    series_bytes: usize,
 }
 
 /// Counters since the start of the node.
@@ -55,8 +64,8 @@ pub struct Push {
     pub is_too_large: bool,
 }
 
-/// An instance id with its user. Ids are no secret, and one user must not be able to replace another's metrics.
-type Key = (Uuid, Arc<str>);
+/// A user and an instance id. Ids are no secret, and one user must not be able to replace another's metrics.
+type Key = (Arc<str>, Uuid);
 
 #[derive(Debug)]
 struct Instance {
@@ -129,21 +138,20 @@ impl Instances {
         self.counts.exported += 1;
         self.counts.dropped += series.dropped();
         // It may have made room for others while its push was read.
-        let Some(instance) = self.by_key.get_mut(&key(client)) else { return Ok(()) };
-        self.series_bytes -= instance.series.bytes();
-        if SERIES_BYTES_MAX < self.series_bytes + series.bytes() {
+        let key = key(client);
+        let Some(previous) = self.replace_series(&key, Series::default()) else { return Ok(()) };
+        if self.make_room_for_series(&key.0, series.bytes()) {
+            series.accumulate(&previous);
+            self.replace_series(&key, series);
+        } else {
             self.counts.dropped += series.iter().count() as u64;
-            series = Series::default();
         }
-        series.accumulate(&instance.series);
-        self.series_bytes += series.bytes();
-        instance.series = Arc::new(series);
         Ok(())
     }
 
     /// Returns the counters, and the series of each instance.
     pub fn measure(&mut self, now: Instant) -> (Counts, Vec<Arc<Series>>) {
-        self.expire(now, INSTANCES_MAX);
+        self.expire(now);
         (self.counts, self.by_key.values().map(|instance| Arc::clone(&instance.series)).collect())
     }
 
@@ -151,7 +159,11 @@ impl Instances {
     /// after its subscription has changed.
     fn renew(&mut self, client: &Client<'_>, subscription: &Subscription, now: Instant) -> &mut Instance {
         let (key, of) = (key(client), (client.address, subscription.id(client.instance_id)));
-        self.expire(now, INSTANCES_MAX - usize::from(!self.by_key.contains_key(&key)));
+        self.expire(now);
+        if !self.by_key.contains_key(&key) {
+            self.make_room_for_instance(&key.0);
+            self.shares.entry(Arc::clone(&key.0)).or_default().instances += 1;
+        }
         let expiry = now + LIFETIME_MIN.max(3 * subscription.interval);
         let new = || Instance { of, turn: Turn::default(), expiry, series: Arc::default() };
         let instance = self.by_key.entry(key.clone()).or_insert_with(new);
@@ -163,17 +175,72 @@ impl Instances {
         instance
     }
 
-    /// Forgets the instances that have expired, and further ones until at most `count_max` are left.
-    fn expire(&mut self, now: Instant, count_max: usize) {
-        while self.by_expiry.first().is_some_and(|(expiry, _)| *expiry <= now || count_max < self.by_key.len()) {
-            let gone = self.by_expiry.pop_first().and_then(|(_, key)| self.by_key.remove(&key));
-            self.series_bytes -= gone.map_or(0, |instance| instance.series.bytes());
+    fn expire(&mut self, now: Instant) {
+        while let Some(expired) = self.by_expiry.first().filter(|(expiry, _)| *expiry <= now).cloned() {
+            self.forget(&expired);
+        }
+    }
+
+    fn make_room_for_instance(&mut self, user: &Arc<str>) {
+        if self.by_key.len() < INSTANCES_MAX {
+            return;
+        }
+        let heaviest = self.shares.iter().max_by_key(|(other, share)| (share.instances, *other == user));
+        let first = heaviest.and_then(|(heaviest, _)| self.by_expiry.iter().find(|(_, (other, _))| other == heaviest));
+        if let Some(first) = first.cloned() {
+            self.forget(&first);
+        }
+    }
+
+    /// Drops series of the heaviest user until `bytes` more fit, unless `user` would then be the heaviest. Returns whether they fit.
+    fn make_room_for_series(&mut self, user: &str, bytes: usize) -> bool {
+        let mut excess = (self.series_bytes + bytes).saturating_sub(SERIES_BYTES_MAX);
+        if excess == 0 {
+            return true;
+        }
+        let own = self.shares.get(user).map_or(0, |share| share.series_bytes) + bytes;
+        let heaviest = self.shares.iter().max_by_key(|(_, share)| share.series_bytes);
+        let Some((heaviest, _)) = heaviest.filter(|(_, share)| own < share.series_bytes) else { return false };
+        // That user has more than `bytes`, so its series cover the excess.
+        let mut displaced = Vec::new();
+        for (key, instance) in self.by_key.range((Arc::clone(heaviest), Uuid::ZERO)..) {
+            if 0 < instance.series.bytes() {
+                excess = excess.saturating_sub(instance.series.bytes());
+                self.counts.dropped += instance.series.iter().count() as u64;
+                displaced.push(key.clone());
+            }
+            if excess == 0 {
+                break;
+            }
+        }
+        for key in displaced {
+            self.replace_series(&key, Series::default());
+        }
+        true
+    }
+
+    /// Returns the previous series of an instance, or `None` if it is unknown.
+    fn replace_series(&mut self, key: &Key, series: Series) -> Option<Arc<Series>> {
+        let (instance, share) = (self.by_key.get_mut(key)?, self.shares.get_mut(&key.0)?);
+        share.series_bytes = share.series_bytes - instance.series.bytes() + series.bytes();
+        self.series_bytes = self.series_bytes - instance.series.bytes() + series.bytes();
+        Some(std::mem::replace(&mut instance.series, Arc::new(series)))
+    }
+
+    fn forget(&mut self, entry @ (_, key): &(Instant, Key)) {
+        self.replace_series(key, Series::default());
+        self.by_expiry.remove(entry);
+        self.by_key.remove(key);
+        let share = self.shares.get_mut(&key.0).expect("every instance is counted for its user");
+        share.instances -= 1;
+        if share.instances == 0 {
+            self.shares.remove(&key.0);
         }
     }
 }
 
 fn key(client: &Client<'_>) -> Key {
-    (client.instance_id, label_value(client.user).into())
+    (label_value(client.user).into(), client.instance_id)
 }
 
 impl Turn {
@@ -255,22 +322,34 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_instances_and_series_is_bounded_and_expires() {
+    fn a_flood_of_instances_and_series_is_bounded_expires_and_takes_nothing_from_other_users() {
         let (mut instances, subscription) = (Instances::default(), all_metrics());
         let long = "v".repeat(250);
         let points: Vec<_> = (0..1000).map(|number| point(1.0, &[("a", &number.to_string()), ("b", &long)])).collect();
         let large =
             Series::read(&client(), &subscription, Codec::None, &payload(&[metric("m", None, &points)]), 1 << 20);
+        let push_as = |instances: &mut Instances, user, millis| {
+            let client = Client { user, ..client() };
+            instances.on_get(&client, &subscription, Instant::from_millis(millis)).unwrap();
+            instances.on_read(&client, large.clone()).unwrap();
+        };
+        let has_series = |instances: &Instances, user| {
+            instances.by_key.get(&key(&Client { user, ..client() })).is_some_and(|one| 0 < one.series.bytes())
+        };
+        push_as(&mut instances, "early", 0);
         for number in 2..INSTANCES_MAX as u64 + 100 {
             let client = Client { instance_id: Uuid(u128::from(number).to_be_bytes()), ..client() };
             instances.on_get(&client, &subscription, Instant::from_millis(number)).unwrap();
-            if number < 200 {
-                instances.on_read(&client, large.clone()).unwrap();
+            match number {
+                ..200 => instances.on_read(&client, large.clone()).unwrap(),
+                200 => push_as(&mut instances, "late", number),
+                _ => {}
             }
             assert!(instances.by_key.len() <= INSTANCES_MAX && instances.series_bytes <= SERIES_BYTES_MAX);
         }
         assert!(0 < instances.counts.dropped);
+        assert!(has_series(&instances, "early") && has_series(&instances, "late"));
         assert!(instances.measure(Instant::from_millis(80_000)).1.is_empty());
-        assert_eq!((instances.by_expiry.len(), instances.series_bytes), (0, 0));
+        assert_eq!((instances.by_expiry.len(), instances.shares.len(), instances.series_bytes), (0, 0, 0));
     }
 }
