@@ -1,0 +1,140 @@
+//! A consumer that has lost its membership cannot commit offsets in a transaction (KIP-447), whichever broker coordinates its group.
+//! Each copier has a transactional id of its own, so no producer epoch fences the zombie.
+
+use ottla_simulation::cluster::{Cluster, Death};
+use ottla_wire::join_group_request::JoinGroupRequestProtocol;
+use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
+use ottla_wire::txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
+use ottla_wire::*;
+
+use crate::directories::started_with;
+
+const GROUP: &str = "copiers";
+const TOPIC: &str = "flights";
+
+/// A member id and a generation.
+type Membership = (String, i32);
+
+/// A transactional id, with its producer id and epoch.
+type Producer = (&'static str, i64, i16);
+
+/// Sends a request to each broker in turn until the coordinator answers. Returns that broker, the error code, and the response.
+fn ask<'a>(
+    cluster: &mut Cluster,
+    request: &impl Message<'a>,
+    version: i16,
+    code_of: impl Fn(&Cluster, &[u8]) -> i16,
+) -> (usize, ErrorCode, Vec<u8>) {
+    use ErrorCode::{ConcurrentTransactions, CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator};
+    for place in (0..3).cycle().take(300) {
+        if let Some(bytes) = cluster.ask(place, request, version, 10_000).unwrap() {
+            match ErrorCode::from_code(code_of(cluster, &bytes)) {
+                NotCoordinator | CoordinatorNotAvailable | CoordinatorLoadInProgress | ConcurrentTransactions => {}
+                code => return (place, code, bytes),
+            }
+        }
+        cluster.pass(100).unwrap();
+    }
+    panic!("no coordinator answers")
+}
+
+/// Joins the group as its only member. Returns the coordinator too.
+fn join(cluster: &mut Cluster, session_timeout_ms: i32) -> (usize, Membership) {
+    let request = JoinGroupRequest {
+        group_id: GROUP.into(),
+        session_timeout_ms,
+        rebalance_timeout_ms: 5000,
+        protocol_type: "copy".into(),
+        protocols: vec![JoinGroupRequestProtocol { name: "all".into(), ..Default::default() }].into(),
+        ..Default::default()
+    };
+    let (_, _, bytes) =
+        ask(cluster, &request, 3, |cluster, bytes| cluster.read::<JoinGroupResponse<'_>>(bytes, 3).unwrap().error_code);
+    let JoinGroupResponse { member_id, generation_id, .. } = cluster.read(&bytes, 3).unwrap();
+    let request =
+        SyncGroupRequest { group_id: GROUP.into(), member_id: member_id.clone(), generation_id, ..Default::default() };
+    let (coordinator, code, _) =
+        ask(cluster, &request, 3, |cluster, bytes| cluster.read::<SyncGroupResponse<'_>>(bytes, 3).unwrap().error_code);
+    assert_eq!(code, ErrorCode::None);
+    (coordinator, (member_id.into_owned(), generation_id))
+}
+
+fn init(cluster: &mut Cluster, id: &'static str) -> Producer {
+    let request = InitProducerIdRequest {
+        transactional_id: Some(id.into()),
+        transaction_timeout_ms: 600_000,
+        ..Default::default()
+    };
+    let (_, _, bytes) = ask(cluster, &request, 5, |cluster, bytes| {
+        cluster.read::<InitProducerIdResponse>(bytes, 5).unwrap().error_code
+    });
+    let response: InitProducerIdResponse = cluster.read(&bytes, 5).unwrap();
+    (id, response.producer_id, response.producer_epoch)
+}
+
+/// Sends an offset in a transaction, and commits the transaction even if the offset was refused. Returns the offset's code.
+fn commit(cluster: &mut Cluster, producer: &mut Producer, (member, generation): &Membership, offset: i64) -> ErrorCode {
+    let (id, producer_id, producer_epoch) = *producer;
+    let partitions = vec![TxnOffsetCommitRequestPartition { committed_offset: offset, ..Default::default() }].into();
+    let request = TxnOffsetCommitRequest {
+        transactional_id: id.into(),
+        group_id: GROUP.into(),
+        producer_id,
+        producer_epoch,
+        member_id: member.as_str().into(),
+        generation_id_or_member_epoch: *generation,
+        topics: vec![TxnOffsetCommitRequestTopic { name: TOPIC.into(), partitions, ..Default::default() }].into(),
+        ..Default::default()
+    };
+    let (_, code, _) = ask(cluster, &request, 5, |cluster, bytes| {
+        let response: TxnOffsetCommitResponse<'_> = cluster.read(bytes, 5).unwrap();
+        response.topics.iter().next().unwrap().partitions.iter().next().unwrap().error_code
+    });
+    let request = EndTxnRequest { transactional_id: id.into(), producer_id, producer_epoch, committed: true };
+    let (_, ended, bytes) =
+        ask(cluster, &request, 5, |cluster, bytes| cluster.read::<EndTxnResponse>(bytes, 5).unwrap().error_code);
+    if ended == ErrorCode::None {
+        producer.2 = cluster.read::<EndTxnResponse>(&bytes, 5).unwrap().producer_epoch;
+    }
+    code
+}
+
+/// Returns the group's offset, after the markers have had time to arrive.
+fn committed(cluster: &mut Cluster) -> i64 {
+    cluster.pass(2000).unwrap();
+    let topics = Some(vec![OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0].into() }].into());
+    let request = OffsetFetchRequest { group_id: GROUP.into(), topics, require_stable: true, ..Default::default() };
+    let (_, _, bytes) = ask(cluster, &request, 7, |cluster, bytes| {
+        cluster.read::<OffsetFetchResponse<'_>>(bytes, 7).unwrap().error_code
+    });
+    let response: OffsetFetchResponse<'_> = cluster.read(&bytes, 7).unwrap();
+    response.topics.iter().next().unwrap().partitions.iter().next().unwrap().committed_offset
+}
+
+#[test]
+fn a_zombie_commits_no_offset_before_or_after_a_failover() {
+    let (mut cluster, _) = started_with(3, false);
+    let cluster = &mut cluster;
+    for key_type in [0, 1] {
+        let find = FindCoordinatorRequest { key: GROUP.into(), key_type, ..Default::default() };
+        ask(cluster, &find, 3, |cluster, bytes| {
+            cluster.read::<FindCoordinatorResponse<'_>>(bytes, 3).unwrap().error_code
+        });
+    }
+    let (mut zombie, mut successor) = (init(cluster, "zombie"), init(cluster, "successor"));
+    let (_, expired) = join(cluster, 6000);
+    assert_eq!(commit(cluster, &mut zombie, &expired, 1), ErrorCode::None);
+    assert_eq!(committed(cluster), 1);
+    cluster.pass(7000).unwrap();
+    let (coordinator, current) = join(cluster, 600_000);
+    let outdated = (current.0.clone(), expired.1);
+    for offset in [2, 3] {
+        assert_eq!(commit(cluster, &mut successor, &current, offset), ErrorCode::None);
+        assert_eq!(commit(cluster, &mut zombie, &expired, 99), ErrorCode::UnknownMemberId);
+        assert_eq!(commit(cluster, &mut zombie, &outdated, 99), ErrorCode::IllegalGeneration);
+        assert_eq!(committed(cluster), offset);
+        if offset == 2 {
+            cluster.end(coordinator, Death::Kill);
+        }
+    }
+}
