@@ -20,6 +20,7 @@ pub fn run(options: &Format) -> Result<Vec<String>> {
     let path = &options.config;
     let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
     let properties = Properties::parse(&text).with_context(|| format!("read {}", path.display()))?;
+    let properties = crate::providers::resolve(&properties)?;
     let (config, _warnings) = BrokerConfig::load(&properties).map_err(|errors| anyhow!("{errors}"))?;
     let cluster_id = options.cluster_id.clone();
     if cluster_id.trim().is_empty() {

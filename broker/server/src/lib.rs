@@ -31,6 +31,7 @@ pub mod options;
 pub mod peers;
 mod preflight;
 pub mod program;
+mod providers;
 mod rack;
 mod reserve;
 mod security;

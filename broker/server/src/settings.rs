@@ -21,7 +21,7 @@ pub(crate) const LISTENERS_SETTING: &str = "the configuration key listeners";
 /// The settings that the options ask for, as text.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// When the file cannot be read, or a placeholder in it cannot be resolved.
 pub(crate) fn properties(options: &Serve) -> Result<Properties> {
     let mut properties = match &options.config {
         Some(path) => {
@@ -34,7 +34,7 @@ pub(crate) fn properties(options: &Serve) -> Result<Properties> {
     for (key, value) in &options.overrides {
         properties.set(key, value);
     }
-    Ok(properties)
+    crate::providers::resolve(&properties)
 }
 
 /// The configuration that the options ask for; what is accepted with a warning is returned as lines to log.

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::key::{Default, Honoured, Key, Update};
-use ottla_config::{catalogue, layers};
+use ottla_config::{catalogue, layers, providers};
 use serde_json::Value;
 
 use crate::access::{self, Access};
@@ -40,14 +40,18 @@ pub(crate) struct Changes {
 pub(crate) fn is_without_restart(key: &str) -> bool {
     // The authorizer reads its keys at the start. They are in no table.
     !ottla_config::broker::authorization::is_known(key)
+        && !providers::is_declaration(key)
         && row(key).is_none_or(|row| row.update != Update::ReadOnly || !matches!(row.honoured, Honoured::By(_)))
+}
+
+/// Returns whether running brokers are told a change of this key.
+pub(crate) fn is_changeable(key: &str) -> bool {
+    !providers::is_declaration(key)
+        && row(key).is_some_and(|row| row.update != Update::ReadOnly && matches!(row.honoured, Honoured::By(_)))
 }
 
 /// The settings of a cluster that can change while its brokers run.
 pub(crate) fn changeable(cluster: &Cluster) -> Settings {
-    let is_changeable = |key: &str| {
-        row(key).is_some_and(|row| row.update != Update::ReadOnly && matches!(row.honoured, Honoured::By(_)))
-    };
     let of_listeners = cluster.listener_settings().into_iter();
     cluster.config.clone().into_iter().chain(of_listeners).filter(|(key, _)| is_changeable(key)).collect()
 }

@@ -65,6 +65,7 @@ In the column *Changes*: **restart** needs one; **broker** changes while the bro
 while brokers run, for all or for one. Keys marked † are internal to Kafka: it hides them unless they are set.
 
 A key of one listener is written `listener.name.<name in lower case>.<key>`.
+Values can come [from files and environment variables](../config-providers.md).
 
 ## Keys of the authorizer
 

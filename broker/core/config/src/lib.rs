@@ -6,7 +6,7 @@
 //! dynamic configurations (`metadata`), and the wire form of an answer (`api`).
 //!
 //! Reading order: [`key`] is a row, [`catalogue`] the table, [`value`] and [`bounds`] what a row says of a text;
-//! [`properties`] and [`layers`] where texts come from; [`broker`] and [`topic`] what is built of them, [`principal_rules`] and
+//! [`properties`], [`providers`] and [`layers`] where texts come from; [`broker`] and [`topic`] what is built of them, [`principal_rules`] and
 //! [`jaas`], languages of their own, among them; [`explain`] and [`describe`] what is answered about them; [`document`] the pages of
 //! `docs/configuration/`.
 //!
@@ -47,6 +47,7 @@ pub mod node_name;
 pub mod ottla;
 pub mod principal_rules;
 pub mod properties;
+pub mod providers;
 pub mod removed;
 pub mod topic;
 pub mod value;

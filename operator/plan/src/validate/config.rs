@@ -8,12 +8,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::key::Honoured;
+use ottla_config::providers::Providers;
 use ottla_config::{Complaint, Properties, catalogue, layers};
 use serde_json::Value;
 
 use crate::document::{Place, plain_text};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::Listener;
+use crate::reconfigure;
 
 /// Beginnings of keys that are the operator's: Strimzi's list, to the letter.
 const FORBIDDEN: &[&str] = &[
@@ -172,7 +174,13 @@ pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
     };
     let is_given = |key: &str| given.get(as_given(key)).is_some_and(|value| !value.is_null());
     let path = |key: &str| super::field(&["spec", "kafka", "config"]).field(&as_given(key));
-    let parsed = Properties::parse(text).expect("the operator escapes what it writes");
+    let mut parsed = Properties::parse(text).expect("the operator escapes what it writes");
+    for key in take_placeholders(&mut parsed) {
+        if is_given(&key) && reconfigure::is_changeable(&key) {
+            let why = "must not use a configuration provider, because it is changed while brokers run; write the value itself";
+            findings.refuse(&Subject::Kafka, &path(&key), why);
+        }
+    }
     match ottla_config::BrokerConfig::load(&parsed) {
         Ok((_, warnings)) => {
             for warning in warnings.into_iter().filter(|warning| is_given(&warning.key)) {
@@ -190,6 +198,21 @@ pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
             }
         }
     }
+}
+
+/// Returns the keys whose values have placeholders, which only a node can resolve. Removes those that are invalid until then.
+fn take_placeholders(properties: &mut Properties) -> Vec<String> {
+    let providers = Providers::read(properties).unwrap_or_default();
+    let keys = properties.iter().filter(|(_, value)| providers.is_used_in(value));
+    let keys: Vec<String> = keys.map(|(key, _)| key.to_owned()).collect();
+    if !keys.is_empty()
+        && let Err(errors) = ottla_config::BrokerConfig::load(properties)
+    {
+        for complaint in errors.0.iter().filter(|complaint| keys.contains(&complaint.key)) {
+            properties.remove(&complaint.key);
+        }
+    }
+    keys
 }
 
 /// Whether a key is for something that brokers like ours do not have, such as threads for the network.

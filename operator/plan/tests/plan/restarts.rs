@@ -312,3 +312,32 @@ fn a_node_that_is_down_holds_back_other_pools_while_its_stateful_set_is_replaced
     namespace.unsettle("my-cluster-b-1");
     assert_eq!(restarts(&[namespace.plan(&kafka, &pools)]), 0);
 }
+
+#[test]
+fn providers_are_read_at_the_start_and_java_classes_are_refused() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    let mut config = json!({
+        "config.providers": "env",
+        "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+        "num.partitions": "${env:PARTITIONS}",
+    });
+    for pattern in ["P.*", "PARTITIONS"] {
+        config["config.providers.env.param.allowlist.pattern"] = json!(pattern);
+        configure(&mut kafka, config.clone());
+        assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
+        assert_eq!(messages(&kafka.status), [""; 0]);
+    }
+    for (key, value) in [
+        ("log.retention.ms", "${env:RETENTION}"),
+        ("config.providers.env.class", "my.Vault"),
+        ("client.quota.callback.class", "my.Quotas"),
+    ] {
+        let mut config = config.clone();
+        config[key] = json!(value);
+        configure(&mut kafka, config);
+        namespace.reconcile(&mut kafka, &mut []);
+        let said = messages(&kafka.status);
+        assert!(state(&kafka.status).starts_with("NotReady"), "{key}: {said:?}");
+        assert!(said.iter().any(|one| one.contains(&format!("spec.kafka.config[\"{key}\"]"))), "{key}: {said:?}");
+    }
+}

@@ -28,6 +28,7 @@ use crate::key::Honoured;
 use crate::layers::{Layers, bare_key, listener_key};
 use crate::ottla::OttlaConfig;
 use crate::properties::Properties;
+use crate::providers::{self, Providers};
 use crate::removed;
 use crate::topic::TopicConfig;
 use crate::values::Values;
@@ -138,6 +139,8 @@ impl BrokerConfig {
         let (merged, mut warnings) = layers.merged();
         let (values, mut complaints) = Values::parse(&merged);
         warnings.extend(warn_of_keys(&layers.file));
+        warnings.extend(providers::warnings(&layers));
+        complaints.extend(Providers::read(&layers.file).err());
         complaints.extend(check_listener_keys(&layers.file));
         let ottla = OttlaConfig::read(&merged, &layers.file, &mut complaints);
         let authorization = authorization::read(&values, &layers.file, &mut complaints, &mut warnings);
@@ -245,7 +248,7 @@ fn warn_of_keys(file: &Properties) -> Warnings {
     warnings
 }
 
-/// Keys that Kafka hands on to what it loads; there is nothing here to hand them to, but they are no mistake either.
+/// Keys that Kafka hands on to its plug-ins. They are in no table, and are no mistake.
 fn is_for_a_plugin(name: &str) -> bool {
     ["rsm.config.", "rlmm.config.", "config.providers."].iter().any(|prefix| name.starts_with(prefix))
 }

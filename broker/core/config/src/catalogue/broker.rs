@@ -32,7 +32,7 @@ pub(super) const BROKER: &[Key] =
             .bounds(DISTINCT)
             .low()
             .cluster_wide()
-            .not_yet("resolving values through providers")
+            .by("placeholders in the file, when a node starts")
             .doc("Names of providers that replace placeholders such as ${env:NAME} in other values."),
         unset("create.topic.policy.class.name", Kind::Class)
             .low()
