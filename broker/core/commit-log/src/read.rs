@@ -25,6 +25,8 @@ pub struct Span<D> {
     pub position: u64,
     /// How many bytes: whole batches.
     pub length: u32,
+    /// Whether more batches follow below the upper bound: the limit of bytes or the end of the segment cut the span short.
+    pub has_more: bool,
 }
 
 impl<D: Descriptor> Span<D> {
@@ -102,20 +104,20 @@ impl<F: Files> Log<F> {
             return Ok(None);
         }
         let Some((index, first, first_end)) = self.find_first(offset)? else { return Ok(None) };
-        let end = self.position_of_bound(index, upper_bound)?;
-        if first >= end {
+        let bound = self.position_of_bound(index, upper_bound)?;
+        if first >= bound {
             return Ok(None);
         }
-        let limit = first.saturating_add(limits.bytes_max).min(end);
+        let limit = first.saturating_add(limits.bytes_max).min(bound);
         let readable = self.readable_to(index, first..first_end)?;
         let limit = readable.min(limit);
         let end = if first_end > limit {
-            if !limits.at_least_one || first_end > end {
+            if !limits.at_least_one || first_end > bound {
                 return Ok(None);
             }
             first_end
-        } else if limit == end {
-            end
+        } else if limit == bound {
+            bound
         } else {
             match self.in_segment(index, |place, segment| segment.boundary(place, first, limit)) {
                 // The header of the next batch is damaged too, so the reader gets the first batch alone.
@@ -123,13 +125,14 @@ impl<F: Files> Log<F> {
                 found => found?,
             }
         };
+        let has_more = end < bound || self.segments.get(index + 1).is_some_and(|next| next.base() < upper_bound);
         let (place, segment) = self.segment(index);
         let file = segment.log(place).descriptor()?;
         let (base, size) = (segment.base(), segment.size());
         if end == size && index + 1 == self.segments.len() {
             self.note_reached(Reached { offset: self.log_end, base, position: size });
         }
-        Ok(Some(Span { file, segment: base, position: first.into(), length: end - first }))
+        Ok(Some(Span { file, segment: base, position: first.into(), length: end - first, has_more }))
     }
 
     /// The aborted transactions that a reader of committed records must know to leave out what they wrote between

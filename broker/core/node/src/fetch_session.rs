@@ -9,13 +9,11 @@ use std::sync::Arc;
 
 use ottla_commit_log::{Files, SpanOf};
 use ottla_vocabulary::{NodeId, Offset, TopicName};
-use ottla_waiting::{Disk, Disks, Inbox, Work};
+use ottla_waiting::{Account, Disk, Disks, Inbox, Work};
 use ottla_wire::ErrorCode;
 use parking_lot::Mutex;
 
-use crate::partition::{
-    Fetched, Follower, Isolation, Partition, PartitionRequest, Place, Read, Scope, TopicKey, Watch,
-};
+use crate::partition::{Fetched, Follower, Partition, PartitionRequest, Place, Read, Scope, TopicKey, Watch};
 use crate::replicas::Replicas;
 
 /// One answer brings records of no more partitions than this: each span keeps its file open until a client, however slow,
@@ -391,7 +389,7 @@ impl<F: Files> Position<F> {
             progress.is_reading = true;
             return true; // the inbox tells when there is a result
         };
-        let Fetched { read, span, seen } = fetched;
+        let Fetched { mut read, span, seen } = fetched;
         if read.code != ErrorCode::None {
             progress.is_urgent = true;
             self.let_go();
@@ -401,32 +399,43 @@ impl<F: Files> Position<F> {
         if self.watch.is_none() {
             self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
         }
-        let mut read = read;
         if let Some(follower) = limits.follower.filter(|_| read.diverging.is_none()) {
-            let first = *self.first_high_watermark.get_or_insert(read.high_watermark);
-            let told = self.told.map_or(first, |(high_watermark, _)| high_watermark);
-            let seen = partition.on_follower(disks, follower, &self.asked);
-            read.high_watermark = seen.mark;
-            progress.is_urgent |= limits.tells_committed && told < seen.mark;
-            if self.watch_committed.is_none() {
-                self.watch_committed = Some(partition.watch_committed(seen, of_committed, key));
-            }
+            let is_news = self.on_follower(disks, &partition, follower, &mut read, (of_committed, key));
+            progress.is_urgent |= limits.tells_committed && is_news;
         }
         let length = u64::from(read.length);
         if 0 < progress.bytes && u64::from(limits.bytes_max) < progress.bytes + length {
+            progress.is_urgent = true;
             return true; // it was read before it was known how much the others have
         }
+        let has_records = self.asked.offset < partition.upper_bound(&read, limits.scope.isolation);
+        // Spans are whole batches of one segment, so a full answer may have fewer bytes than the reader waits for. Waiting would
+        // only delay the records that did not fit.
+        let is_cut_short = span.as_ref().map_or(has_records && 0 < progress.bytes, |span| span.has_more);
+        progress.is_urgent |= read.diverging.is_some() || (is_cut_short && !must_wait);
         progress.bytes += length;
         progress.spans += usize::from(span.is_some());
-        progress.is_urgent |= read.diverging.is_some();
-        let has_more = match limits.scope.isolation {
-            Isolation::ReadUncommitted => self.asked.offset < read.high_watermark,
-            Isolation::ReadCommitted => self.asked.offset < read.last_stable,
-            // This includes records for which the answer had no room.
-            Isolation::Replicate => self.asked.offset < partition.standing().log_end,
-        };
         self.found = Some((read, span.map(|span| (partition.disk(), span))));
-        has_more || must_wait
+        has_records || must_wait
+    }
+
+    /// Notes how far a follower is, which may raise the high watermark of `read`. Returns whether that is news to the follower.
+    fn on_follower(
+        &mut self,
+        disks: &Disks,
+        partition: &Arc<Partition<F>>,
+        follower: Follower,
+        read: &mut Read,
+        (inbox, key): (&Arc<Inbox>, u32),
+    ) -> bool {
+        let first = *self.first_high_watermark.get_or_insert(read.high_watermark);
+        let told = self.told.map_or(first, |(high_watermark, _)| high_watermark);
+        let seen = partition.on_follower(disks, follower, &self.asked);
+        read.high_watermark = seen.mark;
+        if self.watch_committed.is_none() {
+            self.watch_committed = Some(partition.watch_committed(seen, inbox, key));
+        }
+        told < read.high_watermark
     }
 
     /// The result of reading, or `None` while a thread of the disk reads.
@@ -452,12 +461,15 @@ impl<F: Files> Position<F> {
             self.reading = Some(Arc::clone(&place));
             let (partition, asked, inbox) = (Arc::clone(partition), self.asked.clone(), Arc::clone(inbox));
             let (disks, runtime) = (disks.clone(), Arc::clone(disks.runtime()));
+            let account = Account::current();
             runtime.spawn(Box::pin(async move {
                 partition.opened().await;
-                disks.queue(partition.disk(), Work::Serve, move || {
+                let disk = partition.disk();
+                let read = move || {
                     *place.lock() = Some(partition.fetch(&asked, scope, bytes_max, at_least_one));
                     inbox.put(key);
-                });
+                };
+                Account::within(account.as_ref(), || disks.queue(disk, Work::Serve, read));
             }));
         }
         fetched

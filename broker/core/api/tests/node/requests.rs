@@ -92,6 +92,40 @@ fn a_fetch_waits_for_records_and_no_longer_than_it_said() {
 }
 
 #[test]
+fn a_fetch_that_leaves_records_behind_does_not_wait_for_its_minimum() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    let records = batch(&[&"x".repeat(1000)], None);
+    assert_eq!(world.create("flights", 1), 0);
+    assert_eq!(world.create("single", 1), 0);
+    assert_eq!(world.create_with("rolled", 1, &[("internal.segment.bytes", "1500")]), 0);
+    for topic in ["flights", "flights", "single", "rolled", "rolled"] {
+        world.produce(topic, &records, 1).unwrap();
+    }
+    // The topics with their offsets, the limits of a partition and of the answer, and the number of records that come at once.
+    for (asked, partition_max_bytes, max_bytes, expected) in [
+        (&[("flights", 0)][..], 1500, 9000, Some(1)),
+        (&[("flights", 0)], 9000, 1500, Some(1)),
+        (&[("flights", 1), ("single", 0)], 9000, 1500, Some(1)),
+        (&[("rolled", 0)], 9000, 9000, Some(1)),
+        (&[("rolled", 1)], 9000, 9000, None),
+        (&[("flights", 1), ("single", 1)], 1500, 1500, None),
+    ] {
+        let topics = asked.iter().map(|&(name, fetch_offset)| {
+            let partition = FetchPartition { fetch_offset, partition_max_bytes, ..Default::default() };
+            FetchTopic { topic_id: world.topic_id(name), partitions: vec![partition].into(), ..Default::default() }
+        });
+        let topics = topics.collect();
+        let request = FetchRequest { max_wait_ms: 500, min_bytes: 1500, max_bytes, topics, ..Default::default() };
+        let count = match world.send(&request, 17) {
+            Came::Later(_) => None,
+            came => Some(values(&reply(came)).unwrap().len()),
+        };
+        assert_eq!(count, expected, "{asked:?} within {partition_max_bytes} and {max_bytes} bytes");
+    }
+}
+
+#[test]
 fn a_fetch_that_waits_is_told_at_once_that_its_partition_is_led_here_no_longer() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");

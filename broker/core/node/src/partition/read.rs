@@ -190,6 +190,15 @@ impl<F: Files> Partition<F> {
         }
     }
 
+    /// Returns the end of the records that the reader of `read` may see.
+    pub(crate) fn upper_bound(&self, read: &Read, isolation: Isolation) -> Offset {
+        match isolation {
+            Isolation::ReadUncommitted => read.high_watermark,
+            Isolation::ReadCommitted => read.last_stable,
+            Isolation::Replicate => self.standing().log_end,
+        }
+    }
+
     /// Whether a fetch that knows this epoch may be served here.
     ///
     /// A follower that copies nothing, for lack of a leader or of a disk that can be written, refuses consumers: they would wait for
