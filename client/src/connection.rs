@@ -3,8 +3,11 @@
 //! When a connection breaks, the next request opens another. A request that failed is never repeated here, since it may
 //! have been carried out: whether to repeat it is the caller's decision.
 
+use std::time::Duration;
+
 use ottla_wire::Message;
 use ottla_wire::exchange::Asked;
+use tokio::time::Instant;
 
 use crate::admin::Settings;
 use crate::error::ClientError;
@@ -16,12 +19,14 @@ pub(crate) struct Connection {
     addresses: Vec<String>,
     settings: Settings,
     socket: Option<Socket>,
+    /// Until when the broker reads nothing from this connection, because the client is over a quota (KIP-219).
+    muted_until: Option<Instant>,
 }
 
 impl Connection {
     /// Opens nothing yet.
     pub(crate) fn new(addresses: Vec<String>, settings: Settings) -> Connection {
-        Connection { addresses, settings, socket: None }
+        Connection { addresses, settings, socket: None, muted_until: None }
     }
 
     /// The addresses to try, in this order.
@@ -32,6 +37,19 @@ impl Connection {
     /// The time limit to put into requests: shorter than our own, so that the broker's answer comes first.
     pub(crate) fn server_patience(&self) -> i32 {
         i32::try_from(self.settings.patience.as_millis() * 3 / 4).unwrap_or(i32::MAX)
+    }
+
+    /// Notes the throttle time of an answer that has just come.
+    pub(crate) fn on_throttle(&mut self, throttle_time_ms: i32) {
+        let millis = u64::try_from(throttle_time_ms).ok().filter(|millis| 0 < *millis);
+        self.muted_until = millis.map(|millis| Instant::now() + Duration::from_millis(millis));
+    }
+
+    /// Waits until the throttle time is over, but at most `wait_max`. A request that is sent earlier may time out unread.
+    pub(crate) async fn wait_until_unmuted(&mut self, wait_max: Duration) {
+        if let Some(until) = self.muted_until.take() {
+            tokio::time::sleep(until.saturating_duration_since(Instant::now()).min(wait_max)).await;
+        }
     }
 
     /// Asks in the newest version that both sides know, and waits for the answer.

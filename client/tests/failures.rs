@@ -8,21 +8,22 @@ mod scripted;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use ottla_client::{ClientError, Consumer, GroupConsumer, GroupSettings, Start};
+use ottla_client::{ClientError, Consumer, GroupConsumer, GroupSettings, NewRecord, Producer, Start};
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_wire::fetch_response::{EpochEndOffset, FetchResponse, FetchableTopicResponse, PartitionData};
 use ottla_wire::metadata_response::{
     MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
+use ottla_wire::produce_response::{ProduceResponse, TopicProduceResponse};
 use ottla_wire::{
-    ApiKey, ErrorCode, FetchRequest, FindCoordinatorResponse, HeartbeatResponse, JoinGroupResponse, Records,
-    SyncGroupResponse,
+    ApiKey, ErrorCode, FetchRequest, FindCoordinatorResponse, HeartbeatResponse, InitProducerIdResponse,
+    JoinGroupResponse, Records, SyncGroupResponse,
 };
 use scripted::Asked;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, mpsc};
 
 /// The longest wait for anything.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -124,28 +125,67 @@ fn batch(offset: i64, epoch: i32, value: &str) -> Vec<u8> {
     builder.finish().unwrap()
 }
 
+/// Answers that the broker at this port leads the only partition of `flights`, in epoch 3.
+fn metadata(asked: &Asked, port: &AtomicU16) -> Option<Vec<u8>> {
+    let broker = MetadataResponseBroker {
+        node_id: 1,
+        host: HOST.into(),
+        port: port.load(Ordering::Relaxed).into(),
+        ..Default::default()
+    };
+    let partition = MetadataResponsePartition { leader_id: 1, leader_epoch: 3, ..Default::default() };
+    let topic = MetadataResponseTopic {
+        name: Some("flights".into()),
+        partitions: vec![partition].into(),
+        ..Default::default()
+    };
+    let (brokers, topics) = (vec![broker].into(), vec![topic].into());
+    asked.answer(&MetadataResponse { brokers, topics, ..Default::default() })
+}
+
+#[tokio::test]
+async fn producers_and_consumers_wait_for_their_throttle_time() {
+    const THROTTLE: Duration = Duration::from_millis(100);
+    let throttle_time_ms = THROTTLE.as_millis() as i32;
+    let port = Arc::new(AtomicU16::new(0));
+    let (known, (arrived, mut arrivals)) = (Arc::clone(&port), mpsc::unbounded_channel());
+    let leader = scripted::broker(move |asked| match asked.api {
+        ApiKey::Metadata => metadata(asked, &known),
+        ApiKey::InitProducerId => asked.answer(&InitProducerIdResponse { producer_id: 1, ..Default::default() }),
+        ApiKey::Produce => {
+            arrived.send(Instant::now()).ok()?;
+            let partition_responses = vec![Default::default()].into();
+            let topic = TopicProduceResponse { partition_responses, ..Default::default() };
+            asked.answer(&ProduceResponse { throttle_time_ms, responses: vec![topic].into(), ..Default::default() })
+        }
+        ApiKey::Fetch => {
+            arrived.send(Instant::now()).ok()?;
+            asked.answer(&FetchResponse { throttle_time_ms, ..Default::default() })
+        }
+        api => panic!("{api:?}"),
+    });
+    port.store(leader.await, Ordering::Relaxed);
+    let bootstrap = bootstrap(port.load(Ordering::Relaxed));
+    let mut producer = Producer::connect(&bootstrap, Default::default()).await.unwrap();
+    for _ in 0..2 {
+        producer.send("flights", &[NewRecord::default()]).await.unwrap();
+    }
+    let starts = BTreeMap::from([(("flights".to_owned(), 0), Start::At(Offset(0)))]);
+    let _consumer = Consumer::read(&bootstrap, Default::default(), starts).await.unwrap();
+    let mut next = async || tokio::time::timeout(DEADLINE, arrivals.recv()).await.unwrap().unwrap();
+    for client in ["producer", "consumer"] {
+        let (first, second) = (next().await, next().await);
+        assert!(first + THROTTLE <= second, "the {client} waited {:?}", second - first);
+    }
+}
+
 #[tokio::test]
 async fn a_consumer_goes_back_to_where_a_log_was_cut() {
     let port = Arc::new(AtomicU16::new(0));
     let known = Arc::clone(&port);
     // Epoch 3 begins at offset 1, and nobody has the records of epoch 2 any more.
     let leader = scripted::broker(move |asked| match asked.api {
-        ApiKey::Metadata => {
-            let broker = MetadataResponseBroker {
-                node_id: 1,
-                host: HOST.into(),
-                port: known.load(Ordering::Relaxed).into(),
-                ..Default::default()
-            };
-            let partition = MetadataResponsePartition { leader_id: 1, leader_epoch: 3, ..Default::default() };
-            let topic = MetadataResponseTopic {
-                name: Some("flights".into()),
-                partitions: vec![partition].into(),
-                ..Default::default()
-            };
-            let (brokers, topics) = (vec![broker].into(), vec![topic].into());
-            asked.answer(&MetadataResponse { brokers, topics, ..Default::default() })
-        }
+        ApiKey::Metadata => metadata(asked, &known),
         ApiKey::Fetch => {
             let request: FetchRequest<'_> = asked.read();
             let wanted =

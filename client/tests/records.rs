@@ -8,9 +8,10 @@ mod proxy;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ottla_client::admin::quotas::CLIENT_ID;
 use ottla_client::{
-    Admin, ClientError, Codec, Compression, Consumer, ConsumerSettings, Edge, Header, NewRecord, NewTopic, Producer,
-    ProducerSettings, Record, Start, Written,
+    Admin, ClientError, Codec, Compression, Consumer, ConsumerSettings, Edge, Effect, Header, NewRecord, NewTopic,
+    Producer, ProducerSettings, Record, Start, Written,
 };
 use ottla_test_clients::Broker;
 use ottla_vocabulary::{Offset, Timestamp};
@@ -124,6 +125,24 @@ async fn batches_are_as_small_as_their_topic_wants_them() {
     producer.send("flights", &sent).await.unwrap();
     let received = all(&bootstrap, "flights").await;
     assert!(received.iter().map(|record| &record.value).eq(sent.iter().chain(&sent).map(|record| &record.value)));
+}
+
+#[tokio::test]
+async fn clients_over_their_quotas_get_all_records_through() {
+    // The burst is one second's worth, which is less than two of the records.
+    let (_folder, _broker, bootstrap) = broker(&["quota.window.num=2"]);
+    let everybody = BTreeMap::from([(CLIENT_ID.to_owned(), None)]);
+    let rates = ["producer_byte_rate", "consumer_byte_rate"].map(|key| (key.to_owned(), Some(10_000.0)));
+    let quotas = BTreeMap::from([(everybody, BTreeMap::from(rates))]);
+    let mut admin = Admin::connect(&bootstrap, Default::default()).await.unwrap();
+    assert!(admin.alter_quotas(&quotas, Effect::Apply).await.unwrap().is_empty());
+
+    let settings = ProducerSettings { batch_bytes_max: 7000, ..ProducerSettings::default() };
+    let mut producer = Producer::connect(&bootstrap, settings).await.unwrap();
+    let sent = ["a", "b", "c"].map(|letter| record(None, &letter.repeat(6000)));
+    producer.send("flights", &sent).await.unwrap();
+    let received = all(&bootstrap, "flights").await;
+    assert!(received.iter().map(|record| &record.value).eq(sent.iter().map(|record| &record.value)));
 }
 
 #[tokio::test]

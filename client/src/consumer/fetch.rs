@@ -61,9 +61,25 @@ pub(super) async fn ask(
         topics: topics(positions, turn).into(),
         ..FetchRequest::default()
     };
-    let answer = connection.ask_at_most(VERSION_WITH_NAMES, &request).await?;
-    let response: FetchResponse<'_> = answer.read()?;
+    let (throttle_time_ms, answers) = {
+        let answer = connection.ask_at_most(VERSION_WITH_NAMES, &request).await?;
+        let response: FetchResponse<'_> = answer.read()?;
+        (response.throttle_time_ms, answers(&response, positions.keys()))
+    };
+    connection.on_throttle(throttle_time_ms);
+    answers
+}
+
+fn answers<'a>(
+    response: &FetchResponse<'_>,
+    asked: impl Iterator<Item = &'a PartitionName>,
+) -> Result<Answers, ClientError> {
     check("Fetch", response.error_code, None)?;
+    // A consumer over its quota gets only a throttle time.
+    if 0 < response.throttle_time_ms && response.responses.is_empty() {
+        let nothing = || Found::Batches(Fetched { bytes: Vec::new(), aborted: Vec::new() });
+        return Ok(asked.map(|name| (name.clone(), Ok(nothing()))).collect());
+    }
     let mut answers = Answers::new();
     for topic in &response.responses {
         for partition in &topic.partitions {

@@ -277,6 +277,7 @@ async fn round(
     settings: ConsumerSettings,
     turn: usize,
 ) -> Round {
+    connection.wait_until_unmuted(settings.trouble_max).await;
     let answer = if edges.is_empty() {
         fetch::ask(&mut connection, &positions, &settings, turn).await.map(Answer::Fetched)
     } else {

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_records::{BatchBuilder, BatchOptions, Header};
 use ottla_vocabulary::{NodeId, Offset, Sequence, Timestamp};
@@ -141,7 +141,8 @@ impl<'a> Delivery<'a> {
         for (leader, batches) in requests {
             let connection = self.leaders.lend(leader);
             let transaction = self.identity.transaction.clone();
-            self.requests.spawn(produce(leader, connection, self.topic.to_owned(), batches, transaction));
+            let (topic, delivery_max) = (self.topic.to_owned(), self.settings.delivery_max);
+            self.requests.spawn(produce(leader, connection, topic, batches, transaction, delivery_max));
         }
         Ok(())
     }
@@ -258,7 +259,9 @@ async fn produce(
     topic: String,
     batches: Batches,
     transaction: Option<(String, TransactionProtocol)>,
+    delivery_max: Duration,
 ) -> Sent {
+    connection.wait_until_unmuted(delivery_max).await;
     let answer = ask(&mut connection, &topic, &batches, transaction).await;
     Sent { leader, connection, batches, answer }
 }
@@ -287,8 +290,16 @@ async fn ask(
         timeout_ms: connection.server_patience(),
         topic_data: vec![topic].into(),
     };
-    let answer = connection.ask_at_most(version_max, &request).await?;
-    let response: ProduceResponse<'_> = answer.read()?;
+    let (throttle_time_ms, answers) = {
+        let answer = connection.ask_at_most(version_max, &request).await?;
+        let response: ProduceResponse<'_> = answer.read()?;
+        (response.throttle_time_ms, answers(&response))
+    };
+    connection.on_throttle(throttle_time_ms);
+    Ok(answers)
+}
+
+fn answers(response: &ProduceResponse<'_>) -> Answers {
     let mut answers = BTreeMap::new();
     for partition in
         response.responses.iter().flat_map(|topic| topic.partition_responses.into_iter().collect::<Vec<_>>())
@@ -301,7 +312,7 @@ async fn ask(
         };
         answers.insert(partition.index, outcome);
     }
-    Ok(answers)
+    answers
 }
 
 /// The time of records that came without one.
