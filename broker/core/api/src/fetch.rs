@@ -9,7 +9,9 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_metadata::image::Partition;
-use ottla_node::fetch_sessions::{BorrowedSession, Limits, Owner, PartitionAnswer, Progress, SessionFields};
+use ottla_node::fetch_sessions::{
+    BorrowedSession, Limits, Owner, PartitionAnswer, Progress, SessionFields, SessionKind,
+};
 use ottla_node::network::Address;
 use ottla_node::partition::{Follower, Isolation, PartitionRequest, Place, Read, Scope, TopicKey};
 use ottla_quorum::ReplicaKey;
@@ -66,7 +68,8 @@ pub(crate) fn handle<F: Files>(
     let forgotten = forgotten(context, request, budget)?;
     let fetch = Fetch::of(context, request);
     let fields = SessionFields { id: request.session_id, epoch: request.session_epoch };
-    let by_id = BY_ID <= context.version();
+    let is_follower = fields.is_initial() && fetch.is_follower() && context.allows_as_node(fetch.replica());
+    let kind = SessionKind { by_id: BY_ID <= context.version(), is_follower };
     let owner = Owner {
         principal: context.peer.principal.clone(),
         host: context.peer.address.ip(),
@@ -78,7 +81,7 @@ pub(crate) fn handle<F: Files>(
         asked.iter().map(|asked| &asked.place.topic).chain(&kept).for_each(|topic| fetch.anticipate(context, topic));
         context.ensure_decided()?;
     }
-    let begun = apis.node.fetch_sessions.begin(context.now.instant, &owner, fields, by_id, asked, &forgotten);
+    let begun = apis.node.fetch_sessions.begin(context.now.instant, &owner, fields, kind, asked, &forgotten);
     let mut session = match begun {
         Ok(session) => session,
         Err(code) => return refuse(context, code).map(now::<F>),
@@ -122,7 +125,7 @@ impl Fetch {
         let replica = replica_id(context.version(), request);
         let bytes_max = u32::try_from(request.max_bytes).unwrap_or(0);
         let bytes_max = bytes_max.min(context.view.config.network.fetch_bytes_max);
-        // An answer larger than the quota's burst would be withheld every time.
+        // Only a single batch may exceed the quota's burst.
         let quota = (replica < 0).then(|| context.quota(Kind::Fetch)).flatten();
         let bytes_max = quota.map_or(bytes_max, |quota| bytes_max.min(quota.burst() as u32));
         // A follower that is not registered sends -1, which is no broker's epoch.

@@ -40,6 +40,11 @@ struct Session {
     told: BTreeMap<Key, Wanted>,
     /// Partitions that are not fetched before this time, because of an error.
     resting: BTreeMap<Key, Instant>,
+    /// Number of answers that came without a session.
+    turn: u64,
+    /// The last turn in which each partition got records. Without a session the leader fills every answer in the order of the
+    /// request, so the partitions that have waited longest must come first.
+    served: BTreeMap<Key, u64>,
 }
 
 impl<F: Files> Broker<F> {
@@ -154,6 +159,9 @@ impl<F: Files> Broker<F> {
             for told in &topic.partitions {
                 let key = (TopicId(topic.topic_id), PartitionIndex(told.partition_index));
                 let Some((partition, asked)) = wanted.get(&key) else { continue };
+                if told.records.as_ref().is_some_and(|records| !records.is_empty()) {
+                    session.on_records(key);
+                }
                 match self.take(partition, *asked, &told) {
                     Soon::Now(is_sound) => self.rest_unless(is_sound, session, key),
                     Soon::Later(taking) => later.push((key, taking)),
@@ -226,9 +234,12 @@ impl Session {
     /// Builds the next request: with all partitions for a new session, otherwise only with those that changed.
     fn request<P>(&mut self, wanted: &BTreeMap<Key, (P, Wanted)>, bytes_max: i32) -> FetchRequest<'static> {
         let is_news = |(key, (_, wanted)): &(&Key, &(P, Wanted))| self.told.get(*key) != Some(wanted);
-        let mut topics: BTreeMap<TopicId, Vec<FetchPartition>> = BTreeMap::new();
-        for ((topic, index), (_, wanted)) in wanted.iter().filter(is_news) {
-            topics.entry(*topic).or_default().push(FetchPartition {
+        let mut news: Vec<_> = wanted.iter().filter(is_news).collect();
+        self.served.retain(|key, _| wanted.contains_key(key));
+        news.sort_by_key(|(key, _)| self.served.get(*key).copied());
+        let mut topics: Vec<(TopicId, Vec<FetchPartition>)> = Vec::new();
+        for ((topic, index), (_, wanted)) in news {
+            let partition = FetchPartition {
                 partition: index.0,
                 current_leader_epoch: wanted.leader_epoch.0,
                 fetch_offset: wanted.offset.0,
@@ -236,7 +247,11 @@ impl Session {
                 log_start_offset: wanted.log_start.0,
                 partition_max_bytes: bytes_max,
                 ..FetchPartition::default()
-            });
+            };
+            match topics.last_mut() {
+                Some((last, partitions)) if last == topic => partitions.push(partition),
+                _ => topics.push((*topic, vec![partition])),
+            }
         }
         let mut forgotten: BTreeMap<TopicId, Vec<i32>> = BTreeMap::new();
         for (topic, index) in self.told.keys().filter(|key| !wanted.contains_key(*key)) {
@@ -267,9 +282,43 @@ impl Session {
         if id == 0 {
             (self.id, self.epoch) = (0, 0);
             self.told.clear();
+            self.turn += 1;
             return;
         }
         self.id = id;
         self.epoch = if self.epoch == i32::MAX { 1 } else { self.epoch + 1 };
+    }
+
+    /// Notes that the last answer had records of a partition. In a session the leader lets partitions take turns.
+    fn on_records(&mut self, key: Key) {
+        if self.id == 0 {
+            self.served.insert(key, self.turn);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_vocabulary::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn without_a_session_every_partition_comes_first_in_its_turn() {
+        let keys = [(Uuid::ZERO, 0), (Uuid::ZERO, 1), (Uuid::ONE, 0)];
+        let keys = keys.map(|(topic, index)| (TopicId(topic), PartitionIndex(index)));
+        let (epoch, offset) = (LeaderEpoch(0), Offset(0));
+        let start = Wanted { leader_epoch: epoch, offset, last_epoch: epoch, log_start: offset };
+        let wanted = BTreeMap::from(keys.map(|key| (key, ((), start))));
+        let mut session = Session::default();
+        for expected in keys.into_iter().cycle().take(7) {
+            let request = session.request(&wanted, 1000);
+            assert_eq!(request.topics.iter().map(|topic| topic.partitions.len()).sum::<usize>(), keys.len());
+            let topic = request.topics.iter().next().unwrap();
+            let first = (TopicId(topic.topic_id), PartitionIndex(topic.partitions.iter().next().unwrap().partition));
+            assert_eq!(first, expected);
+            session.on_answer(0);
+            session.on_records(first);
+        }
     }
 }

@@ -34,6 +34,22 @@ pub struct SessionFields {
     pub epoch: i32,
 }
 
+impl SessionFields {
+    /// Whether the request asks for a new session.
+    pub fn is_initial(self) -> bool {
+        self.epoch == INITIAL_EPOCH
+    }
+}
+
+/// The properties that a session gets from its first request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SessionKind {
+    /// Whether topics are named by their ids. Later requests must do the same.
+    pub by_id: bool,
+    /// Whether an authorized follower begins the session. Ignored in later requests.
+    pub is_follower: bool,
+}
+
 /// The client that a session belongs to. A session remembers which partitions its owner may read, and its id is easy to guess, so
 /// it does not exist for anybody else.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,7 +161,7 @@ struct Table<F: Files> {
 #[derive(Debug)]
 struct Slot<F: Files> {
     owner: Owner,
-    by_id: bool,
+    kind: SessionKind,
     epoch: i32,
     created: Instant,
     used: Instant,
@@ -193,7 +209,7 @@ impl<F: Files> FetchSessions<F> {
         now: Instant,
         owner: &Owner,
         fields: SessionFields,
-        by_id: bool,
+        kind: SessionKind,
         asked: Vec<PartitionRequest>,
         forgotten: &[Place],
     ) -> Result<BorrowedSession<F>, ErrorCode> {
@@ -206,21 +222,14 @@ impl<F: Files> FetchSessions<F> {
             let (ended, id) = self.table.with(|table| {
                 let ended = if table.slot(owner, fields.id).is_some() { table.end(fields.id) } else { None };
                 let places = session.weight();
-                (
-                    ended,
-                    if fields.epoch == INITIAL_EPOCH {
-                        table.create(now, owner, by_id, places)
-                    } else {
-                        (Vec::new(), 0)
-                    },
-                )
+                (ended, if fields.is_initial() { table.create(now, owner, kind, places) } else { (Vec::new(), 0) })
             });
             drop(ended);
             let (evicted, id) = id;
             drop(evicted);
             return Ok(borrowed(id, false, session));
         }
-        let mut session = self.table.with(|table| table.take(now, owner, fields, by_id))?;
+        let mut session = self.table.with(|table| table.take(now, owner, fields, kind.by_id))?;
         asked.into_iter().for_each(|asked| session.put(asked));
         forgotten.iter().for_each(|place| session.remove(place));
         let is_kept = self.table.with(|table| table.resize(fields.id, session.weight()));
@@ -256,7 +265,7 @@ impl<F: Files> Table<F> {
         if slot.epoch != fields.epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
-        if slot.by_id != by_id {
+        if slot.kind.by_id != by_id {
             return Err(ErrorCode::FetchSessionTopicIdError);
         }
         // A client has one request of a session at a time; another is as lost as one of a wrong epoch.
@@ -283,20 +292,20 @@ impl<F: Files> Table<F> {
     }
 
     /// A place for a new session, and the sessions that gave way to it. The id is 0 when there is no place.
-    fn create(&mut self, now: Instant, owner: &Owner, by_id: bool, places: usize) -> (Vec<Session<F>>, i32) {
+    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session<F>>, i32) {
         let mut evicted = Vec::new();
         if places == 0 || self.slots_max == 0 || self.places_max < places {
             return (evicted, 0);
         }
         while self.slots_max <= self.slots.len() || self.places_max < self.places + places {
-            let Some(id) = self.who_gives_way(now, places) else { return (evicted, 0) };
+            let Some(id) = self.who_gives_way(now, kind.is_follower, places) else { return (evicted, 0) };
             evicted.extend(self.end(id));
             self.evicted += 1;
         }
         let id = self.draw_id();
         self.places += places;
         self.slots
-            .insert(id, Slot { owner: owner.clone(), by_id, epoch: 1, created: now, used: now, places, session: None });
+            .insert(id, Slot { owner: owner.clone(), kind, epoch: 1, created: now, used: now, places, session: None });
         (evicted, id)
     }
 
@@ -312,15 +321,18 @@ impl<F: Files> Table<F> {
     }
 
     /// Kafka's rules: one that was not used for the eviction time gives way to any; one that has lived that long gives
-    /// way to a larger one.
-    fn who_gives_way(&self, now: Instant, places: usize) -> Option<i32> {
+    /// way to a larger one. A consumer's always gives way to a follower's, and a follower's that is in use never to a consumer's.
+    fn who_gives_way(&self, now: Instant, is_follower: bool, places: usize) -> Option<i32> {
         let unused = self.slots.iter().min_by_key(|(id, slot)| (slot.used, **id));
         let unused = unused.filter(|(_, slot)| EVICTION < now.since(slot.used));
-        let smaller = || {
-            let old = self.slots.iter().filter(|(_, slot)| EVICTION < now.since(slot.created));
-            old.min_by_key(|(id, slot)| (slot.places, **id)).filter(|(_, slot)| slot.places < places)
+        let rank = |slot: &Slot<F>| (slot.kind.is_follower, slot.places);
+        let may_go = |slot: &Slot<F>| EVICTION < now.since(slot.created) || (is_follower && !slot.kind.is_follower);
+        let lesser = || {
+            let candidates = self.slots.iter().filter(|(_, slot)| may_go(slot));
+            let least = candidates.min_by_key(|(id, slot)| (rank(slot), **id));
+            least.filter(|(_, slot)| rank(slot) < (is_follower, places))
         };
-        unused.or_else(smaller).map(|(id, _)| *id)
+        unused.or_else(lesser).map(|(id, _)| *id)
     }
 
     fn end(&mut self, id: i32) -> Option<Session<F>> {

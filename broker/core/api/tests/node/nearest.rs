@@ -174,6 +174,17 @@ fn a_replica_that_waits_for_records_is_told_what_is_committed() {
 }
 
 #[test]
+fn a_replica_takes_the_session_of_a_consumer_when_the_cache_is_full() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut racks = Racks::new(folder.path(), "max.incremental.fetch.session.cache.slots=1");
+    racks.commit("a");
+    let session = |came| read::<FetchResponse<'_>>(&reply(came), 17).session_id;
+    assert_ne!(session(racks.world.fetch("flights", 0, (0, 0), 0)), 0);
+    assert_ne!(session(racks.replicate(2, 0, (0, 0))), 0);
+    assert_eq!(session(racks.world.fetch("flights", 0, (0, 0), 0)), 0);
+}
+
+#[test]
 fn a_replica_without_a_session_is_told_at_once_too() {
     let folder = tempfile::tempdir().unwrap();
     let mut racks = Racks::new(folder.path(), RACKS);

@@ -5,6 +5,9 @@ use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex, Uuid};
 
 use super::*;
 
+const BY_ID: SessionKind = SessionKind { by_id: true, is_follower: false };
+const BY_NAME: SessionKind = SessionKind { by_id: false, is_follower: false };
+
 fn owner() -> Owner {
     Owner {
         principal: Principal::anonymous(),
@@ -36,7 +39,7 @@ fn sessions(slots_max: usize) -> Arc<FetchSessions<Disk>> {
 /// Begins a session over so many partitions; 0 when the client is served without one.
 fn open(sessions: &Arc<FetchSessions<Disk>>, now: Instant, partitions: i32) -> i32 {
     let asked = (0..partitions).map(asked).collect();
-    sessions.begin(now, &owner(), SessionFields { id: 0, epoch: 0 }, true, asked, &[]).unwrap().id
+    sessions.begin(now, &owner(), SessionFields { id: 0, epoch: 0 }, BY_ID, asked, &[]).unwrap().id
 }
 
 /// Goes on with a session; gives the partitions that it has then.
@@ -46,7 +49,7 @@ fn resume(
     epoch: i32,
     asked: Vec<PartitionRequest>,
 ) -> Result<Vec<i32>, ErrorCode> {
-    let borrowed = sessions.begin(at(1), &owner(), SessionFields { id, epoch }, true, asked, &[])?;
+    let borrowed = sessions.begin(at(1), &owner(), SessionFields { id, epoch }, BY_ID, asked, &[])?;
     Ok(borrowed.session.places().map(|place| place.partition.0).collect())
 }
 
@@ -56,7 +59,7 @@ fn wrong_sessions_and_epochs_are_refused() {
     assert_eq!(open(&sessions, at(0), 1), 7);
     assert_eq!(resume(&sessions, 99, 1, vec![]), Err(ErrorCode::FetchSessionIdNotFound));
     assert_eq!(resume(&sessions, 7, 2, vec![]), Err(ErrorCode::InvalidFetchSessionEpoch));
-    let by_name = sessions.begin(at(0), &owner(), SessionFields { id: 7, epoch: 1 }, false, vec![], &[]);
+    let by_name = sessions.begin(at(0), &owner(), SessionFields { id: 7, epoch: 1 }, BY_NAME, vec![], &[]);
     assert_eq!(by_name.err(), Some(ErrorCode::FetchSessionTopicIdError));
 }
 
@@ -64,7 +67,7 @@ fn wrong_sessions_and_epochs_are_refused() {
 fn a_session_is_with_one_request_at_a_time_and_comes_back_whatever_becomes_of_that() {
     let sessions = sessions(10);
     open(&sessions, at(0), 2);
-    let given_up = sessions.begin(at(0), &owner(), SessionFields { id: 7, epoch: 1 }, true, vec![], &[]).unwrap();
+    let given_up = sessions.begin(at(0), &owner(), SessionFields { id: 7, epoch: 1 }, BY_ID, vec![], &[]).unwrap();
     assert_eq!(resume(&sessions, 7, 2, vec![]), Err(ErrorCode::InvalidFetchSessionEpoch));
     drop(given_up);
     assert_eq!(resume(&sessions, 7, 2, vec![asked(5)]), Ok(vec![0, 1, 5]));
@@ -99,7 +102,7 @@ fn an_emptied_session_ends() {
     let sessions = sessions(10);
     open(&sessions, at(0), 1);
     let fields = SessionFields { id: 7, epoch: 1 };
-    let borrowed = sessions.begin(at(0), &owner(), fields, true, vec![], &[asked(0).place]).unwrap();
+    let borrowed = sessions.begin(at(0), &owner(), fields, BY_ID, vec![], &[asked(0).place]).unwrap();
     assert_eq!((borrowed.id, borrowed.session.weight(), sessions.measure().0), (0, 0, 0));
 }
 
@@ -116,6 +119,22 @@ fn a_full_cache_gives_way_only_by_the_rules() {
 }
 
 #[test]
+fn consumers_give_way_to_followers_and_not_the_reverse() {
+    let sessions = sessions(1);
+    let follow = |now, partitions| {
+        let (kind, asked) = (SessionKind { is_follower: true, ..BY_ID }, (0..partitions).map(asked).collect());
+        sessions.begin(now, &owner(), SessionFields { id: 0, epoch: 0 }, kind, asked, &[]).unwrap().id
+    };
+    assert_eq!(open(&sessions, at(0), 9), 7);
+    assert_eq!(follow(at(0), 1), 8, "although the consumer's is young and larger");
+    assert_eq!(follow(at(0), 2), 0, "the other follower's is too young to go");
+    resume(&sessions, 8, 1, vec![]).unwrap();
+    assert_eq!(open(&sessions, at(121), 9), 0, "although the follower's is old and smaller");
+    assert_eq!(follow(at(121), 2), 9);
+    assert_eq!(open(&sessions, at(999), 1), 10, "the follower is gone");
+}
+
+#[test]
 fn names_that_no_topic_can_have_count_for_what_they_take() {
     let sessions = sessions(10);
     let long = |partition| {
@@ -123,7 +142,7 @@ fn names_that_no_topic_can_have_count_for_what_they_take() {
         PartitionRequest { place: Place { topic, ..asked(partition).place }, ..asked(partition) }
     };
     let mut borrowed = sessions
-        .begin(at(0), &owner(), SessionFields { id: 0, epoch: 0 }, false, vec![long(0), long(1), asked(2)], &[])
+        .begin(at(0), &owner(), SessionFields { id: 0, epoch: 0 }, BY_NAME, vec![long(0), long(1), asked(2)], &[])
         .unwrap();
     assert_eq!(borrowed.session.weight(), 2 * 132 + 1);
     borrowed.session.remove(&long(0).place);
