@@ -55,7 +55,7 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     }
     if controllers.len() == 1 && claims.is_empty() && departing(kafka, pools, world).is_empty() {
         // Its metadata goes with its pod, so there is none beside which a new log could be begun.
-        return Founding { is_allowed: true, founder, ..Founding::default() };
+        return Founding { is_allowed: true, is_alone: true, founder, ..Founding::default() };
     }
     if !has_disks {
         return decide_without_disks(kafka, pools, &founder, world, findings);
@@ -85,12 +85,7 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
         _ => (has_founded || is_old).then(|| staying.first().map_or(NO_CLAIM, |claim| world::uid(claim)).to_owned()),
     };
     if is_forced {
-        let message = format!(
-            "the annotation {} lets the controller begin with an empty cluster whenever its disk is lost: remove it as soon as the \
-             cluster was founded anew",
-            names::FOUND_ANEW
-        );
-        findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
+        warn_of_forced_founding(findings);
     }
     if let (Some(founded_on), [(Some(claim), name)], false) = (&founded_on, claims.as_slice(), is_forced)
         && controllers.len() == 1
@@ -103,7 +98,8 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let has_static_voter =
         controllers.len() == 1 && !is_forced && disk.is_some_and(is_of_strimzi) && !pod.is_some_and(world::is_ready);
     start_others(kafka.name(), pools, &founder, recorded.is_some() || is_old, world);
-    Founding { is_allowed: founded_on.is_none() || is_forced, founder, founded_on, has_static_voter, outdated: None }
+    let is_allowed = founded_on.is_none() || is_forced;
+    Founding { is_allowed, founder, founded_on, has_static_voter, ..Founding::default() }
 }
 
 /// Starts no further node while a deleted pool may found the cluster. If the pod of that pool were recreated after others have
@@ -142,7 +138,8 @@ fn find_founder<'a>(
     found.or(controllers.first()).copied()
 }
 
-fn has_disk(pool: &Pool) -> bool {
+/// Returns whether a pool has a claim.
+pub(crate) fn has_disk(pool: &Pool) -> bool {
     pool.storage.volumes.iter().any(|volume| matches!(volume.source, VolumeSource::Claim { .. }))
 }
 
@@ -203,7 +200,7 @@ fn decide_without_disks(
     }
     let founded_on = (!holders.is_empty()).then(|| format!("{PODS}{}", Vec::from_iter(holders).join(",")));
     let is_allowed = founded_on.is_none();
-    Founding { is_allowed, founder: founder.to_owned(), founded_on, has_static_voter: false, outdated }
+    Founding { is_allowed, founder: founder.to_owned(), founded_on, outdated, ..Founding::default() }
 }
 
 /// Returns whether the record of a cluster without disks lists this pod.
@@ -288,6 +285,15 @@ fn is_older_than_record(kafka: &Kafka, config: Option<&Value>, claims: &[&Value]
             config["data"][names::QUORUM_KEY].is_null() && kafka.status["operatorLastSuccessfulVersion"].is_string()
         }
     }
+}
+
+fn warn_of_forced_founding(findings: &mut Findings) {
+    let message = format!(
+        "the annotation {} lets the controller begin with an empty cluster whenever its disk is lost: remove it as soon as the \
+         cluster was founded anew",
+        names::FOUND_ANEW
+    );
+    findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
 }
 
 fn warn_of_lost_metadata(claim: &str, founder: &str, findings: &mut Findings) {

@@ -21,6 +21,7 @@ use crate::model::Cluster;
 use crate::names;
 use crate::narrow;
 use crate::object::{Object, ObjectKind};
+use crate::orphans;
 use crate::ownership;
 use crate::plan::{Action, Plan, Wait};
 use crate::question::Inquiry;
@@ -142,6 +143,7 @@ fn decide(
     let changes = difference::changes(&objects, world);
     let (mut actions, mut waits) = (removal.actions, removal.waits);
     actions.extend(founding::withdraw(&removal.held, world));
+    actions.extend(orphans::decide(cluster, world));
     actions.extend(offsets.action.into_iter().chain(transactions.action));
     actions.extend(narrowing.claims);
     waits.extend(narrowing.waits);

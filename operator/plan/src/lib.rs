@@ -44,6 +44,7 @@ pub mod names;
 mod narrow;
 mod new_disks;
 pub mod object;
+mod orphans;
 mod ownership;
 pub mod placement;
 pub mod plan;

@@ -127,7 +127,9 @@ pub struct Authorization {
 pub struct Founding {
     /// Whether the founder may begin a new metadata log.
     pub is_allowed: bool,
-    /// The pod that may.
+    /// Whether the founder is the only controller and has no disk, so that each of its pods begins a new log.
+    pub is_alone: bool,
+    /// The pod that may begin a log.
     pub founder: String,
     /// The uid of the claim on which it did, or of the pods that have the log where there are no claims.
     pub founded_on: Option<String>,

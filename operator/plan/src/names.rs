@@ -114,6 +114,8 @@ pub const ADOPT_CLAIMS: &str = "ottla.io/adopt-claims";
 pub const FOUNDED_ON: &str = "ottla.io/founded-on";
 /// Annotation of the founder's configuration: the uid of a founder's pod that was made before it could found the cluster anew.
 pub const OUTDATED_FOUNDER: &str = "ottla.io/outdated-founder";
+/// Annotation of brokers' pods in a cluster without disks: the uid of the only controller's pod, or `shared` if there are several.
+pub const METADATA_LOG: &str = "ottla.io/metadata-log";
 /// Annotation that users set on a cluster: `true` lets a controller with an empty disk found the cluster anew.
 pub const FOUND_ANEW: &str = "ottla.io/found-anew";
 /// Annotation of the service that clients begin with: the routes that were made for listeners. They are neither listed nor watched, so

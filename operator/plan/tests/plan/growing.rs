@@ -103,6 +103,33 @@ fn a_single_ephemeral_controller_may_not_found_again_once_another_pool_joins_it(
 }
 
 #[test]
+fn ephemeral_brokers_are_replaced_only_when_the_metadata_log_is_lost() {
+    let mut pools = [dual("a", 1, true), dual("b", 1, true)];
+    pools[1].spec["roles"] = json!(["broker"]);
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    let pod = ObjectKind::Pod.named("my-cluster-b-1");
+    let broker = |namespace: &Namespace| namespace.world.get(&pod).unwrap()["metadata"]["uid"].clone();
+    for (controllers, lost, is_replaced) in [(1, 1, true), (3, 1, false), (3, 3, true), (1, 0, false)] {
+        let before = broker(&namespace);
+        pools[0].spec["replicas"] = json!(controllers);
+        namespace.converge(&mut kafka, &mut pools);
+        for ordinal in 0..lost {
+            namespace.world.remove(&ObjectKind::Pod.named(format!("my-cluster-a-{ordinal}"))).unwrap();
+        }
+        // The new pods are not ready before the operator has seen them.
+        namespace.is_without_image = true;
+        namespace.settle();
+        namespace.is_without_image = false;
+        namespace.reconcile(&mut kafka, &mut pools);
+        assert_eq!(broker(&namespace) != before, is_replaced, "{lost} of {controllers} controllers are lost");
+        for ordinal in 0..lost {
+            namespace.world.remove(&ObjectKind::Pod.named(format!("my-cluster-a-{ordinal}"))).unwrap();
+        }
+        namespace.settle();
+    }
+}
+
+#[test]
 fn a_pool_that_never_started_is_replaced_by_one_that_founds_the_cluster() {
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
     namespace.is_without_image = true;

@@ -1,0 +1,50 @@
+//! Replaces brokers that have outlived the metadata log of a cluster without disks. Such a cluster is founded anew when its
+//! controllers have gone (see `founding`). A broker of another pool still has a copy of the old log, which contradicts the new one,
+//! and only a new pod has an empty volume.
+//!
+//! Each broker's pod notes which log it follows. Creation times would not tell: a controller can also be younger than the brokers
+//! because it has taken the log over from another one.
+
+use serde_json::Value;
+
+use crate::founding;
+use crate::model::Cluster;
+use crate::names;
+use crate::object::ObjectKind;
+use crate::plan::Action;
+use crate::world::{self, World};
+
+/// The value of [`names::METADATA_LOG`] while the log does not depend on a single pod.
+const SHARED: &str = "shared";
+
+/// Notes the current metadata log on the pods of brokers, and deletes those that follow a lost one.
+pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
+    // On one machine, ephemeral volumes outlive restarts.
+    if cluster.ground.machine().is_some() || cluster.pools.iter().any(founding::has_disk) {
+        return Vec::new();
+    }
+    let living = |name: &str| world.named(ObjectKind::Pod, name).filter(|pod| !world::is_terminating(pod));
+    let founding = &cluster.founding;
+    let log = match living(&founding.founder) {
+        Some(pod) if founding.is_alone => Some(world::uid(pod)),
+        None if founding.is_alone => return Vec::new(),
+        _ => (!founding.is_allowed).then_some(SHARED),
+    };
+    let brokers = cluster.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes);
+    brokers.filter_map(|node| decide_for_pod(&node.pod, living(&node.pod)?, log)).collect()
+}
+
+/// Returns the next step for one broker. `log` is absent while the cluster is being founded.
+fn decide_for_pod(name: &str, pod: &Value, log: Option<&str>) -> Option<Action> {
+    let (key, followed) = (ObjectKind::Pod.named(name), world::annotation(pod, names::METADATA_LOG));
+    if followed == log {
+        return None;
+    }
+    // A log stays the same when controllers join or leave.
+    let is_lost = followed.is_some_and(|followed| log.is_none_or(|log| followed != SHARED && log != SHARED));
+    Some(if is_lost {
+        Action::Delete { key, uid: world::uid(pod).to_owned() }
+    } else {
+        Action::Annotate { key, annotation: names::METADATA_LOG, value: log.map(str::to_owned) }
+    })
+}
