@@ -217,12 +217,14 @@ impl Partition {
             if batch_end <= kept_end {
                 broken!("batch {batch} ({:?}) at offset {base} is lost", self.batches[*batch].fate);
             }
-            if *base < end {
+            // DeleteRecords can put the start into a batch that a loss of power then takes. The log is empty from that start on.
+            if start.max(*base) < end {
                 broken!("batch {batch} at offset {base} is lost out of the middle: the log ends at {end}");
             }
         }
         // What is gone is gone: its places may be given to others, but it must not come back.
-        let lost: Vec<i64> = self.log.range(end..).map(|(base, _)| *base).collect();
+        let lost = self.log.iter().filter(|(base, batch)| end < **base + self.batches[**batch].count);
+        let lost: Vec<i64> = lost.map(|(base, _)| *base).collect();
         for base in lost {
             if let Some(batch) = self.log.remove(&base) {
                 self.batches[batch].fate = Fate::Refused;
