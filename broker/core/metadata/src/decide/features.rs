@@ -1,6 +1,6 @@
 //! UpdateFeatures: raising and lowering the levels of features, once every node of the cluster can live with them.
 
-use ottla_wire::{ConfigRecord, ErrorCode, FeatureLevelRecord, NoOpRecord};
+use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, FeatureLevelRecord, NoOpRecord};
 
 use super::effective::effective;
 use super::{Context, Outcome, Record, Refusal, outcome};
@@ -55,6 +55,12 @@ pub fn decide_update_features(context: Context<'_>, updates: &[FeatureUpdate], v
                 records.extend(elr_safety_records(context));
             }
             records.extend(made.into_iter().flatten());
+            // Nothing keeps the lists correct while the feature is off. Kafka leaves them in place when it turns the feature off,
+            // so they are cleared in both directions.
+            let was_on = context.image.features.elr_enabled();
+            if updates.iter().any(|update| update.name == ELIGIBLE_LEADER_REPLICAS && (0 < update.level) != was_on) {
+                records.push(ClearElrRecord { topic_name: "".into() }.into());
+            }
         }
         (records, ())
     }))
@@ -106,6 +112,16 @@ fn update_feature(
         KRAFT_VERSION if *level < current => refuse("Can't downgrade the version of this feature."),
         KRAFT_VERSION if *upgrade == UpgradeType::Upgrade => Ok(Some(NoOpRecord {}.into())),
         KRAFT_VERSION => Ok(None),
+        ELIGIBLE_LEADER_REPLICAS if *level < current && *upgrade == UpgradeType::SafeDowngrade => {
+            let mut partitions = context.image.topics.partitions();
+            match partitions.find(|(_, _, partition)| partition.isr.is_empty()) {
+                Some((topic, index, _)) => refuse(&format!(
+                    "Partition {}-{index} would lose the replicas that may lead it. Start its brokers first, or downgrade unsafely.",
+                    topic.name
+                )),
+                None => Ok(Some(record.into())),
+            }
+        }
         name => {
             let proposed = updates.iter().rev().find(|update| update.name == METADATA_VERSION);
             let metadata_version = proposed.map_or(context.metadata_version().0, |update| update.level);
