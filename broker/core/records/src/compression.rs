@@ -7,6 +7,7 @@
 //!
 //! Which codec a batch has is in its header (`batch`); which a topic wants is its configuration's matter.
 
+mod encoder;
 pub mod gzip;
 pub mod lz4;
 pub mod snappy;
@@ -15,6 +16,8 @@ pub mod zstd;
 use core::ops::Range;
 
 use thiserror::Error;
+
+pub(crate) use encoder::Encoder;
 
 /// Bytes of output that a streaming codec makes at once: large enough to amortize the call, small enough to stay in
 /// the cache until it is walked.
@@ -101,15 +104,13 @@ impl Compression {
 
     /// Appends `bytes`, compressed, to `out`.
     pub fn compress(&self, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), CompressError> {
-        let failed = |what: String| CompressError { codec: self.codec, what };
-        match self.codec {
-            Codec::None => out.extend_from_slice(bytes),
-            Codec::Gzip => gzip::compress(bytes, self.level, out).map_err(|error| failed(error.to_string()))?,
-            Codec::Snappy => snappy::compress(bytes, out).map_err(|error| failed(error.to_string()))?,
-            Codec::Lz4 => lz4::compress(bytes, self.level, out).map_err(|error| failed(error.to_string()))?,
-            Codec::Zstd => zstd::compress(bytes, self.level, out).map_err(|error| failed(error.to_string()))?,
+        if self.codec == Codec::Zstd {
+            // In one call the library needs no buffers of its own.
+            return zstd::compress(bytes, self.level, out).map_err(|error| encoder::failed(self.codec, &error));
         }
-        Ok(())
+        let mut encoder = Encoder::new(*self, bytes.len() as u64, out)?;
+        encoder.write(bytes)?;
+        encoder.finish()
     }
 }
 
@@ -152,6 +153,7 @@ pub struct Decompressor {
     zstd: zstd::Context,
     piece: Vec<u8>,
     whole: Vec<u8>,
+    output_bytes: u64,
 }
 
 impl core::fmt::Debug for Decompressor {
@@ -169,6 +171,11 @@ impl Decompressor {
     /// Bytes of buffers held for the next batch, apart from the codecs' own contexts.
     pub fn kept_bytes(&self) -> usize {
         self.piece.capacity() + self.whole.capacity()
+    }
+
+    /// How many bytes it has decompressed in its life: a measure of its work.
+    pub fn output_bytes(&self) -> u64 {
+        self.output_bytes
     }
 
     /// All of `bytes` at once, into a buffer that the next call reuses; at most `bytes_max` of output.
@@ -198,7 +205,8 @@ impl Decompressor {
             Codec::Lz4 => Source::Lz4(lz4::Frame::open(bytes)),
             Codec::Zstd => Source::Zstd(self.zstd.open(bytes)),
         };
-        Pieces { codec, source, buffer: &mut self.piece, piece: 0..0, bytes_max, bytes_left: bytes_max }
+        let (buffer, output_bytes) = (&mut self.piece, &mut self.output_bytes);
+        Pieces { codec, source, buffer, piece: 0..0, bytes_max, bytes_left: bytes_max, output_bytes }
     }
 }
 
@@ -210,6 +218,7 @@ pub struct Pieces<'d> {
     piece: Range<usize>,
     bytes_max: u64,
     bytes_left: u64,
+    output_bytes: &'d mut u64,
 }
 
 enum Source<'d> {
@@ -237,6 +246,7 @@ impl Pieces<'_> {
             Source::Lz4(frame) => frame.next(self.buffer)?,
             Source::Zstd(frames) => frames.next(self.buffer)?,
         };
+        *self.output_bytes += piece.len() as u64;
         if piece.len() as u64 > self.bytes_left {
             return Err(DecompressError::TooLarge { codec: self.codec, bytes_max: self.bytes_max });
         }

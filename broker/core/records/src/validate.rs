@@ -17,7 +17,7 @@ use ottla_vocabulary::{Offset, Timestamp};
 pub use refusal::{Problem, RecordProblem, RecordRefusal, Refusal, Rejection};
 
 use crate::batch::{BatchError, BatchHeader, HEADER_BYTES, PREFIX_BYTES, TimestampType};
-use crate::compression::{Codec, Compression, Decompressor};
+use crate::compression::{Codec, CompressError, Compression, Decompressor, Encoder};
 use crate::patch::stamp;
 use crate::record::record_timestamp;
 use crate::view::BatchView;
@@ -200,6 +200,8 @@ fn check_header(header: &BatchHeader) -> Result<(), Refusal> {
 
 /// What one walk over the records finds.
 struct Survey {
+    /// The size of the records when they are not compressed.
+    plain_bytes: u64,
     max_timestamp: Timestamp,
     offset_delta_of_max_timestamp: i32,
     /// The first record whose offset does not follow the one before.
@@ -217,6 +219,7 @@ fn survey(
 ) -> Result<Survey, Refusal> {
     let header = batch.header();
     let mut survey = Survey {
+        plain_bytes: batch.records_bytes().len() as u64,
         max_timestamp: Timestamp::NONE,
         offset_delta_of_max_timestamp: -1,
         gap: None,
@@ -229,12 +232,15 @@ fn survey(
         // The batch's own size bounds its records.
         Walk::new(Plain { bytes: batch.records_bytes() }, i32::MAX).records(header, visit).map_err(unreadable)?;
     } else {
+        let output_before = decompressor.output_bytes();
         let pieces = decompressor.pieces(codec, batch.records_bytes(), rules.decompressed_batch_bytes_max);
         let mut walk = Walk::new(pieces, rules.max_decompressed_message_bytes);
         walk.records(header, visit).map_err(unreadable)?;
         if !walk.source().readable_by_all() {
             return Err(Problem::LinkedBlocks.into());
         }
+        drop(walk);
+        survey.plain_bytes = decompressor.output_bytes() - output_before;
     }
     if survey.refusals_count > 0 {
         return Err(Refusal::of_records(survey.refusals, survey.refusals_count));
@@ -297,7 +303,7 @@ fn check_record(
     stamped.then_some(RecordProblem::TimestampType)
 }
 
-/// The batch in another codec. Its records are taken over byte for byte.
+/// The batch in another codec. Its records are taken over byte for byte, in pieces, and only while the result fits the topic.
 fn rebuild<'a>(
     batch: &BatchView<'_>,
     codec: Codec,
@@ -306,15 +312,17 @@ fn rebuild<'a>(
     survey: &Survey,
     decompressor: &mut Decompressor,
 ) -> Result<ValidBatch<'a>, Refusal> {
-    let bytes_max = usize::try_from(rules.decompressed_batch_bytes_max).unwrap_or(usize::MAX);
-    let plain = match codec {
-        Codec::None => batch.records_bytes(),
-        codec => decompressor
-            .decompress(codec, batch.records_bytes(), bytes_max)
-            .map_err(|error| Problem::Unreadable(error.into()))?,
-    };
+    if target.codec == Codec::None {
+        check_size(usize::try_from(survey.plain_bytes).unwrap_or(usize::MAX).saturating_add(HEADER_BYTES), rules)?;
+    }
+    let failed = |error: CompressError| Problem::Rebuild { what: error.to_string() };
     let mut records = Vec::new();
-    target.compress(plain, &mut records).map_err(|error| Problem::Rebuild { what: error.to_string() })?;
+    let mut encoder = Encoder::new(target, survey.plain_bytes, &mut records).map_err(failed)?;
+    let mut pieces = decompressor.pieces(codec, batch.records_bytes(), survey.plain_bytes);
+    while pieces.advance().map_err(|error| Problem::Unreadable(error.into()))? {
+        check_size(HEADER_BYTES + encoder.write(pieces.piece()).map_err(failed)?, rules)?;
+    }
+    encoder.finish().map_err(failed)?;
     check_size(HEADER_BYTES + records.len(), rules)?;
 
     let mut header = *batch.header();

@@ -117,6 +117,25 @@ fn bombs_are_refused_within_bounds() {
         }
     }
     a_window_of_128_mib_is_given_back();
+    a_large_record_changes_its_codec_without_being_held();
+}
+
+fn a_large_record_changes_its_codec_without_being_held() {
+    let compression = Compression::new(Codec::Zstd);
+    let mut builder = BatchBuilder::new(BatchOptions { compression, ..BatchOptions::default() });
+    builder.push(Timestamp(0), None, Some(&vec![0; 64 * MIB]), &[]);
+    let bytes = builder.finish().expect("a batch");
+    let too_large = Some(Rejection::MessageTooLarge);
+    for (codec, expected) in
+        [(Codec::None, too_large), (Codec::Snappy, too_large), (Codec::Lz4, None), (Codec::Gzip, None)]
+    {
+        let rules = ProduceRules { compression: Some(Compression::new(codec)), ..ProduceRules::default() };
+        let mut refusal = None;
+        let growth =
+            growth_of(|| refusal = validate_produce(&bytes, &rules, Timestamp(0), &mut Decompressor::new()).err());
+        assert_eq!(refusal.map(|refusal| refusal.rejection()), expected, "{codec:?}");
+        assert!(growth < GROWTH_BYTES_MAX, "{codec:?}: grew by {} MiB", growth / MIB);
+    }
 }
 
 /// The largest window that Java's writers ask for is allowed. What it takes is bounded by what may come out, and given

@@ -4,7 +4,6 @@
 //! reused for the next batch. The sum and the length behind each member are checked.
 
 use core::ops::Range;
-use std::io;
 
 use flate2::{Crc, Decompress, FlushDecompress, Status};
 
@@ -13,12 +12,12 @@ use super::{Codec, DecompressError, PIECE_BYTES, grow};
 /// The library's own choice, which is 6.
 pub const LEVEL_DEFAULT: i32 = -1;
 
-/// Appends `bytes` as one member.
-pub(super) fn compress(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Result<()> {
+pub(super) type Writer<'o> = flate2::write::GzEncoder<&'o mut Vec<u8>>;
+
+/// Returns a writer that appends one member.
+pub(super) fn writer(level: i32, out: &mut Vec<u8>) -> Writer<'_> {
     let level = if level == LEVEL_DEFAULT { 6 } else { level.clamp(1, 9) };
-    let mut encoder = flate2::write::GzEncoder::new(out, flate2::Compression::new(level as u32));
-    io::Write::write_all(&mut encoder, bytes)?;
-    encoder.finish().map(|_| ())
+    Writer::new(out, flate2::Compression::new(level as u32))
 }
 
 /// The inflater's state of 48 KiB, made when first needed.

@@ -37,12 +37,16 @@ const HISTORY_BYTES: usize = 64 * 1024;
 /// One byte of a length extends a match by 255: a block cannot become more.
 const EXPANSION_MAX: usize = 256;
 
-/// Appends `bytes` as one frame.
-pub(super) fn compress(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Result<()> {
+/// Appends the header of a frame.
+pub(super) fn begin(out: &mut Vec<u8>) {
     let descriptor = [VERSION | INDEPENDENT, BLOCK_64_KIB << 4];
     out.extend_from_slice(&MAGIC);
     out.extend_from_slice(&descriptor);
     out.push(descriptor_sum(&descriptor));
+}
+
+/// Appends `bytes` as independent blocks.
+pub(super) fn append(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Result<()> {
     for block in bytes.chunks(BLOCK_BYTES) {
         let length_at = out.len();
         let start = length_at + 4;
@@ -58,8 +62,12 @@ pub(super) fn compress(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Resul
         };
         out[length_at..start].copy_from_slice(&length.to_le_bytes());
     }
-    out.extend_from_slice(&END_MARK);
     Ok(())
+}
+
+/// Appends the end of a frame.
+pub(super) fn end(out: &mut Vec<u8>) {
+    out.extend_from_slice(&END_MARK);
 }
 
 /// Compresses one independent block, and returns its length.

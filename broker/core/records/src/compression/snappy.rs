@@ -17,11 +17,15 @@ const BLOCK_BYTES: usize = 32 * 1024;
 /// A copy of 64 bytes takes three, and nothing in the format gives more: a block that claims more lies.
 const EXPANSION_MAX: usize = 22;
 
-/// Appends `bytes` in the framing.
-pub(super) fn compress(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), snap::Error> {
+/// Appends the header of the framing, which has no end mark.
+pub(super) fn begin(out: &mut Vec<u8>) {
     out.extend_from_slice(&MAGIC);
     out.extend_from_slice(&VERSION.to_be_bytes());
     out.extend_from_slice(&VERSION.to_be_bytes());
+}
+
+/// Appends `bytes` as blocks.
+pub(super) fn append(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), snap::Error> {
     let mut encoder = snap::raw::Encoder::new();
     for block in bytes.chunks(BLOCK_BYTES) {
         let length_at = out.len();

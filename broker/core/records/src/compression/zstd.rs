@@ -36,6 +36,15 @@ pub(super) fn compress(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Resul
     Ok(())
 }
 
+pub(super) type Writer<'o> = zstd::stream::write::Encoder<'static, &'o mut Vec<u8>>;
+
+/// Returns a writer that appends one frame of exactly `plain_bytes`. Knowing them, the library takes no larger window than they need.
+pub(super) fn writer(level: i32, plain_bytes: u64, out: &mut Vec<u8>) -> io::Result<Writer<'_>> {
+    let mut writer = Writer::new(out, level.clamp(LEVEL_MIN, LEVEL_MAX))?;
+    writer.set_pledged_src_size(Some(plain_bytes))?;
+    Ok(writer)
+}
+
 /// The library's context, made when first needed.
 #[derive(Default)]
 pub(super) struct Context {
