@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_node::partition::{Acks, Admission, NotWritten, Written};
-use ottla_node::produce::ProduceOptions;
+use ottla_node::produce::{Expansion, ProduceOptions};
 use ottla_records::BatchView;
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, Soon};
@@ -81,12 +81,13 @@ pub(crate) fn handle<'a, F: Files>(
         acks: acks.unwrap_or(Acks::All),
         timeout,
         admission: Admission::Unchecked,
+        expansion: Expansion::default(),
     };
     let written = match transactional_id.filter(|_| is_transactional) {
-        Some(id) => Err(in_transaction(apis, id, topics, options, context.now)),
+        Some(id) => Err(in_transaction(apis, id, topics, options.clone(), context.now)),
         None => {
             let produce = |id, index, batch: Job<&[u8]>| match batch {
-                Ok(batch) => apis.node.replicas.produce(id, index, batch, options, context.now),
+                Ok(batch) => apis.node.replicas.produce(id, index, batch, &options, context.now),
                 Err(code) => Soon::Now(Err(code.into())),
             };
             all_results(topics.into_iter().map(|topic| topic.map(produce)).collect())

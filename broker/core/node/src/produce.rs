@@ -1,7 +1,7 @@
 //! Producing: appends a batch to its partition and waits until it counts as written.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_records::Decompressor;
@@ -14,7 +14,7 @@ use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written
 use crate::replicas::Replicas;
 
 /// How a producer wants its batches written.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct ProduceOptions {
     /// The version of the request, which decides what a batch may be like.
     pub version: i16,
@@ -24,6 +24,35 @@ pub struct ProduceOptions {
     pub timeout: Duration,
     /// The condition for a transactional batch, which [`crate::transactions`] sets.
     pub admission: Admission,
+    /// Shared by all batches of the request.
+    pub expansion: Expansion,
+}
+
+/// Counts what the batches of one request decompress to, beyond the usual. Each batch has its own limit, but a request can
+/// hold thousands of them, and would keep a thread busy for minutes.
+#[derive(Clone, Debug, Default)]
+pub struct Expansion(Arc<AtomicU64>);
+
+impl Expansion {
+    /// A batch may grow by this factor without being counted.
+    const USUAL_FACTOR: u64 = 20;
+    /// Batches after this much are refused with an error that clients retry. With acks 0 they are lost, like all refused ones.
+    const BYTES_MAX: u64 = 256 << 20;
+
+    fn count(&self, batch: &[u8], output_bytes: u64) {
+        self.0.fetch_add(output_bytes.saturating_sub(Self::USUAL_FACTOR * batch.len() as u64), Ordering::Relaxed);
+    }
+
+    fn check(&self) -> Result<(), NotWritten> {
+        if self.0.load(Ordering::Relaxed) < Self::BYTES_MAX {
+            return Ok(());
+        }
+        let message = format!(
+            "The batches before this one in the request decompress to more than {} bytes. Send it again.",
+            Self::BYTES_MAX
+        );
+        Err(NotWritten { message: Some(message), ..ErrorCode::RequestTimedOut.into() })
+    }
 }
 
 /// Counts a produce request while it waits.
@@ -50,7 +79,7 @@ impl<F: Files> Replicas<F> {
         topic: TopicId,
         index: PartitionIndex,
         batch: &[u8],
-        options: ProduceOptions,
+        options: &ProduceOptions,
         now: Now,
     ) -> Soon<Result<Written, NotWritten>> {
         let partition = match self.get(topic, index) {
@@ -76,13 +105,13 @@ impl<F: Files> Replicas<F> {
                 None => return Soon::Now(Err(ErrorCode::RequestTimedOut.into())), // as it would be if it waited, too
             },
         };
-        let this = Arc::clone(self);
+        let (this, options) = (Arc::clone(self), options.clone());
         let deadline = self.disks.runtime().sleep_until(now.instant + options.timeout);
         Soon::Later(Box::pin(async move {
             let written = async {
                 let appended = match appended {
                     Ok(appended) => appended?,
-                    Err(waiting) => this.append_later(&partition, waiting, options).await?,
+                    Err(waiting) => this.append_later(&partition, waiting, options.clone()).await?,
                 };
                 let (last, since) = (appended.last_offset, appended.led_since);
                 match options.acks {
@@ -104,9 +133,9 @@ impl<F: Files> Replicas<F> {
         options: ProduceOptions,
     ) -> Result<Appended, NotWritten> {
         partition.opened().await;
-        let (this, of) = (Arc::clone(self), Arc::clone(partition));
-        let append = move || this.append(&of, &batch, options, this.disks.runtime().now());
-        match options.acks {
+        let (this, of, acks) = (Arc::clone(self), Arc::clone(partition), options.acks);
+        let append = move || this.append(&of, &batch, &options, this.disks.runtime().now());
+        match acks {
             // Whoever wants no answer may go before the batch is written.
             Acks::None => self.disks.later(partition.disk(), Work::Serve, append).await,
             // A batch whose producer was told that its time is over must not be written after all.
@@ -118,11 +147,15 @@ impl<F: Files> Replicas<F> {
         &self,
         partition: &Arc<Partition<F>>,
         batch: &[u8],
-        options: ProduceOptions,
+        options: &ProduceOptions,
         now: Now,
     ) -> Result<Appended, NotWritten> {
+        options.expansion.check()?;
         self.with_decompressor(|decompressor| {
-            partition.produce(&self.disks, batch, options, now, decompressor, &self.refusals)
+            let output_before = decompressor.output_bytes();
+            let appended = partition.produce(&self.disks, batch, options, now, decompressor, &self.refusals);
+            options.expansion.count(batch, decompressor.output_bytes() - output_before);
+            appended
         })
     }
 

@@ -1,7 +1,8 @@
 //! Honest requests that name very many things are answered: what reading them may take is twice their frame and a
 //! mebibyte, and that is enough.
 
-use ottla_vocabulary::Uuid;
+use ottla_records::{BatchBuilder, BatchOptions, Codec, Compression};
+use ottla_vocabulary::{Timestamp, Uuid};
 use ottla_wire::alter_configs_request as alter;
 use ottla_wire::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
@@ -282,4 +283,24 @@ fn a_fetch_cannot_multiply_a_long_name_by_many_partitions() {
         let came = world.send(&FetchRequest { topics: vec![topic].into(), ..Default::default() }, 12);
         assert_eq!(matches!(came, Came::Close(_)), is_refused, "{count} partitions, a name of {length} bytes");
     }
+}
+
+#[test]
+fn a_produce_cannot_multiply_a_bomb_by_many_batches() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("flights", 1), 0);
+    let compression = Compression::new(Codec::Zstd);
+    let mut builder = BatchBuilder::new(BatchOptions { compression, ..BatchOptions::default() });
+    builder.push(Timestamp(0), None, Some(&vec![0; 60 << 20]), &[]);
+    let bomb = builder.finish().unwrap();
+    let partition_data = vec![PartitionProduceData { index: 0, records: Some(Records::Bytes(&bomb)) }; 100].into();
+    let topic_data = vec![TopicProduceData { name: "flights".into(), partition_data, ..Default::default() }].into();
+
+    let answer = world.ask(&ProduceRequest { acks: 1, timeout_ms: 1000, topic_data, ..Default::default() }, 12);
+    let answer = read::<ProduceResponse<'_>>(&answer, 12);
+    let topic = answer.responses.iter().next().unwrap();
+    let codes: Vec<i16> = topic.partition_responses.iter().map(|partition| partition.error_code).collect();
+    assert_eq!(codes, [vec![0; 5], vec![ErrorCode::RequestTimedOut.code(); 95]].concat());
+    assert_eq!(world.produce("flights", &bomb, 1), Some((ErrorCode::None, 5)), "the next request starts afresh");
 }

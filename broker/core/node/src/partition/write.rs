@@ -89,7 +89,7 @@ impl<F: Files> Partition<F> {
         self: &Arc<Self>,
         disks: &Disks,
         bytes: &[u8],
-        options: ProduceOptions,
+        options: &ProduceOptions,
         now: Now,
         decompressor: &mut Decompressor,
         refusals: &RefusalLog,
@@ -99,7 +99,7 @@ impl<F: Files> Partition<F> {
         let appended = match validate_produce(bytes, &rules, now.wall, decompressor) {
             Ok(valid) => {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
-                let ProduceOptions { acks, admission, .. } = options;
+                let ProduceOptions { acks, admission, .. } = *options;
                 self.append(disks, batch, Appender { origin: Origin::Client, acks, led_since: None, admission }, now)
             }
             Err(refusal) => {

@@ -52,13 +52,13 @@ impl<F: Files> Transactions<F> {
         let (mut held, mut admissions) = (Vec::new(), Vec::new());
         let mut begin = |place, topic, index, bytes| {
             let Some(header) = transactional(bytes).filter(|_| self.enlists(version)) else {
-                return Ok(replicas.produce(topic, index, bytes, options, now));
+                return Ok(replicas.produce(topic, index, bytes, &options, now));
             };
             let (partition, first) =
                 (replicas.get(topic, index)?, FirstBatch { producer, sequence: header.base_sequence, version });
             match partition.soon(&replicas.disks, move |partition| partition.admission(first, now.instant)) {
                 Soon::Now(Ok(admission @ Admission::Open)) => {
-                    Ok(replicas.produce(topic, index, bytes, ProduceOptions { admission, ..options }, now))
+                    Ok(replicas.produce(topic, index, bytes, &ProduceOptions { admission, ..options.clone() }, now))
                 }
                 Soon::Now(Err(refused)) => Err(refused),
                 admission => {
@@ -83,7 +83,7 @@ impl<F: Files> Transactions<F> {
                 let deadline = this.broker.disks.sleep(options.timeout.max(COMMIT_TIMEOUT));
                 let admitted = before(deadline, this.admit(enlistment, &held, admissions)).await;
                 for (held, admitted) in held.into_iter().zip(admitted.unwrap_or_default()) {
-                    outcomes[held.place] = this.release(&held, admitted, options, now);
+                    outcomes[held.place] = this.release(&held, admitted, &options, now);
                 }
             }
             all(outcomes.into_iter().map(|outcome| Box::pin(outcome.get()) as BoxFuture<Outcome>).collect()).await
@@ -115,13 +115,13 @@ impl<F: Files> Transactions<F> {
     }
 
     /// Appends a batch that was held, within the rest of the time of a request that came at `received`.
-    fn release(&self, held: &Held<F>, admitted: Admitted, options: ProduceOptions, received: Now) -> Soon<Outcome> {
+    fn release(&self, held: &Held<F>, admitted: Admitted, options: &ProduceOptions, received: Now) -> Soon<Outcome> {
         let now = self.broker.disks.runtime().now();
         let timeout = options.timeout.saturating_sub(now.instant.since(received.instant));
         match admitted {
             Ok(admission) => {
-                let options = ProduceOptions { admission, timeout, ..options };
-                self.broker.replicas.produce(held.topic, held.partition.index(), &held.bytes, options, now)
+                let options = ProduceOptions { admission, timeout, ..options.clone() };
+                self.broker.replicas.produce(held.topic, held.partition.index(), &held.bytes, &options, now)
             }
             Err(refused) => {
                 held.partition.counts.produce_failed(held.bytes.len() as u64);
