@@ -165,10 +165,10 @@ impl<F: Files> Compaction<F> {
     /// # Errors
     /// [`CompactionError::NoRoom`]. [`Log::abandon_compaction`] must follow.
     pub fn check_room(&self, free_bytes: u64) -> Result<(), CompactionError> {
-        let Some(source) = &self.source else { return Ok(()) };
-        let step_bytes = source.bytes_left().min(READS_PER_STEP * self.buffer_bytes) as u64;
         let output = self.group.as_ref().and_then(|group| group.output.as_ref());
-        let output_bytes = output.map_or(0, |output| u64::from(output.size)) + step_bytes;
+        let (Some(source), Some(output)) = (&self.source, output) else { return Ok(()) };
+        let step_bytes = source.bytes_left().min(READS_PER_STEP * self.buffer_bytes) as u64;
+        let output_bytes = u64::from(output.size) + step_bytes;
         let needed_bytes = step_bytes + output_bytes.min(RESERVE_BYTES_MAX);
         if needed_bytes <= free_bytes { Ok(()) } else { Err(CompactionError::NoRoom { needed_bytes, free_bytes }) }
     }
