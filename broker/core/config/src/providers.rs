@@ -17,6 +17,7 @@ const KEY: &str = "config.providers";
 const FILE: &str = "org.apache.kafka.common.config.provider.FileConfigProvider";
 const DIRECTORY: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
 const ENVIRONMENT: &str = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
+const BUILT_IN: [&str; 3] = [FILE, DIRECTORY, ENVIRONMENT];
 
 /// `${provider:key}` or `${provider:path:key}`.
 static PLACEHOLDER: LazyLock<Regex> =
@@ -54,11 +55,11 @@ impl Providers {
     /// Reads the declarations. As in Kafka, a provider without a class is ignored.
     ///
     /// # Errors
-    /// If a class is not built in, or an allowlist is invalid.
+    /// If a placeholder needs a class that is not built in, or an allowlist is invalid.
     pub fn read(file: &Properties) -> Result<Providers, Complaint> {
         let declared = names(file).filter_map(|name| {
-            let class = file.get(&format!("{KEY}.{name}.class"))?;
-            Some(Provider::read(file, name, class.trim()).map(|provider| (name.to_owned(), provider)))
+            let class = class(file, name).filter(|class| BUILT_IN.contains(class) || is_used(file, name))?;
+            Some(Provider::read(file, name, class).map(|provider| (name.to_owned(), provider)))
         });
         declared.collect::<Result<_, _>>().map(Providers)
     }
@@ -95,10 +96,12 @@ impl Providers {
 
 /// Returns warnings about declarations that have no effect.
 pub(crate) fn warnings(layers: &Layers) -> Warnings {
-    let classless = names(&layers.file).filter(|name| !layers.file.contains(&format!("{KEY}.{name}.class")));
-    let mut warnings: Warnings = classless
-        .map(|name| Warning::new(KEY, format!("names {name}, which has no effect without {KEY}.{name}.class")))
-        .collect();
+    let warning = |name| match class(&layers.file, name) {
+        None => Some(Warning::new(KEY, format!("names {name}, which has no effect without {KEY}.{name}.class"))),
+        Some(class) if BUILT_IN.contains(&class) => None,
+        Some(_) => Some(Warning::new(KEY, format!("names {name}, which has no effect: Java classes cannot be loaded"))),
+    };
+    let mut warnings: Warnings = names(&layers.file).filter_map(warning).collect();
     if layers.cluster.contains(KEY) || layers.broker.contains(KEY) {
         warnings
             .push(Warning::new(KEY, "has no effect as a dynamic value: placeholders are resolved only in the file"));
@@ -108,6 +111,14 @@ pub(crate) fn warnings(layers: &Layers) -> Warnings {
 
 fn names(file: &Properties) -> impl Iterator<Item = &str> {
     file.get(KEY).unwrap_or_default().split(',').map(str::trim).filter(|name| !name.is_empty())
+}
+
+fn class<'a>(file: &'a Properties, name: &str) -> Option<&'a str> {
+    file.get(&format!("{KEY}.{name}.class")).map(str::trim)
+}
+
+fn is_used(file: &Properties, name: &str) -> bool {
+    file.iter().any(|(_, value)| PLACEHOLDER.captures_iter(value).any(|found| &found[1] == name))
 }
 
 impl Provider {
@@ -199,12 +210,18 @@ mod tests {
         for (key, value) in
             [("f.class", "my.Vault"), ("d.param.allowed.paths", "a"), ("e.param.allowlist.pattern", "a)(b")]
         {
-            assert!(resolve(&format!("{KEY}.{key}={value}"), "").starts_with(&format!("{KEY}.{key}: ")), "{key}");
+            assert!(
+                resolve(&format!("{KEY}.{key}={value}"), "${f:/a:k}").starts_with(&format!("{KEY}.{key}: ")),
+                "{key}"
+            );
         }
     }
 
     #[test]
     fn declarations_without_effect_are_warned_of() {
+        let unused = Properties::parse("config.providers=f\nconfig.providers.f.class=my.Vault").unwrap();
+        assert!(Providers::read(&unused).is_ok());
+        assert_eq!(warnings(&Layers::of_file(unused)).len(), 1);
         let named = Properties::parse("config.providers=f").unwrap();
         assert_eq!(warnings(&Layers::of_file(named.clone())).len(), 1);
         assert_eq!(warnings(&Layers { cluster: named, ..Layers::default() }).len(), 1);

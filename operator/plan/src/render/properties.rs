@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
+use ottla_config::providers::Providers;
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
@@ -49,7 +50,11 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     // They change with the number of brokers, and matter to topics that are made later. `copies` sees to those without a restart.
     cluster.derived.iter().for_each(|key| drop(entries.remove(key)));
     let users = cluster.config.keys().cloned().chain(cluster.listener_settings().into_keys());
-    users.filter(|key| reconfigure::is_without_restart(key)).for_each(|key| drop(entries.remove(&key)));
+    // A placeholder without a value stops a start. That must show in a rolling restart, and not when pods are evicted.
+    let providers = Providers::read(&cluster.config.iter().collect()).unwrap_or_default();
+    let has_placeholder = |key: &str| cluster.config.get(key).is_some_and(|value| providers.is_used_in(value));
+    let unread = users.filter(|key| reconfigure::is_without_restart(key) && !has_placeholder(key));
+    unread.for_each(|key| drop(entries.remove(&key)));
     write_properties(&entries)
 }
 

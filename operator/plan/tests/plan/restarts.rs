@@ -327,6 +327,9 @@ fn providers_are_read_at_the_start_and_java_classes_are_refused() {
         assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
         assert_eq!(messages(&kafka.status), [""; 0]);
     }
+    config["num.network.threads"] = json!("${env:THREADS}");
+    configure(&mut kafka, config.clone());
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1, "an unread key can stop a start too");
     for (key, value) in [
         ("log.retention.ms", "${env:RETENTION}"),
         ("config.providers.env.class", "my.Vault"),
