@@ -1,6 +1,6 @@
 //! Opens and closes the listeners that are not advertised, as the configuration in force says.
 //!
-//! A listener that cannot be opened is logged and tried again; it affects neither the others nor the start of the broker. Deliberately
+//! A listener that cannot be opened is logged and tried again; open listeners and the start of the broker do not wait for it. Deliberately
 //! not here: the advertised listeners and the controller's, which `boot` opens for the life of the process.
 
 use std::collections::BTreeMap;
@@ -77,9 +77,14 @@ impl DynamicListeners {
             let config = self.shell.node.config();
             // Closing comes first, because a new listener may take the port of a removed one.
             self.close_removed(&config).await;
-            self.open_added(&config).await;
+            let shell = Arc::clone(&self.shell);
+            // A name or a store may hang, and must not keep a listener open that is removed meanwhile.
             tokio::select! {
-                _ = self.shell.node.next_config(&config) => {}
+                _ = shell.node.next_config(&config) => continue,
+                () = self.open_added(&config) => {}
+            }
+            tokio::select! {
+                _ = shell.node.next_config(&config) => {}
                 () = tokio::time::sleep(RETRY_INTERVAL), if !self.faults.is_empty() => {}
             }
         }

@@ -53,7 +53,7 @@ impl Served {
 /// Returns whether this is the listener between brokers and clients have another one. As in Kafka, it is then protected: too
 /// many clients must not cut a broker off from its cluster.
 fn is_protected(config: &BrokerConfig, listener: &str) -> bool {
-    config.listeners.inter_broker == listener && 1 < config.listeners.broker().count()
+    config.listeners.inter_broker == listener && 1 < config.listeners.advertised_broker.len()
 }
 
 fn is_for_clients(config: &BrokerConfig, listener: &str) -> bool {
@@ -266,6 +266,16 @@ async fn connection(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_listener_that_is_not_advertised_takes_no_clients_from_the_one_between_brokers() {
+        let text = "process.roles=broker,controller\nnode.id=1\n\
+                    listeners=PLAINTEXT://:9092,EXTRA://:9091,CONTROLLER://:9093\nadvertised.listeners=PLAINTEXT://h:9092\n\
+                    listener.security.protocol.map=PLAINTEXT:PLAINTEXT,EXTRA:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+                    controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:9093";
+        let config = BrokerConfig::load(&ottla_config::Properties::parse(text).unwrap()).unwrap().0;
+        assert!(is_for_clients(&config, "PLAINTEXT"));
+    }
 
     #[test]
     fn listeners_and_addresses_may_have_limits_of_their_own() {
