@@ -1,33 +1,71 @@
-//! A chore that runs ahead at the lowest priority, on processor time that waiting tests leave unused.
-//!
-//! Its outcome is ignored: the step that needs its results runs the same chore again, finds them in a cache, or reports the error.
+//! Work at the lowest priority, on processor time that waiting tests leave unused.
 
+use std::ffi::OsStr;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result};
 
-/// A running chore. Dropping it ends the chore.
-pub struct Background(Child);
+use crate::place;
+
+/// A running program. Dropping it ends the program.
+pub struct Background {
+    child: Child,
+    log: PathBuf,
+}
+
+/// How a program in the background has ended.
+pub struct Ended {
+    /// Whether it succeeded.
+    pub is_success: bool,
+    /// What it wrote to both of its outputs.
+    pub output: String,
+}
 
 impl Background {
-    /// Starts `cargo xtask` with these arguments.
-    pub fn start(arguments: &[&str]) -> Result<Self> {
-        let mut command = Command::new("nice");
-        command.args(["-n", "19"]).arg(std::env::current_exe().context("find this program")?).args(arguments);
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        command.spawn().map(Self).with_context(|| format!("start cargo xtask {}", arguments.join(" ")))
+    /// Starts `cargo xtask` with these arguments, to fill a cache. Whoever needs the results runs the same chore again, and
+    /// finds them or reports the error.
+    pub fn chore(arguments: &[&str]) -> Result<Self> {
+        let this = std::env::current_exe().context("find this program")?;
+        Self::start(this, arguments, &place::target().join(format!("{}.log", arguments[0])))
     }
 
-    /// Waits until the chore has ended.
-    pub fn finish(mut self) {
-        let _ = self.0.wait();
+    /// Starts a program whose output goes to `log`.
+    pub fn start(program: impl AsRef<OsStr>, arguments: &[&str], log: &Path) -> Result<Self> {
+        let file = File::create(log).with_context(|| format!("create {}", log.display()))?;
+        let mut command = Command::new("nice");
+        command.args(["-n", "19"]).arg(program).args(arguments).current_dir(place::checkout());
+        command.stdin(Stdio::null()).stdout(file.try_clone().context("share the log")?).stderr(file);
+        let child = command.spawn().with_context(|| format!("start {} in the background", arguments.join(" ")))?;
+        Ok(Self { child, log: log.to_owned() })
+    }
+
+    /// Waits until the program has ended.
+    pub fn finish(mut self) -> Result<Ended> {
+        let status = self.child.wait().context("wait for a program in the background")?;
+        let output = std::fs::read(&self.log).with_context(|| format!("read {}", self.log.display()))?;
+        Ok(Ended { is_success: status.success(), output: String::from_utf8_lossy(&output).into_owned() })
     }
 }
 
 impl Drop for Background {
     fn drop(&mut self) {
-        // A compiler that the chore has started ends at its next line of output, which nobody reads any more.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        // A compiler or test that the program has started runs to its end.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_in_the_background_is_reported_with_both_outputs() {
+        let log = std::env::temp_dir().join(format!("ottla-background-{}.log", std::process::id()));
+        let ended = Background::start("sh", &["-c", "echo one; echo two >&2; exit 1"], &log).unwrap().finish().unwrap();
+        assert_eq!((ended.is_success, ended.output.as_str()), (false, "one\ntwo\n"));
+        std::fs::remove_file(log).unwrap();
     }
 }

@@ -6,7 +6,7 @@
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
 use crate::background::Background;
 use crate::{chart, demo, kubernetes, packages, place, progress, tidy};
@@ -33,6 +33,10 @@ const SLOW: &[&str] = &[
 /// Those of them whose tests wait far more than they compute, whatever the number of processors.
 const WAITING: &[&str] = &["ottla-test-local", END_TO_END];
 
+/// Crates of the quick ring whose tests compute for minutes and have no deadline. A full run leaves them to the time in which
+/// the tests on Kubernetes wait for pods.
+const COMPUTING: &[&str] = &["ottla-plan", "ottla-simulation"];
+
 /// The tests on a real Kubernetes, which the demonstration has made.
 const END_TO_END: &str = "ottla-test-end-to-end";
 
@@ -51,23 +55,25 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     cargo("formatting", &["fmt", "--all", "--check"])?;
     let builds = if arguments.quick { Vec::new() } else { prepare_slow_rings()? };
     cargo("lints", &["clippy", "--workspace", "--all-targets", "--quiet", "--", "--deny", "warnings"])?;
+    if !arguments.quick {
+        // In one go, so that both cores are busy to the end. It includes the programs that the slow rings start.
+        cargo("all tests compile", &["test", "--workspace", "--quiet", "--no-run"])?;
+    }
+    let later = if arguments.quick { &[] } else { COMPUTING };
     let mut fast = vec!["test", "--workspace"];
-    fast.extend(SLOW.iter().chain([&END_TO_END]).flat_map(|package| ["--exclude", package]));
+    fast.extend(SLOW.iter().chain(later).chain([&END_TO_END]).flat_map(|package| ["--exclude", package]));
     cargo("unit, golden and property tests", &fast)?;
     if !arguments.quick {
         chart::run(&chart::Arguments { check: true })?;
-        // As their own tests build them: `cargo build` would compile half of their dependencies again, without tests' features.
-        let programs = ["--package", "ottla-server", "--package", "ottla-cli", "--package", "ottla-operator"];
-        cargo("the programs", &[&["test", "--quiet", "--no-run"], &programs[..]].concat())?;
         let slow = SLOW.iter().try_for_each(|package| suite(package));
         // The API server that the tests have started ends with them, whatever came of them.
         let ended = kubernetes::control_plane_down();
         slow?;
         ended?;
         let step = progress::step("finish the release build and the programs of Kubernetes");
-        builds.into_iter().for_each(Background::finish);
+        builds.into_iter().try_for_each(|build| build.finish().map(drop))?;
         step.done();
-        end_to_end()?;
+        beside(COMPUTING, end_to_end)?;
     }
     println!("every ring passed in {} s", began.elapsed().as_secs());
     Ok(())
@@ -76,7 +82,20 @@ pub fn run(arguments: &Arguments) -> Result<()> {
 /// Installs the packages of the slow rings, and starts to build what only the last ring needs.
 fn prepare_slow_rings() -> Result<Vec<Background>> {
     packages::ensure(&[packages::KERBEROS, &[packages::SSLSCAN], &packages::for_nodes()].concat())?;
-    Ok(vec![Background::start(&["kubernetes", "prepare"])?, Background::start(&["images", "--prepare"])?])
+    Ok(vec![Background::chore(&["kubernetes", "prepare"])?, Background::chore(&["images", "--prepare"])?])
+}
+
+/// Runs the tests of `packages` in the background of `work`, and shows their output after it.
+fn beside(packages: &[&str], work: fn() -> Result<()>) -> Result<()> {
+    let mut arguments = vec!["test"];
+    arguments.extend(packages.iter().flat_map(|package| ["--package", package]));
+    let tests = Background::start(env!("CARGO"), &arguments, &place::target().join("computing.log"))?;
+    work()?;
+    println!("── meanwhile: cargo {}", arguments.join(" "));
+    let ended = tests.finish()?;
+    print!("{}", ended.output);
+    ensure!(ended.is_success, "tests failed; again with: cargo {}", arguments.join(" "));
+    Ok(())
 }
 
 /// The README's first command, and what else a user does, on a Kubernetes of its own: one that somebody uses stays up.

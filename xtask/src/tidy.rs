@@ -1,8 +1,8 @@
 //! `cargo xtask tidy`: what a machine can judge of the project's order, and nothing that needs taste. Each rule has a file
 //! of its own and gives its findings as lines `place: what is wrong, and what would be right`.
 //!
-//! Freshness of generated files is judged here too, by asking each generator to compare instead of to write: messages and
-//! definitions here; the chart's files by `cargo xtask chart --check`, which needs helm; the pages on configuration by a test.
+//! Freshness of generated files is judged here too, by asking each generator to compare instead of to write: messages
+//! here; the chart's files by `cargo xtask chart --check`, which needs helm; definitions and the pages on configuration by tests.
 
 mod edges;
 mod links;
@@ -12,7 +12,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-use crate::{codegen, crds, place, program, progress};
+use crate::{codegen, place, program, progress};
 
 /// The texts of files that git knows or would take in, with their paths from the root of the checkout: those of a pattern
 /// such as `*.md`, or all. What is no text is left out, and so is what was deleted and not yet committed.
@@ -62,8 +62,7 @@ pub fn run() -> Result<()> {
     if found > 0 {
         bail!("tidy found {found} things to mend");
     }
-    codegen::run(true)?;
-    crds::run(&crds::Arguments { check: true })
+    codegen::run(true)
 }
 
 #[cfg(test)]
