@@ -255,8 +255,10 @@ fn a_start_that_still_opens_its_logs_is_alive_and_not_ready() {
     let options = options(folder.path(), free_ports(), &[]);
     let http = options.metrics.unwrap();
     let starting = runtime.spawn(async move { start(&options, levels()).await });
+    let began = std::time::Instant::now();
     while std::net::TcpStream::connect(http).is_err() {
         assert!(!starting.is_finished(), "it ended before it listened");
+        assert!(began.elapsed() < Duration::from_secs(120), "it needs the taken thread to listen");
         std::thread::yield_now();
     }
     assert!(get(http, "/healthz").starts_with("HTTP/1.1 200"));
@@ -440,6 +442,7 @@ async fn readiness_and_the_dashboards_names_are_told() {
         "kafka_log_log_size",
         "kafka_log_logcleanermanager_max_dirty_percent",
         "kafka_log_logcleanermanager_uncleanable_partitions_count",
+        "ottla_compaction_backlog_bytes",
         "kafka_server_brokertopicmetrics_bytesin_total",
         "kafka_server_brokertopicmetrics_bytesout_total",
         "kafka_server_brokertopicmetrics_messagesin_total",
