@@ -233,7 +233,7 @@ fn ecosystem() -> Result<Finding> {
     command.args(["--ignored", "--nocapture"]);
     let (figures, failure) =
         listen(&mut command, "ecosystem", "Flink, Spark and rust-rdkafka", |line| line.contains(" copied "))?;
-    Ok(Finding { name: "ecosystem", seeds: "three nodes".to_owned(), figures: figures.join("; "), failure })
+    Ok(Finding { name: "ecosystem", seeds: "one and three nodes".to_owned(), figures: figures.join("; "), failure })
 }
 
 fn upgrade(from: &str) -> Result<Finding> {

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use ottla_test_clients::tool::Tools;
 use ottla_test_clients::{Client, Copier, Peer, client};
 use ottla_test_cluster::copying::{Job, PARTITIONS, topics, wait_until_copied};
 use ottla_test_cluster::{Cluster, Shape};
@@ -77,8 +78,18 @@ fn is_consumer_group(cluster: &Cluster, group: &str) -> bool {
 
 #[test]
 fn every_library_copies_once_on_one_node_without_an_error() {
+    copy_on_one_node(&libraries());
+}
+
+#[test]
+#[ignore = "compiles librdkafka: cargo xtask long ecosystem"]
+fn rust_rdkafka_copies_once_on_one_node_without_an_error() {
+    copy_on_one_node(&[Copier::RustRdkafka]);
+}
+
+fn copy_on_one_node(copiers: &[Copier]) {
     let mut cluster = cluster(1, LONG_SESSION);
-    let mut jobs = start(&mut cluster, &libraries(), LONG_SESSION);
+    let mut jobs = start(&mut cluster, copiers, LONG_SESSION);
     copy(&mut jobs, 300);
     copy(&mut jobs, 1); // a repeated last transaction would show before these records
     for job in &jobs {
@@ -93,22 +104,37 @@ fn every_library_copies_once_on_one_node_without_an_error() {
 
 #[test]
 fn every_library_copies_once_on_three_nodes_while_one_is_killed() {
-    copy_while_a_node_is_killed(&libraries());
+    copy_while_a_node_is_killed(&libraries(), administer);
 }
 
 #[test]
 #[ignore = "downloads a gigabyte and compiles librdkafka: cargo xtask long ecosystem"]
 fn flink_spark_and_rust_rdkafka_copy_once_while_a_node_is_killed() {
-    copy_while_a_node_is_killed(&[Copier::Flink, Copier::Spark, Copier::RustRdkafka]);
+    copy_while_a_node_is_killed(&[Copier::Flink, Copier::Spark, Copier::RustRdkafka], |_| ());
 }
 
-fn copy_while_a_node_is_killed(copiers: &[Copier]) {
+/// Uses Java's admin client, through Kafka's tools.
+fn administer(cluster: &Cluster) {
+    let (mut tools, address) = (Tools::start().unwrap(), &cluster.brokers()[&1]);
+    let mut said = |tool, more: &[&str]| tools.said(tool, &[&["--bootstrap-server", address], more].concat()).unwrap();
+    let created = said("topics", &["--create", "--topic", "meanwhile", "--replication-factor", "2"]);
+    assert!(created.contains("Created topic meanwhile"), "{created}");
+    let copier = Copier::Classic(Client::Java);
+    let (name, [input, _]) = (copier.name(), topics(copier));
+    let group = said("consumer-groups", &["--describe", "--offsets", "--group", &name]);
+    assert!(group.contains(&input), "{group}");
+    let transactions = said("transactions", &["list"]);
+    assert!(transactions.contains(&name), "{transactions}");
+}
+
+fn copy_while_a_node_is_killed(copiers: &[Copier], while_down: fn(&Cluster)) {
     let mut cluster = cluster(3, SHORT_SESSION);
     let mut jobs = start(&mut cluster, copiers, SHORT_SESSION);
     copy(&mut jobs, 200);
     feed(&mut jobs, 300);
     cluster.kill_node(2).unwrap();
     copy(&mut jobs, 100);
+    while_down(&cluster);
     cluster.start_node(2).unwrap();
     copy(&mut jobs, 1);
     for job in &jobs {

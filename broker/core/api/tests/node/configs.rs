@@ -15,7 +15,7 @@ use ottla_wire::{
 };
 
 use crate::controller::{Other, listener};
-use crate::world::{HELD_MS, World, later, read};
+use crate::world::{HELD_MS, World, batch, later, read, reply};
 
 pub(crate) const TOPIC: i8 = 2;
 pub(crate) const BROKER: i8 = 4;
@@ -317,4 +317,21 @@ fn a_topic_whose_name_breaks_the_rules_is_described_as_such() {
     assert_eq!(described_code(&mut world, TOPIC, "a/b"), ErrorCode::InvalidTopicException);
     assert_eq!(described_code(&mut world, TOPIC, ""), ErrorCode::InvalidTopicException);
     assert_eq!(described_code(&mut world, TOPIC, "none"), ErrorCode::UnknownTopicOrPartition);
+}
+
+#[test]
+fn the_level_of_a_topic_decides_how_hard_its_batches_are_compressed() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    let values: Vec<String> = (0..2000_u64).map(|number| format!("flight {} is late", number * number % 977)).collect();
+    let sent = batch(&values.iter().map(String::as_str).collect::<Vec<_>>(), None);
+    for (codec, levels) in [("gzip", ["1", "9"]), ("lz4", ["9", "12"]), ("zstd", ["-100", "9"])] {
+        let [fast, hard] = levels.map(|level| {
+            let (name, key) = (format!("{codec}{level}"), format!("compression.{codec}.level"));
+            assert_eq!(world.create_with(&name, 1, &[("compression.type", codec), (&key, level)]), 0);
+            assert_eq!(world.produce(&name, &sent, 1), Some((ErrorCode::None, 0)));
+            reply(world.fetch(&name, 0, (0, -1), 0)).len()
+        });
+        assert!(hard < fast, "{codec}: {hard} and {fast} bytes");
+    }
 }
