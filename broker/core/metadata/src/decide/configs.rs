@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use ottla_config::key::{Key, Kind};
 use ottla_config::{Properties, catalogue, validate_topic_configs};
 use ottla_vocabulary::{NodeId, TopicName};
-use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode};
+use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord};
 
 use super::group_settings::check_group;
 use super::subscription::check_client_metrics;
@@ -104,10 +104,31 @@ fn clear_elr(context: Context<'_>, records: &[ConfigRecord<'_>]) -> Vec<Record> 
     }
     let minimum = records.iter().filter(|record| record.name == MIN_ISR);
     let whose = minimum.map(|record| match ResourceType(record.resource_type) {
-        ResourceType::TOPIC => record.resource_name.to_string(),
-        _ => String::new(),
+        ResourceType::TOPIC => record.resource_name.as_ref(),
+        _ => "",
     });
-    whose.map(|name| ClearElrRecord { topic_name: name.into() }.into()).collect()
+    whose.flat_map(|name| clear_elr_of(context, name)).collect()
+}
+
+/// Clears the lists of a topic, or of all for an empty name. A partition without an ISR keeps them, unlike in Kafka: it commits nothing
+/// under the new minimum, and would otherwise need an unclean election.
+fn clear_elr_of(context: Context<'_>, name: &str) -> Vec<Record> {
+    let topics = &context.image.topics;
+    let topics = if name.is_empty() { topics.sorted() } else { Vec::from_iter(topics.by_text(name)) };
+    let partitions = topics.iter().flat_map(|topic| topic.partitions.iter().map(|(index, one)| (topic.id, index, one)));
+    let listing = partitions.filter(|(_, _, one)| !one.elr.is_empty() || !one.last_known_elr.is_empty());
+    let (down, up): (Vec<_>, Vec<_>) = listing.partition(|(_, _, one)| one.isr.is_empty());
+    if down.is_empty() {
+        return vec![ClearElrRecord { topic_name: name.to_owned().into() }.into()];
+    }
+    let cleared = up.into_iter().map(|(topic, index, _)| PartitionChangeRecord {
+        topic_id: topic.0,
+        partition_id: index.0,
+        eligible_leader_replicas: Some(vec![].into()),
+        last_known_elr: Some(vec![].into()),
+        ..PartitionChangeRecord::default()
+    });
+    cleared.map(Record::from).collect()
 }
 
 const MIN_ISR: &str = "min.insync.replicas";

@@ -73,7 +73,7 @@ fn create_partitions(
         return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
     }
     admit(added)?;
-    let factor = topic.replication_factor();
+    let factor = topic.partitions.values().next().map_or(0, |first| first.target_factor());
     let replicas: Vec<Vec<NodeId>> = match &request.assignments {
         Some(named) => named.iter().map(|assignment| assignment.broker_ids.iter().map(NodeId).collect()).collect(),
         None => place(&usable_brokers(context), added, i16::try_from(factor).unwrap_or(i16::MAX), random)?,

@@ -27,7 +27,8 @@ pub enum Source {
 pub fn effective_topic_value(context: Context<'_>, topic: &TopicName, name: &str) -> Option<String> {
     let set = context.image.configs.get(&Resource::topic(topic.as_str()));
     let key = catalogue::topic_key(name)?;
-    effective(context, key, set.map(|set| &**set)).0
+    // Validation and brokers ignore blanks around a value.
+    effective(context, key, set.map(|set| &**set)).0.map(|value| value.trim().to_owned())
 }
 
 /// The value of a key where a topic sets these, and where it comes from.

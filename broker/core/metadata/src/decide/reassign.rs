@@ -119,9 +119,7 @@ fn cancel(
 }
 
 fn check_factor(partition: &Partition, wanted: usize) -> Result<(), Refusal> {
-    // During a reassignment the factor is the one that it leads to.
-    let stays = partition.replicas.iter().filter(|replica| !partition.removing.contains(replica));
-    let factor = stays.count();
+    let factor = partition.target_factor();
     if factor == wanted {
         return Ok(());
     }

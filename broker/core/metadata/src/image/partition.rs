@@ -85,6 +85,11 @@ pub mod directory {
 }
 
 impl Partition {
+    /// Returns the number of replicas, without those that a reassignment is about to remove.
+    pub fn target_factor(&self) -> usize {
+        self.replicas.iter().filter(|replica| !self.removing.contains(replica)).count()
+    }
+
     /// The leader's number as Kafka writes it: −1 for none.
     pub fn leader_id(&self) -> NodeId {
         self.leader.unwrap_or(NodeId::NONE)
