@@ -1,5 +1,6 @@
 //! All access rules of a cluster, found by id and by principal. A copy is cheap and does not see what comes later.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_replicated::shards::{Sharded, Shards, spread};
@@ -26,6 +27,8 @@ pub struct Rules {
     for_everyone: Arc<Vec<Entry>>,
     /// Number of rules with each pattern, whoever they are for.
     patterns: Shards<Pattern, usize>,
+    /// Number of rules with a pattern of each length. Only prefixes of these lengths are looked up, since a client chooses the name.
+    lengths: BTreeMap<usize, usize>,
 }
 
 impl Rules {
@@ -95,12 +98,11 @@ impl Rules {
             return true;
         }
         pattern.pattern_type = PatternType::Prefixed;
-        while !exists(&pattern) {
-            if pattern.name.pop().is_none() {
-                return false;
-            }
-        }
-        true
+        let lengths = self.lengths.range(..=name.len()).map(|(length, _)| *length);
+        lengths.rev().filter(|length| name.is_char_boundary(*length)).any(|length| {
+            pattern.name.truncate(length);
+            exists(&pattern)
+        })
     }
 
     // What follows is for replay alone.
@@ -113,6 +115,7 @@ impl Rules {
             Some(count) => *count += 1,
             None => drop(self.patterns.insert(rule.pattern.clone(), 1)),
         }
+        *self.lengths.entry(rule.pattern.name.len()).or_default() += 1;
         let entry = (Arc::clone(&rule), id);
         self.change(&rule.principal, |entries| entries.insert(entries.partition_point(|known| *known < entry), entry));
         self.by_id.insert(id, rule);
@@ -124,6 +127,10 @@ impl Rules {
         match self.patterns.get_mut(&rule.pattern) {
             Some(count) if 1 < *count => *count -= 1,
             _ => drop(self.patterns.remove(&rule.pattern)),
+        }
+        match self.lengths.get_mut(&rule.pattern.name.len()) {
+            Some(count) if 1 < *count => *count -= 1,
+            _ => drop(self.lengths.remove(&rule.pattern.name.len())),
         }
         self.change(&rule.principal, |entries| entries.retain(|(_, known)| *known != id));
         Some(rule)

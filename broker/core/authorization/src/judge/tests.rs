@@ -97,6 +97,8 @@ fn what_no_rule_is_for_can_be_open() {
         (Resource::Topic("flights"), false),
         (Resource::Topic("flight"), true),
         (Resource::Topic("secrets"), false),
+        (Resource::Topic("secreü"), true),
+        (Resource::Topic(&"a".repeat(1 << 20)), true), // a lookup for each of its prefixes would not end
         (Resource::Group("any"), false),
         (Resource::Cluster, true),
     ] {
