@@ -60,7 +60,7 @@ pub(crate) fn handle<F: Files>(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, ErrorCode::None, decision.reply)?;
-    let saw = controller.append(&decision.records, context.now);
+    let saw = controller.append_independent(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
     Ok(Decided::once(saw, timeout, reply, move |code| refuse(head, &Refusal::of(code), &named.unwrap_or_default())))
 }

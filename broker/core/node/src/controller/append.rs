@@ -30,6 +30,15 @@ impl<F: Files> Controller<F> {
         self.saw()
     }
 
+    /// Like [`Controller::append`], for any number of records each of which holds by itself.
+    ///
+    /// # Errors
+    /// When the disk refuses, or this node leads no longer. Some of the records may have been appended.
+    pub fn append_independent(&mut self, records: &[Record], now: Now) -> Result<Saw, ErrorCode> {
+        self.append_in_parts(records, now);
+        self.saw()
+    }
+
     /// Appends records as one batch or not at all; why not is noted in `refusal`.
     pub(super) fn append_whole(&mut self, records: &[Record], now: Now) {
         if !self.may_append(records) {
