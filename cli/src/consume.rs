@@ -54,7 +54,7 @@ pub(crate) struct Arguments {
     #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = since)]
     since: Option<Timestamp>,
     /// Begin at this offset of the partition.
-    #[arg(long, group = "start", requires = "partition")]
+    #[arg(long, group = "start", requires = "partition", conflicts_with = "group")]
     offset: Option<i64>,
     /// Only this partition.
     #[arg(long, short, value_name = "NUMBER", conflicts_with = "group")]

@@ -145,6 +145,7 @@ async fn generate(admin: &mut Admin, options: Generate) -> Result<()> {
     let found = topics::named(admin, &names).await?;
     let current: Plan =
         topics::partitions(&found).map(|(name, partition)| (name, partition.replicas.clone())).collect();
+    let current = before_moves(admin, current).await?;
     let running = admin.registered_brokers().await?.into_iter().filter(|broker| !broker.is_fenced);
     let mut racks: BTreeMap<NodeId, Option<String>> = running.map(|broker| (broker.id, broker.rack)).collect();
     if let Some(id) = options.broker_list.iter().find(|id| !racks.contains_key(&NodeId(**id))) {
@@ -166,6 +167,7 @@ async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result
         "other partitions are moving; wait for `ottla reassign list` to be empty, or add --additional"
     );
     let current = replicas(admin, &plan).await?;
+    let current = before_moves(admin, current).await?;
     let known: BTreeSet<NodeId> = admin.registered_brokers().await?.iter().map(|broker| broker.id).collect();
     if let Some(id) = plan.values().flatten().find(|id| !known.contains(id)) {
         bail!("the plan names broker {id}, which the cluster does not have");
@@ -259,6 +261,14 @@ async fn replicas(admin: &mut Admin, plan: &Plan) -> Result<Plan> {
         Some((topic, number)) => bail!("the plan names partition {number} of topic {topic}, which does not exist"),
         None => Ok(current),
     }
+}
+
+/// Leaves out the replicas that are being added. A moving partition lists them beside the old ones, which is not its replication factor.
+async fn before_moves(admin: &mut Admin, mut current: Plan) -> Result<Plan> {
+    for (name, moving) in admin.describe_reassignments().await? {
+        current.entry(name).and_modify(|replicas| replicas.retain(|id| !moving.adding.contains(id)));
+    }
+    Ok(current)
 }
 
 fn ensure_accepted(attempt: &str, refused: BTreeMap<PartitionName, ClientError>) -> Result<()> {

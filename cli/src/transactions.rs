@@ -18,6 +18,9 @@ use crate::output::{Output, Table, Unit, progress};
 use crate::topics;
 use crate::values::{self, OneTopic, shown};
 
+/// Each of its partitions is led by one coordinator of transactions.
+const STATE_TOPIC: &str = "__transaction_state";
+
 pub(crate) const EXAMPLES: Examples = &[
     (
         "List the transactions that have been open for more than a minute",
@@ -206,12 +209,25 @@ async fn coordinated(
     if producers.is_empty() {
         return Ok(coordinated);
     }
+    ensure_all_coordinators(admin).await?;
     let filter = TransactionFilter { producers: producers.into_iter().collect(), ..TransactionFilter::default() };
     for (id, listed) in admin.transactions(&filter).await? {
         let partitions = admin.transaction(&id).await?.map(|found| found.partitions).unwrap_or_default();
         coordinated.extend(partitions.into_iter().map(|name| ((listed.producer_id, name), id.clone())));
     }
     Ok(coordinated)
+}
+
+/// A coordinator that is down lists nothing, so its transactions would seem to hang although it may still commit them.
+async fn ensure_all_coordinators(admin: &mut Admin) -> Result<()> {
+    let state = admin.topic(STATE_TOPIC).await.with_context(|| format!("cannot describe {STATE_TOPIC}"))?;
+    let partitions = state.map(|topic| topic.partitions).unwrap_or_default();
+    if let Some(number) = partitions.iter().position(|partition| partition.leader == NodeId::NONE) {
+        bail!(
+            "{STATE_TOPIC}-{number} has no leader, and its coordinator may still commit open transactions; start its brokers first"
+        );
+    }
+    Ok(())
 }
 
 async fn abort(admin: &mut Admin, name: &PartitionName, start: Offset, output: Output) -> Result<()> {

@@ -25,6 +25,8 @@ fn a_plan_is_started_cancelled_and_completed_and_leaves_no_throttle() {
     shell.await_cells("ottla configs describe --topic a", "value", "0:3,1:3; 0:2,1:2");
     shell.await_cells("ottla configs describe --broker 2", "value", "1048576; 1048576");
     shell.fails("ottla reassign verify second.json", "still moving");
+    // One broker is enough: the replica that is being added does not raise the factor.
+    shell.run("ottla reassign generate --topic a --broker-list 2");
     shell.run("ottla reassign cancel second.json");
     shell.await_cells("ottla topics describe a", "replicas", "[2]; [2]");
 

@@ -17,6 +17,7 @@ fn keys_headers_nulls_and_binary_values_survive_a_copy_through_json() {
     assert_eq!(printed, "0\t0\th=1\tk1\tv1\n");
 
     assert_eq!(shell.run("ottla consume b --partition 0 --offset 1 -n 1 -K ="), "k2=\n");
+    shell.fails("ottla consume b --group g --offset 1", "cannot be used with");
     shell.fails("ottla consume b --partition 0 --offset 9", "--offset must be from 0 to 3");
     assert_eq!(shell.run("ottla consume b --since 1h -n 1"), "v1\n");
     assert_eq!(shell.run("ottla consume b --since 2999-01-01 --end"), "");
