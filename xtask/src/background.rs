@@ -19,7 +19,7 @@ pub struct Background {
 pub struct Ended {
     /// Whether it succeeded.
     pub is_success: bool,
-    /// What it wrote to both of its outputs.
+    /// Its standard output and standard error, interleaved.
     pub output: String,
 }
 

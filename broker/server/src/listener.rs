@@ -33,7 +33,7 @@ pub(crate) struct Served {
     pub(crate) security: Security,
     /// How many of them are open.
     pub(crate) connections: AtomicI64,
-    /// Whether it was removed from the configuration, which closes its connections.
+    /// Set when the listener is removed from the configuration. Its connections then close.
     pub(crate) is_removed: AtomicBool,
     login_memory: LoginMemory,
 }

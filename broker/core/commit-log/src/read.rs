@@ -25,7 +25,7 @@ pub struct Span<D> {
     pub position: u64,
     /// How many bytes: whole batches.
     pub length: u32,
-    /// Whether more batches follow below the upper bound: the limit of bytes or the end of the segment cut the span short.
+    /// True if the byte limit or the end of the segment stopped the read before its upper bound.
     pub has_more: bool,
 }
 

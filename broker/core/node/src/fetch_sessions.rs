@@ -35,7 +35,7 @@ pub struct SessionFields {
 }
 
 impl SessionFields {
-    /// Whether the request asks for a new session.
+    /// Returns true if the request asks for a new session.
     pub fn is_initial(self) -> bool {
         self.epoch == INITIAL_EPOCH
     }
@@ -46,7 +46,7 @@ impl SessionFields {
 pub struct SessionKind {
     /// Whether topics are named by their ids. Later requests must do the same.
     pub by_id: bool,
-    /// Whether an authorized follower begins the session. Ignored in later requests.
+    /// True if an authorized follower creates the session. Ignored in later requests.
     pub is_follower: bool,
 }
 

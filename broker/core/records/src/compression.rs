@@ -173,7 +173,7 @@ impl Decompressor {
         self.piece.capacity() + self.whole.capacity()
     }
 
-    /// How many bytes it has decompressed in its life: a measure of its work.
+    /// Returns the total number of bytes decompressed so far.
     pub fn output_bytes(&self) -> u64 {
         self.output_bytes
     }

@@ -1,4 +1,4 @@
-//! Who pays for the time that a job takes on another thread.
+//! Charges the time of a job on another thread to the client that queued it.
 //!
 //! A request hands work over from deep inside the node, where nobody knows its client. So the account belongs to the thread while
 //! the request runs on it, and [`Disks`](crate::Disks) attaches it to the jobs that are queued meanwhile.

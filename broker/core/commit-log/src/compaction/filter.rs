@@ -22,7 +22,7 @@ use crate::files::Files;
 use crate::producer_state::ProducerState;
 use crate::walk::marker_of;
 
-/// How many keys are hashed before the map is consulted. A compressed batch can have millions, and each takes 32 bytes here.
+/// Keys are looked up in chunks of this size. A compressed batch can have millions, and each takes 32 bytes here.
 const KEYS_AT_ONCE: usize = 1024;
 
 /// What becomes of a batch.
