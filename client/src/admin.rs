@@ -1,10 +1,10 @@
-//! What an administrator asks of a cluster: its topics and their configurations, and changes to both; in modules of their own the nodes,
-//! users, groups, transactions, quotas and features. Any broker answers; one that is asked for a change passes it on to the controller.
+//! The admin client. This module covers topics and their configurations; submodules cover nodes, users, groups,
+//! transactions, quotas and features. Any broker can serve these requests, and forwards changes to the controller.
 //!
-//! One [`Admin`] holds one connection and uses it for one operation at a time. When the connection breaks, the next
-//! operation opens another: an operation that failed is never repeated behind the caller's back, since it may have been
-//! carried out. Operations on groups, transactions and logs open further connections to coordinators and leaders, and are repeated
-//! while a coordinator moves.
+//! An [`Admin`] holds one connection and runs one operation at a time. If the connection breaks, the next operation
+//! opens a new one. A failed operation is not retried, because it may have taken effect. The exceptions are operations
+//! on groups, transactions and logs: they open further connections to coordinators and leaders, and are retried while a
+//! coordinator moves.
 
 pub mod acls;
 pub mod brokers;
@@ -32,18 +32,18 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::tls::Tls;
 
-/// How a client speaks to brokers.
+/// Connection settings shared by all clients.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Told to brokers, for their logs and quotas.
+    /// The client id, which brokers use for logs and quotas.
     pub client_id: String,
-    /// The longest wait for a connection, and for each answer.
+    /// The timeout for connecting, and for each response.
     pub patience: Duration,
-    /// The largest answer that is read. A broker that announces more is refused, so this is what one connection can cost.
+    /// The maximum size of a response. It bounds the memory of one connection; a larger response is an error.
     pub answer_bytes_max: usize,
-    /// TLS, where the brokers' listener speaks it.
+    /// The TLS configuration, if the listener uses TLS.
     pub tls: Option<Tls>,
-    /// The account to log in with, where the brokers' listener asks for that.
+    /// The SASL credentials, if the listener requires them.
     pub login: Option<Login>,
 }
 
@@ -52,7 +52,7 @@ impl Default for Settings {
         Settings {
             client_id: "ottla-admin".to_owned(),
             patience: Duration::from_secs(10),
-            // As much as a broker takes for a request: the metadata of hundreds of thousands of partitions.
+            // Equal to a broker's request limit, and enough for the metadata of hundreds of thousands of partitions.
             answer_bytes_max: 100 * 1024 * 1024,
             tls: None,
             login: None,
@@ -60,51 +60,51 @@ impl Default for Settings {
     }
 }
 
-/// A cluster as DescribeCluster tells it.
+/// The result of DescribeCluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cluster {
     /// The cluster's id.
     pub id: String,
-    /// The node to which changes go; [`NodeId::NONE`] while there is none.
+    /// The node that accepts changes; [`NodeId::NONE`] while there is none.
     pub controller: NodeId,
-    /// Brokers that take clients.
+    /// The brokers that accept clients.
     pub brokers: Vec<NodeId>,
 }
 
-/// A topic as it is.
+/// The current state of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
     /// Its name.
     pub name: String,
     /// Its id.
     pub id: TopicId,
-    /// One of the brokers' own.
+    /// Whether it is an internal topic.
     pub is_internal: bool,
-    /// By their numbers, from 0.
+    /// Its partitions, indexed by partition number.
     pub partitions: Vec<Partition>,
 }
 
-/// A partition as it is.
+/// The current state of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
     /// Its leader; [`NodeId::NONE`] while it has none.
     pub leader: NodeId,
-    /// Who holds it, the preferred leader first.
+    /// Its replicas, the preferred leader first.
     pub replicas: Vec<NodeId>,
-    /// Who of them is in sync.
+    /// Its in-sync replicas.
     pub in_sync: Vec<NodeId>,
 }
 
-/// A topic to be made.
+/// A topic to create.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NewTopic {
     /// Its name.
     pub name: String,
-    /// How many partitions; none for the brokers' default.
+    /// The number of partitions; `None` for the brokers' default.
     pub partitions: Option<i32>,
-    /// How many replicas; none for the brokers' default.
+    /// The replication factor; `None` for the brokers' default.
     pub replication_factor: Option<i16>,
-    /// Its own configuration.
+    /// Its configuration overrides.
     pub config: BTreeMap<String, String>,
 }
 
@@ -117,28 +117,28 @@ pub enum ConfigSource {
     Inherited,
 }
 
-/// A configuration of a topic.
+/// One entry of a topic's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigEntry {
-    /// Its value; none for one that is kept secret.
+    /// The value; `None` if it is sensitive.
     pub value: Option<String>,
     /// Where the value comes from.
     pub source: ConfigSource,
 }
 
-/// One change of a configuration.
+/// A change to one configuration key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConfigChange {
-    /// To this value.
+    /// Sets the key to this value.
     Set(String),
-    /// Back to what the topic inherits.
+    /// Removes the override, so that the inherited value applies.
     Delete,
 }
 
-/// Whether a change is made.
+/// Whether a change is applied or only validated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// The change is made.
+    /// The change is applied.
     Apply,
     /// The brokers only check whether they would accept the change.
     ValidateOnly,
@@ -156,7 +156,7 @@ impl Admin {
     /// Connects to the first of these addresses (`host:port`) that answers.
     ///
     /// # Errors
-    /// When none does.
+    /// If no address accepts a connection.
     pub async fn connect(bootstrap: &[String], settings: Settings) -> Result<Admin, ClientError> {
         let leaders = Box::new(Leaders::new(bootstrap, settings.clone()));
         let coordinators = Coordinators::new(settings.patience);
@@ -165,10 +165,10 @@ impl Admin {
         Ok(Admin { connection, leaders, coordinators })
     }
 
-    /// Who is in the cluster.
+    /// Returns the cluster's id, controller and brokers.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn cluster(&mut self) -> Result<Cluster, ClientError> {
         let answer = self.connection.ask(&DescribeClusterRequest::default()).await?;
         let response: DescribeClusterResponse<'_> = answer.read()?;
@@ -180,19 +180,19 @@ impl Admin {
         })
     }
 
-    /// Every topic that there is.
+    /// Returns all topics.
     ///
     /// # Errors
-    /// Also when one topic cannot be described: a list without it would be taken for complete.
+    /// Also fails if a single topic cannot be described, because a partial list would look complete.
     pub async fn topics(&mut self) -> Result<Vec<Topic>, ClientError> {
         let topics = self.metadata(None).await?.into_values();
         topics.filter(|topic| !topic.as_ref().is_err_and(ClientError::is_unknown_topic)).collect()
     }
 
-    /// One topic; none when there is no such topic.
+    /// Returns a topic, or `None` if it does not exist.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn topic(&mut self, name: &str) -> Result<Option<Topic>, ClientError> {
         match self.topics_named(&[name]).await?.remove(name) {
             Some(Ok(topic)) => Ok(Some(topic)),
@@ -204,7 +204,7 @@ impl Admin {
     /// Creates a topic.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `TopicAlreadyExists` among them.
+    /// [`ClientError::Refused`] with a code such as `TopicAlreadyExists`.
     pub async fn create_topic(&mut self, topic: &NewTopic) -> Result<(), ClientError> {
         self.create_topics(std::slice::from_ref(topic)).await?.remove(&topic.name).unwrap_or(Ok(()))
     }
@@ -212,9 +212,9 @@ impl Admin {
     /// Deletes a topic with all its records.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `UnknownTopicOrPartition` among them.
+    /// [`ClientError::Refused`] with a code such as `UnknownTopicOrPartition`.
     pub async fn delete_topic(&mut self, name: &str) -> Result<(), ClientError> {
-        // Which of the two fields the broker's version reads is known only here: brokers before 2.8 know no ids.
+        // The request version decides which field names the topic: brokers before 2.8 have no topic ids.
         let by_state = self.connection.socket().await?.serves::<DeleteTopicsRequest<'_>>(6);
         let timeout_ms = self.connection.server_patience();
         let request = if by_state {
@@ -234,23 +234,23 @@ impl Admin {
     /// Grows a topic to this many partitions.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `InvalidPartitions` when it has as many already.
+    /// [`ClientError::Refused`] with `InvalidPartitions` if it already has at least that many.
     pub async fn create_partitions(&mut self, name: &str, count: i32) -> Result<(), ClientError> {
         self.create_partitions_of(&[(name, count)]).await?.remove(name).unwrap_or(Ok(()))
     }
 
-    /// A topic's configuration, with what it inherits.
+    /// Returns a topic's configuration, including inherited values.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `UnknownTopicOrPartition` among them.
+    /// [`ClientError::Refused`] with a code such as `UnknownTopicOrPartition`.
     pub async fn topic_config(&mut self, name: &str) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
         self.topic_configs(&[name]).await?.remove(name).unwrap_or_else(|| Ok(BTreeMap::new()))
     }
 
-    /// Changes some of a topic's configuration and leaves the rest as it is.
+    /// Changes the given keys of a topic's configuration.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `InvalidConfig` among them.
+    /// [`ClientError::Refused`] with a code such as `InvalidConfig`.
     pub async fn alter_topic_config(
         &mut self,
         name: &str,
@@ -269,12 +269,12 @@ pub(crate) fn check(request: &'static str, code: i16, message: Option<&str>) -> 
     Err(ClientError::Refused { request, code, message })
 }
 
-/// Returns a duration as requests have it.
+/// Converts a duration to the milliseconds used in requests, saturating.
 pub(crate) fn millis(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }
 
-/// The error for something that a request named and the answer does not.
+/// Returns the error for an item that was requested but is missing from the response.
 pub(crate) fn unanswered(request: &'static str) -> ClientError {
     let message = "the answer leaves out what was asked for".to_owned();
     ClientError::Refused { request, code: ErrorCode::UnknownServerError, message }

@@ -1,7 +1,7 @@
-//! Questions that any broker can answer: the leaders of partitions, the coordinator of a group, a new producer id.
+//! Requests that any broker can serve: partition leaders, the coordinator of a group, a new producer id.
 //!
-//! Each question goes to another broker than the one before, because a broker that is cut off from its cluster would repeat old
-//! answers for ever. A broker that has just failed to answer is asked last.
+//! Requests rotate among the brokers, because a broker that is cut off from its cluster would return stale answers
+//! forever. A broker that failed recently is tried last.
 
 use std::time::Duration;
 
@@ -13,17 +13,17 @@ use crate::connection::{Answer, Connection};
 use crate::error::ClientError;
 use crate::socket::Bounds;
 
-/// How long a broker may be silent before the next one is asked. The last one gets the full patience, in case all are slow.
+/// The timeout before the next broker is tried. The last broker gets the full timeout, in case all are slow.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
-/// How long a broker that failed is asked only after the others: longer than most restarts take.
+/// How long a broker that failed is tried last. Longer than most restarts take.
 const DISTRUST: Duration = Duration::from_secs(30);
 
-/// The brokers to ask, each with its connection.
+/// The candidate brokers, each with its connection.
 #[derive(Debug)]
 pub(crate) struct AnyBroker {
     bootstrap: Vec<String>,
     settings: Settings,
-    /// In the order in which they are asked.
+    /// In the order in which they are tried.
     candidates: Vec<Candidate>,
 }
 
@@ -34,14 +34,14 @@ struct Candidate {
 }
 
 impl AnyBroker {
-    /// Knows only the bootstrap addresses yet.
+    /// Starts with the bootstrap addresses as the only candidates.
     pub(crate) fn new(bootstrap: &[String], settings: Settings) -> AnyBroker {
         let mut any = AnyBroker { bootstrap: bootstrap.to_vec(), settings, candidates: Vec::new() };
         any.learn(&[]);
         any
     }
 
-    /// Asks one broker after the other until one answers.
+    /// Tries the brokers in turn until one responds.
     pub(crate) async fn ask<'a, Request: Message<'a>, T>(
         &mut self,
         version_max: i16,
@@ -58,7 +58,7 @@ impl AnyBroker {
             let is_last = index + 1 == self.candidates.len();
             let patience = if is_last { self.settings.patience } else { SILENCE_MAX.min(self.settings.patience) };
             let candidate = &mut self.candidates[index];
-            // Until it answers: the caller may stop waiting, and then the next question goes to another one.
+            // Marked as failed up front, so that if the caller cancels, the next request goes to another broker.
             candidate.failed = Some(Instant::now());
             let asking = candidate.connection.ask_repeatable(Bounds { version_max, patience }, request);
             match asking.await.map(|answer| read(&answer)) {
@@ -76,7 +76,7 @@ impl AnyBroker {
         Err(failure)
     }
 
-    /// Asks these brokers from now on, and the bootstrap addresses.
+    /// Replaces the candidates with these brokers and the bootstrap addresses.
     pub(crate) fn learn(&mut self, brokers: &[String]) {
         let addresses = || brokers.iter().chain(&self.bootstrap);
         self.candidates.retain(|one| addresses().any(|address| one.connection.addresses() == [&**address]));

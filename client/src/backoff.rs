@@ -1,19 +1,19 @@
-//! The pause before something that failed is tried again. It doubles up to a second, so that a broker that restarts is not
-//! flooded, and it varies, so that its clients do not all come back at once.
+//! Exponential backoff with jitter. The pause doubles up to one second, so that a restarting broker is not flooded, and
+//! is randomized, so that its clients do not all return at once.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The first pause, as in Kafka's own client: a change of leaders often takes no longer.
+/// The first pause, as in the Java client. A leader change often takes no longer.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// The longest pause: what a client adds at most to an outage.
+/// The longest pause, which is the most that a client adds to an outage.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// After this time without a failure, the next pause is short again.
+/// The time without a failure after which the pause is reset.
 const MEMORY: Duration = Duration::from_secs(5);
 
-/// The pauses between the attempts at one thing.
+/// The pauses between attempts at one operation.
 #[derive(Debug)]
 pub(crate) struct Backoff {
     first: Duration,
@@ -22,17 +22,17 @@ pub(crate) struct Backoff {
 }
 
 impl Backoff {
-    /// Begins with the usual pause.
+    /// Starts with the default pause.
     pub(crate) fn new() -> Backoff {
         Backoff::starting_at(PAUSE_MIN)
     }
 
-    /// Begins with this pause.
+    /// Starts with the given pause.
     pub(crate) fn starting_at(first: Duration) -> Backoff {
         Backoff { first, pause: first, last: None }
     }
 
-    /// The length of the next pause.
+    /// Returns the length of the next pause.
     pub(crate) fn next(&mut self) -> Duration {
         let now = Instant::now();
         if self.last.is_none_or(|last| last + MEMORY < now) {
@@ -41,7 +41,7 @@ impl Backoff {
         self.last = Some(now);
         let pause = self.pause;
         self.pause = (pause * 2).min(PAUSE_MAX);
-        // The standard library's keys for hash maps are the randomness that is at hand.
+        // The standard library's random hash keys avoid a dependency on a random number generator.
         let percent = 80 + RandomState::new().hash_one(()) % 21;
         pause * percent as u32 / 100
     }

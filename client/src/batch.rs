@@ -1,6 +1,6 @@
-//! Many topics with each request: described, created, changed and deleted. Whoever looks after thousands of topics asks like this.
+//! Describes, creates, changes and deletes many topics per request, for callers that manage thousands of them.
 //!
-//! A request as a whole fails when the connection does. What a broker says of a single topic is in the [`Answers`].
+//! A connection error fails the whole request. Errors for individual topics are in the [`Answers`].
 
 use std::collections::BTreeMap;
 
@@ -23,14 +23,14 @@ use crate::error::ClientError;
 /// The resource type of a topic in config requests.
 const TOPIC: i8 = ResourceType::Topic as i8;
 
-/// The answer for each topic that a request named, by the topic's name.
+/// The result for each topic of a request, by topic name.
 pub type Answers<T> = BTreeMap<String, Result<T, ClientError>>;
 
 impl Admin {
-    /// Describes these topics with one request. A topic that does not exist is refused with `UnknownTopicOrPartition`.
+    /// Describes these topics in one request. A missing topic gets `UnknownTopicOrPartition`.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn topics_named(&mut self, names: &[&str]) -> Result<Answers<Topic>, ClientError> {
         self.metadata(Some(names)).await
     }
@@ -69,10 +69,10 @@ impl Admin {
         Ok(described.collect())
     }
 
-    /// Creates topics with one request.
+    /// Creates topics in one request.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`]. A topic that is refused has its error in the answers.
+    /// See [`ClientError`]. Errors for individual topics are in the returned map.
     pub async fn create_topics(&mut self, topics: &[NewTopic]) -> Result<Answers<()>, ClientError> {
         let creatable = topics.iter().map(|topic| {
             let configs = topic.config.iter();
@@ -100,11 +100,11 @@ impl Admin {
         Ok(answers.collect())
     }
 
-    /// Deletes the topics with these ids, with one request: never another topic that has taken a name since. A topic that is
-    /// gone already is refused with `UnknownTopicId`.
+    /// Deletes topics by id in one request, so that a newer topic with the same name is never deleted. A topic that is
+    /// already gone gets `UnknownTopicId`.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`]. Brokers before 2.8 know no ids.
+    /// See [`ClientError`]. Brokers before 2.8 do not support topic ids.
     pub async fn delete_topics_by_id(
         &mut self,
         ids: &[TopicId],
@@ -124,10 +124,10 @@ impl Admin {
         Ok(answers.collect())
     }
 
-    /// Grows topics to these numbers of partitions, with one request.
+    /// Increases the partition counts of topics in one request.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`]. A topic that is refused has its error in the answers.
+    /// See [`ClientError`]. Errors for individual topics are in the returned map.
     pub async fn create_partitions_of(&mut self, topics: &[(&str, i32)]) -> Result<Answers<()>, ClientError> {
         let topics = topics.iter().map(|(name, count)| CreatePartitionsTopic {
             name: (*name).into(),
@@ -148,15 +148,15 @@ impl Admin {
         Ok(answers.collect())
     }
 
-    /// The configurations of topics, with what they inherit, with one request.
+    /// Returns the configurations of topics, including inherited values, in one request.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`]. A topic that is refused has its error in the answers.
+    /// See [`ClientError`]. Errors for individual topics are in the returned map.
     pub async fn topic_configs(
         &mut self,
         names: &[&str],
     ) -> Result<Answers<BTreeMap<String, ConfigEntry>>, ClientError> {
-        /// Kafka's source of a value that was set on the topic.
+        /// Kafka's config source for a value set on the topic.
         const DYNAMIC_TOPIC_CONFIG: i8 = 1;
         let resources = names.iter().map(|name| DescribeConfigsResource {
             resource_type: TOPIC,
@@ -182,10 +182,10 @@ impl Admin {
         Ok(answers.collect())
     }
 
-    /// Changes some of the configuration of each of these topics, with one request.
+    /// Changes the given configuration keys of these topics in one request.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`]. A topic that is refused has its error in the answers.
+    /// See [`ClientError`]. Errors for individual topics are in the returned map.
     pub async fn alter_topic_configs(
         &mut self,
         changes: &[(&str, &BTreeMap<String, ConfigChange>)],

@@ -1,7 +1,7 @@
-//! A connection that is opened when it is needed: given addresses and requests, it gives answers.
+//! A connection that is opened on demand.
 //!
-//! When a connection breaks, the next request opens another. A request that failed is never repeated here, since it may
-//! have been carried out: whether to repeat it is the caller's decision.
+//! If it breaks, the next request opens a new one. A failed request may have taken effect, so it is retried only if the
+//! caller declares it repeatable.
 
 use std::time::Duration;
 
@@ -19,27 +19,27 @@ pub(crate) struct Connection {
     addresses: Vec<String>,
     settings: Settings,
     socket: Option<Socket>,
-    /// Until when the broker reads nothing from this connection, because the client is over a quota (KIP-219).
+    /// The end of the throttle time, until which the broker does not read from this connection (KIP-219).
     muted_until: Option<Instant>,
 }
 
 impl Connection {
-    /// Opens nothing yet.
+    /// Creates the connection without opening it.
     pub(crate) fn new(addresses: Vec<String>, settings: Settings) -> Connection {
         Connection { addresses, settings, socket: None, muted_until: None }
     }
 
-    /// The addresses to try, in this order.
+    /// Returns the addresses to try, in order.
     pub(crate) fn addresses(&self) -> &[String] {
         &self.addresses
     }
 
-    /// The time limit to put into requests: shorter than our own, so that the broker's answer comes first.
+    /// Returns the timeout to put into requests. It is shorter than the client's, so that the broker responds first.
     pub(crate) fn server_patience(&self) -> i32 {
         i32::try_from(self.settings.patience.as_millis() * 3 / 4).unwrap_or(i32::MAX)
     }
 
-    /// Notes the throttle time of an answer that has just come.
+    /// Records the throttle time of the response just received.
     pub(crate) fn on_throttle(&mut self, throttle_time_ms: i32) {
         let millis = u64::try_from(throttle_time_ms).ok().filter(|millis| 0 < *millis);
         self.muted_until = millis.map(|millis| Instant::now() + Duration::from_millis(millis));
@@ -52,12 +52,12 @@ impl Connection {
         }
     }
 
-    /// Asks in the newest version that both sides know, and waits for the answer.
+    /// Sends a request in the newest common version and waits for the response.
     pub(crate) async fn ask<'a, Request: Message<'a>>(&mut self, request: &Request) -> Result<Answer<'_>, ClientError> {
         self.ask_at_most(i16::MAX, request).await
     }
 
-    /// Asks in a version no newer than `version_max`, and waits for the answer.
+    /// Sends a request in a version up to `version_max` and waits for the response.
     pub(crate) async fn ask_at_most<'a, Request: Message<'a>>(
         &mut self,
         version_max: i16,
@@ -66,7 +66,7 @@ impl Connection {
         self.ask_within(Bounds { version_max, patience: self.settings.patience }, request).await
     }
 
-    /// Asks within these bounds. The connection is kept, unless it broke or the caller stopped waiting.
+    /// Sends a request within these bounds. The socket is closed if the exchange fails or is cancelled.
     pub(crate) async fn ask_within<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
@@ -76,8 +76,8 @@ impl Connection {
         Ok(Answer { socket: self.socket.as_mut().expect("it is connected"), asked })
     }
 
-    /// Asks a question that may be repeated. Connecting counts towards the patience too, and a broker may have closed the
-    /// connection because it was idle.
+    /// Sends an idempotent request, and retries once if the socket was already open: the broker may have closed it as
+    /// idle. The timeout includes connecting.
     pub(crate) async fn ask_repeatable<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
@@ -111,7 +111,7 @@ impl Connection {
         Ok(asked)
     }
 
-    /// The open connection; opens one if there is none.
+    /// Returns the socket, connecting if necessary.
     pub(crate) async fn socket(&mut self) -> Result<&Socket, ClientError> {
         if self.socket.is_none() {
             self.socket = Some(self.connected().await?);
@@ -137,7 +137,7 @@ impl Connection {
     }
 }
 
-/// An answer that has come. The memory that a large one took is given back when it was read.
+/// A received response. Dropping it frees the buffer of a large response.
 pub(crate) struct Answer<'s> {
     socket: &'s mut Socket,
     asked: Asked,

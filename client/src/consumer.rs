@@ -1,9 +1,9 @@
-//! Receives the records of partitions that the caller names. For readers that share partitions, see [`crate::group`].
+//! Consumes explicitly assigned partitions. For consumers that share partitions, see [`crate::group`].
 //!
-//! Each consumer has a task that fetches ahead. So the caller may stop waiting for [`Consumer::next`] at any time, as in
-//! `tokio::select!`, and no record is lost. The task ends when the consumer is dropped.
+//! Each consumer has a task that fetches ahead, so [`Consumer::next`] is cancel-safe: it can be used in
+//! `tokio::select!` without losing records. The task ends when the consumer is dropped.
 //!
-//! Memory is bounded: it holds the answer to one fetch for each broker, and the records of two batches.
+//! Memory is bounded by one fetch response per broker, plus the records of two batches.
 
 mod batches;
 mod fetch;
@@ -25,22 +25,23 @@ use crate::metadata::Missing;
 use crate::record::Record;
 use reader::{Progress, Reader};
 
-/// How a [`Consumer`] works.
+/// The settings of a [`Consumer`].
 #[derive(Clone, Debug)]
 pub struct ConsumerSettings {
-    /// How its connections speak.
+    /// The connection settings.
     pub connection: Settings,
-    /// Which records are read.
+    /// The isolation level.
     pub isolation: Isolation,
-    /// Where to continue when the position is not in the log any more, or the group has no committed offset. None makes it an
+    /// Where to continue if the position is out of range or the group has no committed offset. `None` makes that an
     /// error.
     pub reset: Option<Edge>,
-    /// The size of a broker's answer to one fetch. Only a single larger batch may exceed it.
+    /// The maximum size of a fetch response. Only a single larger batch may exceed it.
     pub fetch_bytes_max: usize,
-    /// The most that one batch may decompress to. A larger one is an error and holds up its partition, until a consumer with a
-    /// higher bound reads it.
+    /// The maximum decompressed size of a batch. A larger batch is an error and blocks its partition until a consumer
+    /// with a higher limit reads it.
     pub batch_bytes_max: usize,
-    /// How long a partition may be unreadable before [`Consumer::next`] returns an error. Longer than a change of leaders takes.
+    /// How long a partition may be unreadable before [`Consumer::next`] returns an error. It should exceed the duration
+    /// of a leader change.
     pub trouble_max: Duration,
 }
 
@@ -49,22 +50,22 @@ impl Default for ConsumerSettings {
         ConsumerSettings {
             connection: Settings { client_id: "ottla-consumer".to_owned(), ..Settings::default() },
             isolation: Isolation::ReadUncommitted,
-            // Reads some records twice where the alternative leaves some out.
+            // Prefers reading records twice to skipping them.
             reset: Some(Edge::Beginning),
             fetch_bytes_max: 8 * 1024 * 1024,
-            // A batch has at most 1 MiB by default, but a few bytes of it can claim gigabytes.
+            // By default a batch is at most 1 MiB, but a few compressed bytes can expand to gigabytes.
             batch_bytes_max: 100 * 1024 * 1024,
             trouble_max: Duration::from_secs(30),
         }
     }
 }
 
-/// Which records of transactions are read. Records outside of transactions always are.
+/// Which transactional records are read. Non-transactional records are always read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Isolation {
-    /// All, those of open and aborted transactions too.
+    /// All records, including those of open and aborted transactions.
     ReadUncommitted = 0,
-    /// Those of committed transactions. Reading waits at the first transaction that is still open.
+    /// Only records of committed transactions. Reading waits at the first open transaction.
     ReadCommitted = 1,
 }
 
@@ -73,11 +74,11 @@ pub enum Isolation {
 pub enum Edge {
     /// The first record that can still be read.
     Beginning,
-    /// Behind the last record.
+    /// After the last record.
     End,
 }
 
-/// Where to begin with a partition.
+/// Where to start reading a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
     /// At one of its ends.
@@ -86,7 +87,7 @@ pub enum Start {
     At(Offset),
 }
 
-/// An offset that the leader of a partition is asked for.
+/// An offset to look up at a partition's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OffsetQuery {
     /// One of the ends.
@@ -110,7 +111,7 @@ pub struct Consumer {
 }
 
 impl Consumer {
-    /// Reads all partitions that a topic has now, from one of their ends.
+    /// Reads all current partitions of a topic from their beginning or end.
     ///
     /// # Errors
     /// When no broker answers, or with `UnknownTopicOrPartition` when there is no such topic.
@@ -126,7 +127,7 @@ impl Consumer {
         Consumer::read(bootstrap, settings, starts).await
     }
 
-    /// Reads these partitions. Their ends are found before this returns, so a record that is written later is behind them.
+    /// Reads these partitions. Start offsets are resolved before this returns, so no record written later is missed.
     ///
     /// # Errors
     /// When no broker answers, or with `UnknownTopicOrPartition` when there is no such partition.
@@ -154,7 +155,7 @@ impl Consumer {
         Ok(Consumer::start(bootstrap, &settings, starts))
     }
 
-    /// Begins to read without waiting for anything.
+    /// Starts the reader task without resolving the start offsets.
     pub(crate) fn start(
         bootstrap: &[String],
         settings: &ConsumerSettings,
@@ -173,41 +174,41 @@ impl Consumer {
         Consumer { leaders, settings: settings.clone(), positions, progress, _reader: reader }
     }
 
-    /// Waits for the next records. They are of one partition and in order. There may be none: then a position has moved
-    /// over records that are not for applications, such as the end of a transaction.
+    /// Waits for the next records, which belong to one partition and are in order. The result is empty if the position
+    /// only moved past records that applications do not see, such as a transaction marker.
     ///
-    /// Nothing is lost when the caller stops waiting.
+    /// This method is cancel-safe.
     ///
     /// # Errors
-    /// [`ClientError::Partition`] with a partition that cannot be read. Reading goes on: the next call waits for what comes
-    /// after that, from the other partitions and, once it can be read again, from this one.
+    /// [`ClientError::Partition`] if a partition cannot be read. The consumer remains usable: later calls return
+    /// records of the other partitions, and of this one once it recovers.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         let progress = self.progress.recv().await.expect("the reader runs for as long as the consumer lives")?;
         self.positions.insert(progress.partition, progress.next);
         Ok(progress.records)
     }
 
-    /// The offset from which [`Consumer::next`] goes on in each partition.
+    /// Returns the offset from which [`Consumer::next`] continues in each partition.
     pub fn positions(&self) -> &Offsets {
         &self.positions
     }
 
-    /// Where the partitions end now.
+    /// Returns the current end offsets of the partitions.
     ///
     /// # Errors
-    /// [`ClientError::Partition`] with a partition whose leader does not answer.
+    /// [`ClientError::Partition`] if the leader of a partition does not respond.
     pub async fn end_offsets(&mut self) -> Result<Offsets, ClientError> {
         let edges = self.positions.keys().map(|name| (name.clone(), OffsetQuery::Edge(Edge::End))).collect();
         offsets::find(&mut self.leaders, edges, &self.settings).await
     }
 
-    /// Whether everything before these offsets was received.
+    /// Returns whether all records before these offsets have been received.
     pub fn has_reached(&self, ends: &Offsets) -> bool {
         ends.iter().all(|(name, end)| self.positions.get(name).is_some_and(|position| end <= position))
     }
 }
 
-/// The partition numbers of each topic, as requests list them.
+/// Groups partition numbers by topic, as requests list them.
 pub(crate) fn numbers_by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap<&str, Vec<i32>> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for (topic, partition) in partitions {
@@ -216,7 +217,7 @@ pub(crate) fn numbers_by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap
     topics
 }
 
-/// The partitions of each topic with their values, as requests list them.
+/// Groups partitions and their values by topic, as requests list them.
 pub(crate) fn by_topic<T: Clone>(partitions: &BTreeMap<PartitionName, T>) -> BTreeMap<&str, Vec<(i32, T)>> {
     let mut topics: BTreeMap<&str, Vec<(i32, T)>> = BTreeMap::new();
     for ((topic, partition), value) in partitions {

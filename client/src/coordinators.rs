@@ -1,8 +1,7 @@
-//! Requests to the coordinators of groups and transactions: finds the broker, and repeats a request while the coordinator moves or
-//! is busy.
+//! Sends requests to group and transaction coordinators, and retries them while a coordinator is moving or busy.
 //!
-//! Only requests that may be repeated are sent this way. The member of a group keeps a connection of its own, because its requests
-//! may wait for minutes.
+//! Only idempotent requests are sent this way. A group member has its own connection, because its requests may block
+//! for minutes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,11 +18,11 @@ use crate::metadata::address;
 
 /// The last version that asks for a single coordinator. Every broker serves it.
 const FIND_COORDINATOR_VERSION: i16 = 3;
-/// The first pause before a request is repeated. The usual cause is a previous transaction whose markers are still being written,
+/// The first pause before a retry. The usual cause is a previous transaction whose markers are still being written,
 /// which takes a few milliseconds.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 
-/// What a coordinator is responsible for.
+/// The key by which a coordinator is looked up.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Key {
     /// The group with this id.
@@ -35,19 +34,19 @@ pub(crate) enum Key {
 /// The coordinators that were found so far, with one connection to each broker.
 #[derive(Debug)]
 pub(crate) struct Coordinators {
-    /// How long a request is repeated.
+    /// How long a request is retried.
     patience: Duration,
     addresses: BTreeMap<Key, String>,
     connections: BTreeMap<String, Connection>,
 }
 
 impl Coordinators {
-    /// Knows no coordinator yet. Requests are repeated for `patience`.
+    /// Starts with no known coordinators. Requests are retried for `patience`.
     pub(crate) fn new(patience: Duration) -> Coordinators {
         Coordinators { patience, addresses: BTreeMap::new(), connections: BTreeMap::new() }
     }
 
-    /// Sends a request to the coordinator of `key`, and repeats it while it or `read` fails with a retriable error.
+    /// Sends a request to the coordinator of `key`. Retries while the request or `read` fails with a retriable error.
     pub(crate) async fn ask<'a, Request: Message<'a>, T>(
         &mut self,
         leaders: &Leaders,
@@ -85,7 +84,7 @@ impl Coordinators {
     }
 }
 
-/// Asks some broker for the address of a coordinator.
+/// Asks any broker for the address of a coordinator.
 pub(crate) async fn find(leaders: &Leaders, key: &Key) -> Result<String, ClientError> {
     let (key_type, key) = match key {
         Key::Group(group) => (0, group),

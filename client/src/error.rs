@@ -1,4 +1,4 @@
-//! What can go wrong between a client and a broker, as a caller would treat it differently.
+//! The client's errors. Each variant is a case that a caller may handle differently.
 
 use ottla_records::{BatchError, BuildError};
 use ottla_sasl::LoginError;
@@ -11,21 +11,21 @@ use tokio::time::Instant;
 use crate::admin::members::PartitionName;
 use crate::tls::TlsError;
 
-/// Why an operation has no result.
+/// Why an operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// The certificates for TLS cannot be used.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// No bootstrap address took a connection; the last address and its error. Worth another try later.
+    /// No address accepted a connection. Retriable.
     #[error("none of the bootstrap addresses answers; {address}: {error}")]
     Unreachable {
-        /// The last one that was tried.
+        /// The last address that was tried.
         address: String,
-        /// What the system said.
+        /// The I/O error.
         error: std::io::Error,
     },
-    /// The login failed. Another try helps only if the broker did not know the account yet.
+    /// The SASL login failed. A retry helps only if the account had not reached the broker yet.
     #[error("cannot log in at {address} as {user} by {mechanism}: {error}")]
     Login {
         /// The broker's address.
@@ -34,67 +34,67 @@ pub enum ClientError {
         user: String,
         /// The mechanism.
         mechanism: SaslMechanism,
-        /// Why.
+        /// The cause.
         error: LoginError,
     },
-    /// The connection broke under a request, so whether it was carried out is unknown. Worth another try, after a look.
+    /// The connection broke during a request, which may have taken effect. Check before retrying.
     #[error("the connection to {address} broke: {error}")]
     Broken {
         /// The broker's address.
         address: String,
-        /// What the system said.
+        /// The I/O error.
         error: std::io::Error,
     },
-    /// No answer within the time the caller gave; whether the request was carried out is unknown.
+    /// No response arrived within the timeout. The request may have taken effect.
     #[error("{address} did not answer {request} within {millis} ms")]
     Timeout {
         /// The broker's address.
         address: String,
         /// The request's name.
         request: &'static str,
-        /// How long was waited.
+        /// The timeout.
         millis: u128,
     },
-    /// What came is no answer to what was asked: not a Kafka broker, or a broken one.
+    /// The response is malformed: the peer is not a Kafka broker, or a faulty one.
     #[error("{address} sent what cannot be read as the answer to {request}: {error}")]
     Garbled {
         /// The broker's address.
         address: String,
         /// The request's name.
         request: &'static str,
-        /// What is wrong with it.
+        /// The decoding error.
         error: ReadError,
     },
-    /// What was asked for cannot be said in the version that the broker serves.
+    /// The request cannot be expressed in the version that the broker supports.
     #[error("{address} serves {request} only in a version that cannot say what was asked: {error}")]
     TooOld {
         /// The broker's address.
         address: String,
         /// The request's name.
         request: &'static str,
-        /// Which field.
+        /// The field that cannot be encoded.
         error: WireError,
     },
-    /// The broker is too old or too new: no version of this request is known to both.
+    /// The broker is too old or too new: the two sides have no version of this request in common.
     #[error("{address} serves {request} in versions {theirs:?}, and we know {ours:?}")]
     NoCommonVersion {
         /// The broker's address.
         address: String,
         /// The request's name.
         request: &'static str,
-        /// What the broker advertises, if anything.
+        /// The versions that the broker advertises, if any.
         theirs: Option<(i16, i16)>,
-        /// What we can write.
+        /// The versions that this client supports.
         ours: (i16, i16),
     },
-    /// The broker refused.
+    /// The broker returned an error code.
     #[error("{request} refused: {code:?}: {message}")]
     Refused {
         /// The request's name.
         request: &'static str,
         /// Kafka's error code.
         code: ErrorCode,
-        /// The broker's words, or Kafka's for the code.
+        /// The broker's message, or Kafka's default message for the code.
         message: String,
     },
     /// The records of one partition could not be written or read.
@@ -106,7 +106,7 @@ pub enum ClientError {
         topic: String,
         /// The partition.
         partition: i32,
-        /// How long it was tried.
+        /// How long the operation was retried.
         millis: u128,
         /// The last error.
         reason: Box<ClientError>,
@@ -128,10 +128,10 @@ pub enum ClientError {
         /// Why it is not allowed now.
         state: &'static str,
     },
-    /// A member that commits its own offsets is about to lose its partitions. It commits or aborts before it reads on.
+    /// A member that commits manually is about to lose its partitions. It must commit or abort before reading on.
     #[error("the group is rebalancing: commit or abort, then read on")]
     Rebalancing,
-    /// Records do not make a batch.
+    /// The records cannot be encoded as a batch.
     #[error("cannot make a batch: {0}")]
     Build(#[from] BuildError),
     /// A batch that a broker sent cannot be read.
@@ -140,7 +140,7 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    /// The error for a partition whose first attempt was at `since`.
+    /// Wraps the error of a partition whose first attempt was at `since`.
     pub(crate) fn of_partition(
         attempt: &'static str,
         (topic, partition): &PartitionName,
@@ -157,7 +157,7 @@ impl ClientError {
         }
     }
 
-    /// Whether the same call may succeed later without anybody changing anything.
+    /// Returns whether the same call may succeed later without intervention.
     pub fn is_retriable(&self) -> bool {
         match self {
             ClientError::Unreachable { .. } | ClientError::Broken { .. } | ClientError::Timeout { .. } => true,
@@ -177,7 +177,7 @@ impl ClientError {
         }
     }
 
-    /// Returns Kafka's error code, if the cause is a broker's refusal.
+    /// Returns Kafka's error code, if the error came from a broker.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             ClientError::Refused { code, .. } => Some(*code),
@@ -186,7 +186,7 @@ impl ClientError {
         }
     }
 
-    /// Whether the broker says that there is no such topic.
+    /// Returns whether the broker reported an unknown topic.
     pub fn is_unknown_topic(&self) -> bool {
         matches!(self.code(), Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId))
     }

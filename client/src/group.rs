@@ -1,13 +1,13 @@
-//! Receives records as a member of a consumer group. The members share the partitions of their topics, and the group remembers
-//! how far it has read.
+//! Consumes as a member of a group. The members share the partitions of their topics, and the group stores their
+//! offsets.
 //!
-//! A member speaks one of [two protocols](GroupProtocol), and can share its group with members of other client libraries. Each member
-//! has a task that sends heartbeats, so the caller may handle records slowly.
+//! A member uses one of [two protocols](GroupProtocol), and can share its group with other client libraries. A
+//! background task sends heartbeats, so the caller may process records slowly.
 //!
-//! Records that [`GroupConsumer::next`] returned count as handled at the next call of any method. Their offsets are committed every
-//! few seconds, before partitions go to another member, when the caller leaves, and whenever it calls [`GroupConsumer::commit`].
-//! So each record is handled at least once, and after a crash perhaps twice. A caller that stops calling keeps its partitions until
-//! the next rebalance.
+//! Records returned by [`GroupConsumer::next`] count as handled at the next call of any method. Their offsets are
+//! committed every few seconds, before partitions move to another member, when the member leaves, and on
+//! [`GroupConsumer::commit`]. Delivery is therefore at least once. A caller that stops calling keeps its partitions
+//! until the next rebalance.
 //!
 //! To handle each record exactly once, turn [`GroupSettings::auto_commit`] off and give [`GroupConsumer::membership`] and
 //! [`GroupConsumer::positions`] to [`crate::TransactionalProducer::send_offsets`]. After an abort, call [`GroupConsumer::rewind`].
@@ -33,21 +33,22 @@ use crate::record::Record;
 use coordinator::Coordinator;
 use member::{Command, Member, Role};
 
-/// How a [`GroupConsumer`] works.
+/// The settings of a [`GroupConsumer`].
 #[derive(Clone, Debug)]
 pub struct GroupSettings {
-    /// How records are read.
+    /// The settings for reading records.
     pub consumer: ConsumerSettings,
     /// The group protocol.
     pub protocol: GroupProtocol,
-    /// How long a member of a classic group may be silent before the others get its partitions.
+    /// The session timeout in a classic group, after which a silent member loses its partitions.
     pub session: Duration,
-    /// The time between heartbeats in a classic group. A member learns of a rebalance by the next one.
+    /// The heartbeat interval in a classic group. A member learns of a rebalance at its next heartbeat.
     pub heartbeat: Duration,
     /// How long a rebalance waits for a member that still handles records. A member that takes longer loses its partitions, and
     /// others read its uncommitted records again.
     pub rebalance_max: Duration,
-    /// The time after which [`GroupConsumer::next`] commits handled records. A crash repeats what was handled since.
+    /// The interval at which [`GroupConsumer::next`] commits. Records handled since the last commit are redelivered
+    /// after a crash.
     pub commit_interval: Duration,
     /// Commits the offsets of handled records automatically. If false, [`GroupConsumer::next`] announces each rebalance with
     /// [`ClientError::Rebalancing`], and afterwards reads from the committed offsets.
@@ -63,7 +64,7 @@ pub enum GroupProtocol {
     Consumer,
 }
 
-/// The identity with which offsets are committed. The coordinator refuses it once the member has lost its partitions.
+/// The identity with which offsets are committed. The coordinator rejects it once the member has lost its partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Membership {
     /// The group's id.
@@ -82,7 +83,7 @@ impl Membership {
 }
 
 impl Default for GroupSettings {
-    /// Kafka's own values.
+    /// Returns Kafka's defaults.
     fn default() -> GroupSettings {
         GroupSettings {
             consumer: ConsumerSettings::default(),
@@ -96,20 +97,20 @@ impl Default for GroupSettings {
     }
 }
 
-/// A member of a consumer group. When it is dropped without [`GroupConsumer::leave`], nothing is committed, and the others get
-/// its partitions once its session is over.
+/// A member of a consumer group. If it is dropped without [`GroupConsumer::leave`], nothing is committed, and its
+/// partitions are reassigned when its session expires.
 #[derive(Debug)]
 pub struct GroupConsumer {
     bootstrap: Vec<String>,
     settings: ConsumerSettings,
-    /// Reads the partitions that the member has.
+    /// Reads the assigned partitions.
     consumer: Option<Consumer>,
-    /// The first record of the last batch that was not handled, if the caller has told.
+    /// The first unhandled record of the last batch, as set by `stop_before`.
     unhandled: Option<(PartitionName, Offset)>,
     commit_interval: Duration,
     auto_commit: bool,
     membership: watch::Receiver<Membership>,
-    /// When handled records are to be committed, if there are any.
+    /// When the next automatic commit is due, if there are handled records.
     commit_due: Option<Instant>,
     must_release: bool,
     role: watch::Receiver<Role>,
@@ -120,11 +121,10 @@ pub struct GroupConsumer {
 }
 
 impl GroupConsumer {
-    /// Begins to join a group in order to read these topics. The first records come from [`GroupConsumer::next`], and so do
-    /// errors.
+    /// Starts joining a group to read these topics. Errors are reported by [`GroupConsumer::next`].
     pub fn join(bootstrap: &[String], settings: GroupSettings, group: &str, topics: &[&str]) -> GroupConsumer {
         let (role, role_seen) = watch::channel(Role::Joining);
-        // The sender of a second one waits until the other side has taken the first.
+        // With a capacity of one, a sender waits until the previous message has been received.
         let (failures, failures_seen) = mpsc::channel(1);
         let (commands, commands_seen) = mpsc::channel(1);
         let coordinator = Coordinator::new(bootstrap, settings.clone(), group);
@@ -150,13 +150,13 @@ impl GroupConsumer {
         }
     }
 
-    /// Waits for the next records of the partitions that this member has, as [`Consumer::next`] does.
+    /// Waits for the next records of the assigned partitions, like [`Consumer::next`].
     ///
-    /// Nothing is lost when the caller stops waiting.
+    /// This method is cancel-safe.
     ///
     /// # Errors
-    /// [`ClientError::Partition`] with a partition that cannot be read, or the reason why the group cannot be joined. The next call
-    /// goes on trying.
+    /// [`ClientError::Partition`] if a partition cannot be read, or the reason why the group cannot be joined. The next
+    /// call retries.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         self.unhandled = None;
         loop {
@@ -168,7 +168,7 @@ impl GroupConsumer {
                 self.must_release = false;
             }
             tokio::select! {
-                // What changes the partitions comes before their records.
+                // Assignment changes take priority over records.
                 biased;
                 changed = self.role.changed() => {
                     changed.expect(MEMBER_LIVES);
@@ -179,7 +179,7 @@ impl GroupConsumer {
                 }
                 Some(error) = self.failures.recv() => return Err(error),
                 () = sleep_until(self.commit_due) => {
-                    // While another command waits there, this one can wait too.
+                    // If another command is queued, postpone this commit.
                     let is_noted = self.commands.try_send(Command::Note(self.positions())).is_ok();
                     self.commit_due = if is_noted { None } else { Some(Instant::now() + self.commit_interval) };
                 }
@@ -210,10 +210,10 @@ impl GroupConsumer {
         self.unhandled = Some(((record.topic.to_string(), record.partition), record.offset));
     }
 
-    /// The offset up to which records count as handled, in each partition that this member has and whose position is known.
+    /// Returns the offset up to which records count as handled, for each assigned partition whose position is known.
     pub fn positions(&self) -> Offsets {
         let positions = self.consumer.iter().flat_map(Consumer::positions);
-        // A negative one stands for an offset that the group lacks.
+        // A negative position means that the group has no committed offset.
         let known = positions.filter(|(_, offset)| 0 <= offset.0);
         let mut positions: Offsets = known.map(|(name, offset)| (name.clone(), *offset)).collect();
         if let Some((name, offset)) = &self.unhandled {
@@ -239,7 +239,7 @@ impl GroupConsumer {
     /// Commits the offsets of all records that were returned so far, up to [`GroupConsumer::stop_before`].
     ///
     /// # Errors
-    /// When the coordinator does not answer, or the partitions were given to others because this member was too slow.
+    /// If the coordinator does not respond, or the partitions were reassigned because this member was too slow.
     pub async fn commit(&mut self) -> Result<(), ClientError> {
         let positions = self.positions();
         if positions.is_empty() {
@@ -249,10 +249,11 @@ impl GroupConsumer {
         self.tell(Command::Commit(positions, answer), answered).await
     }
 
-    /// Commits if [`GroupSettings::auto_commit`] is on, and leaves the group: the others get the partitions at once.
+    /// Commits if [`GroupSettings::auto_commit`] is on, and leaves the group, so that its partitions are reassigned
+    /// immediately.
     ///
     /// # Errors
-    /// When either fails. If the member could not leave, the group removes it when its session is over.
+    /// If either step fails. A member that could not leave is removed when its session expires.
     pub async fn leave(mut self) -> Result<(), ClientError> {
         let committed = if self.auto_commit { self.commit().await } else { Ok(()) };
         let (answer, answered) = oneshot::channel();
@@ -270,10 +271,10 @@ impl GroupConsumer {
     }
 }
 
-/// Why the member's task can be relied on.
+/// The invariant behind each `expect` on the channels to the member's task.
 const MEMBER_LIVES: &str = "the member's task ends only when it is told to leave";
 
-/// Waits until then, for ever when there is no such time.
+/// Sleeps until `time`, or forever if it is `None`.
 async fn sleep_until(time: Option<Instant>) {
     match time {
         Some(time) => tokio::time::sleep_until(time).await,
@@ -281,7 +282,7 @@ async fn sleep_until(time: Option<Instant>) {
     }
 }
 
-/// Waits for records, for ever when there is nothing to read.
+/// Waits for records, or forever if there is no consumer.
 async fn read(consumer: &mut Option<Consumer>) -> Result<Vec<Record>, ClientError> {
     match consumer {
         Some(consumer) => consumer.next().await,

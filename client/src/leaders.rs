@@ -1,4 +1,4 @@
-//! Which broker leads each partition, with one connection to each of these brokers.
+//! The cache of partition leaders, with one connection to each leader.
 //!
 //! Producers and consumers lend a connection to a task for one request and take it back with the answer, so a slow broker does
 //! not delay the others. The lookup of leaders that have moved is a task too, see [`Leaders::look_up`].
@@ -21,17 +21,17 @@ use crate::connection::{Answer, Connection};
 use crate::error::ClientError;
 use crate::metadata::{Leader, Metadata, Missing, Partitions, Topic, look_up};
 
-/// How long a topic or partition may take to appear. A new one reaches every broker within moments; a longer wait would only
-/// delay the error for a name that is misspelt.
+/// How long to wait for a topic or partition to appear. New ones reach every broker quickly, so a longer wait would
+/// only delay the error for a misspelled name.
 const APPEARANCE_MAX: Duration = Duration::from_secs(3);
 /// The age at which a topic is looked up again, because partitions may have been added. Kafka's `metadata.max.age.ms`.
 const AGE_MAX: Duration = Duration::from_secs(300);
-/// How long a broker may take for a request before the leaders are looked up: it may hang, and others may lead its partitions
-/// by now. Longer than a fetch waits for records.
+/// How long a request may be in flight before the leaders are refreshed: the broker may hang and have lost its
+/// partitions. Longer than a fetch waits for records.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// How long a partition may have no new records before its leader is looked up: a leader that is cut off from its cluster goes on
-/// answering, and gives none.
+/// How long a partition may return no records before its leader is refreshed: a leader that is cut off from its cluster
+/// keeps sending empty responses.
 const QUIET_MAX: Duration = Duration::from_secs(10);
 
 /// The state of a partition that is read or written.
@@ -55,7 +55,7 @@ pub(crate) struct Leaders {
     /// The brokers whose connections are lent, and since when.
     lent: BTreeMap<NodeId, Instant>,
     topics: BTreeMap<String, (Instant, Result<Topic, ErrorCode>)>,
-    /// The lookup under way, if any.
+    /// The lookup in flight, if any.
     lookup: JoinSet<Result<Metadata, ClientError>>,
     /// When the last lookup began, and when the next one may follow after a failure.
     looked: Option<(Instant, Instant)>,
@@ -63,7 +63,7 @@ pub(crate) struct Leaders {
 }
 
 impl Leaders {
-    /// Knows nothing yet.
+    /// Creates an empty cache.
     pub(crate) fn new(bootstrap: &[String], settings: Settings) -> Leaders {
         Leaders {
             any: Arc::new(Mutex::new(AnyBroker::new(bootstrap, settings.clone()))),
@@ -78,17 +78,17 @@ impl Leaders {
         }
     }
 
-    /// How connections to brokers speak.
+    /// Returns the connection settings.
     pub(crate) fn settings(&self) -> &Settings {
         &self.settings
     }
 
-    /// The address of each broker, as of the last lookup.
+    /// Returns the address of each broker, as of the last lookup.
     pub(crate) fn brokers(&self) -> &BTreeMap<NodeId, String> {
         &self.brokers
     }
 
-    /// Asks some broker a question that any of them can answer.
+    /// Sends a request that any broker can serve.
     pub(crate) async fn ask_any<'a, Request: Message<'a>, T>(
         &self,
         version_max: i16,
@@ -98,7 +98,7 @@ impl Leaders {
         self.any.lock().await.ask(version_max, request, read).await
     }
 
-    /// Asks a broker for the leaders of these topics, and waits for the answer.
+    /// Refreshes the leaders of these topics.
     pub(crate) async fn refresh(&mut self, topics: &[&str], missing: Missing) -> Result<(), ClientError> {
         let topics: Vec<String> = topics.iter().map(|topic| (*topic).to_owned()).collect();
         let metadata = look_up(&mut *self.any.lock().await, &topics, missing).await?;
@@ -106,11 +106,11 @@ impl Leaders {
         Ok(())
     }
 
-    /// Waits until it is time to look up the leaders of these topics, does it in a task of its own, and returns when that has
-    /// ended. The caller may stop waiting and call again: the lookup goes on.
+    /// Waits until a lookup of these topics is due, runs it in a separate task, and returns when it has finished. If
+    /// the caller cancels, the lookup continues and the next call waits for it.
     ///
-    /// It is time when a partition has failed, when a broker has not answered for long, and when a partition has given no records
-    /// for long: `quiet_since` then.
+    /// A lookup is due when a partition has failed, when a request has been in flight for too long, or when
+    /// `quiet_since`, the last time that some partition returned records, is too long ago.
     pub(crate) async fn look_up(&mut self, topics: &[&str], has_failed: bool, quiet_since: Option<Instant>) {
         if self.lookup.is_empty() {
             let now = Instant::now();
@@ -148,7 +148,8 @@ impl Leaders {
         }
     }
 
-    /// Returns the partitions of a topic, which include `partition`. Waits a moment for a topic that is being created.
+    /// Returns the partitions of a topic, once they include `partition`. Waits briefly for a topic that is being
+    /// created.
     pub(crate) async fn partitions(
         &mut self,
         topic: &str,
@@ -159,7 +160,7 @@ impl Leaders {
         let mut backoff = Backoff::new();
         while !self.is_known(topic, partition) || self.is_old(topic) {
             let looked = self.refresh(&[topic], missing).await;
-            // Old knowledge is good enough while no broker answers: a leader that has moved refuses the request.
+            // Stale metadata is safe to use while no broker responds, because a former leader rejects requests.
             if self.is_known(topic, partition) {
                 break;
             }
@@ -173,7 +174,7 @@ impl Leaders {
         Ok(self.known(topic).expect("the topic is known"))
     }
 
-    /// How many partitions a topic had when it was last looked up; 0 when there was no such topic.
+    /// Returns a topic's partition count at the last lookup, or 0 if the topic did not exist.
     pub(crate) fn partition_count(&self, topic: &str) -> Result<usize, ClientError> {
         match self.known(topic) {
             Some(partitions) => Ok(partitions.len()),
@@ -181,7 +182,7 @@ impl Leaders {
         }
     }
 
-    /// The name of a topic that was looked up.
+    /// Returns the name of a cached topic.
     pub(crate) fn topic_name(&self, id: TopicId) -> Option<&str> {
         let found = self.topics.iter().find(|(_, (_, topic))| topic.as_ref().is_ok_and(|topic| topic.id == id));
         found.map(|(name, _)| name.as_str())
@@ -200,7 +201,7 @@ impl Leaders {
         self.topics.get(topic).is_some_and(|(learned, _)| AGE_MAX < learned.elapsed())
     }
 
-    /// The error for a partition that does not exist or has no leader.
+    /// Returns the error for a partition that does not exist or has no leader.
     fn absence(&self, topic: &str, partition: i32) -> ClientError {
         let (code, message) = match self.topics.get(topic) {
             None | Some((_, Err(ErrorCode::UnknownTopicOrPartition))) => {
@@ -219,14 +220,14 @@ impl Leaders {
         ClientError::Refused { request: "Metadata", code, message }
     }
 
-    /// The leader of a partition, as far as it is known.
+    /// Returns the cached leader of a partition.
     pub(crate) fn leader(&self, (topic, partition): &PartitionName) -> Result<Leader, ClientError> {
         let leader = self.known(topic).and_then(|partitions| partitions.get(partition));
         let leader = leader.filter(|leader| self.brokers.contains_key(&leader.node));
         leader.copied().ok_or_else(|| self.absence(topic, *partition))
     }
 
-    /// Has a partition tried again after a lookup. One whose leader has moved no longer waits for the earlier one.
+    /// Makes a partition ready for a retry after a lookup, unless it is waiting for a broker that still leads it.
     pub(crate) fn follow(&self, partition: &PartitionName, state: &mut State) {
         let is_due = match *state {
             State::Ready | State::Failed => true,
@@ -237,12 +238,12 @@ impl Leaders {
         }
     }
 
-    /// Whether a request to this broker is under way.
+    /// Returns whether a request to this broker is in flight.
     pub(crate) fn is_lent(&self, broker: NodeId) -> bool {
         self.lent.contains_key(&broker)
     }
 
-    /// The connection to a broker that [`Leaders::leader`] named, until it is taken back.
+    /// Lends out the connection to a broker returned by [`Leaders::leader`].
     pub(crate) fn lend(&mut self, broker: NodeId) -> Connection {
         self.lent.insert(broker, Instant::now());
         let address = || self.brokers.get(&broker).cloned().into_iter().collect();
@@ -257,7 +258,7 @@ impl Leaders {
         }
     }
 
-    /// Forgets the requests and the lookup that were under way when a caller stopped waiting.
+    /// Forgets the requests and the lookup that were in flight when a caller cancelled.
     pub(crate) fn forget_interrupted(&mut self) {
         self.lent.clear();
         self.lookup = JoinSet::new();

@@ -1,9 +1,9 @@
 //! A Kafka client for the programs of this project: administration, sending records and receiving them.
 //!
-//! [`admin`] has the operations that people ask for, [`producer`] sends records, [`consumer`] receives those of partitions that the
-//! caller names, [`group`] shares partitions with other readers, and [`transaction`] writes records and offsets atomically.
+//! [`admin`] administers a cluster, [`producer`] sends records, [`consumer`] reads explicitly assigned partitions,
+//! [`group`] shares partitions with other consumers, and [`transaction`] writes records and offsets atomically.
 //!
-//! A broker is not trusted more than any stranger: its frames are bounded and its arrays read lazily.
+//! Responses are untrusted input: frames are bounded and arrays are decoded lazily.
 //!
 //! Reading order: [`admin`], [`batch`]; [`record`], [`producer`], [`consumer`], [`group`], [`transaction`]; below them
 //! `coordinators`, `leaders`, `metadata`, `any_broker`, `connection`, [`socket`], [`tls`] and [`error`].

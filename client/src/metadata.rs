@@ -1,4 +1,4 @@
-//! What brokers know about topics: their partitions and who leads them.
+//! The Metadata request: the partitions of topics and their leaders.
 
 use std::collections::BTreeMap;
 
@@ -35,14 +35,14 @@ pub(crate) type Partitions = BTreeMap<i32, Leader>;
 /// A topic that exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Topic {
-    /// Tells a topic from an earlier one of the same name.
+    /// Distinguishes a topic from an earlier one with the same name.
     pub(crate) id: TopicId,
     pub(crate) partitions: Partitions,
 }
 
 impl Topic {
-    /// Keeps the leaders that are newer than those found: a broker that is cut off from its cluster, or has just started, names
-    /// earlier ones.
+    /// Keeps each known leader whose epoch is newer. A broker that is cut off or has just started reports stale
+    /// leaders.
     pub(crate) fn keep_newer_leaders(&mut self, known: &Topic) {
         if self.id != known.id {
             return;
@@ -55,16 +55,16 @@ impl Topic {
     }
 }
 
-/// The answer of a broker.
+/// A parsed Metadata response.
 #[derive(Debug)]
 pub(crate) struct Metadata {
     /// The address of each broker.
     pub(crate) brokers: BTreeMap<NodeId, String>,
-    /// The topics that were asked for, by their names.
+    /// The requested topics, by name.
     pub(crate) topics: BTreeMap<String, Result<Topic, ErrorCode>>,
 }
 
-/// Asks some broker for these topics.
+/// Asks any broker for the metadata of these topics.
 pub(crate) async fn look_up(any: &mut AnyBroker, topics: &[String], missing: Missing) -> Result<Metadata, ClientError> {
     let named = topics.iter().map(|name| MetadataRequestTopic { name: Some(name.into()), ..Default::default() });
     let request = MetadataRequest {
@@ -96,7 +96,7 @@ fn read(answer: &Answer<'_>) -> Result<Metadata, ClientError> {
     Ok(Metadata { brokers, topics: topics.collect() })
 }
 
-/// `host:port` of a broker as it advertises itself.
+/// Formats an advertised address as `host:port`.
 pub(crate) fn address(host: &str, port: i32) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }

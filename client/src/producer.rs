@@ -1,10 +1,10 @@
 //! Sends records and waits until the brokers have acknowledged all of them.
 //!
-//! A batch is acknowledged when all in-sync replicas have it (acks=all). It carries a producer id and a sequence number. If the
-//! answer is lost and the batch is sent again, the broker recognises it, so each record is in the log once.
+//! A batch is acknowledged when all in-sync replicas have it (acks=all). The producer is idempotent: each batch carries
+//! a producer id and a sequence number, so the broker discards a retry of a batch that it already has.
 //!
-//! Deliberately not here: [transactions](crate::transaction), and collecting records over time. Each send makes batches of what it is given,
-//! so give it many records at once.
+//! Deliberately not here: [transactions](crate::transaction), and lingering. Each send batches only the records it is
+//! given, so pass many at once.
 
 pub(crate) mod delivery;
 pub(crate) mod partitioner;
@@ -29,17 +29,17 @@ use crate::transaction::TransactionProtocol;
 use delivery::Delivery;
 use partitioner::Partitioner;
 
-/// How a [`Producer`] works.
+/// The settings of a [`Producer`].
 #[derive(Clone, Debug)]
 pub struct ProducerSettings {
-    /// How its connections speak.
+    /// The connection settings.
     pub connection: Settings,
     /// How batches are compressed.
     pub compression: Compression,
-    /// The size up to which records are put into one batch, before compression. A larger record has a batch for itself,
-    /// which the broker refuses if the topic's `max.message.bytes` is less.
+    /// The maximum size of a batch before compression. A larger record gets a batch of its own, which the broker
+    /// rejects if it exceeds the topic's `max.message.bytes`.
     pub batch_bytes_max: usize,
-    /// The time after which a batch is given up. A request that is under way then is still waited for.
+    /// How long a batch is retried. A request in flight at that point is still awaited.
     pub delivery_max: Duration,
 }
 
@@ -48,7 +48,7 @@ impl Default for ProducerSettings {
         ProducerSettings {
             connection: Settings { client_id: "ottla-producer".to_owned(), ..Settings::default() },
             compression: Compression::default(),
-            // Brokers take 1 MiB and the header of a batch, unless they are told otherwise.
+            // By default, brokers accept 1 MiB plus the batch header.
             batch_bytes_max: 1_000_000,
             // Kafka's `delivery.timeout.ms`: longer than a broker takes to restart.
             delivery_max: Duration::from_secs(120),
@@ -61,7 +61,7 @@ impl Default for ProducerSettings {
 pub struct Written {
     /// The partition.
     pub partition: i32,
-    /// The offset; none when the broker had the record from an earlier attempt and no longer knows where.
+    /// The offset; `None` if the record was a duplicate whose offset the broker no longer remembers.
     pub offset: Option<Offset>,
 }
 
@@ -74,12 +74,12 @@ pub struct Producer {
     identity: Option<Identity>,
 }
 
-/// The producer id and the sequence numbers, by which brokers recognise a batch that is sent again.
+/// The producer id and sequence numbers, by which brokers detect duplicate batches.
 #[derive(Debug)]
 pub(crate) struct Identity {
     pub(crate) id: ProducerId,
     pub(crate) epoch: ProducerEpoch,
-    /// The next sequence number of each partition; 0 for one that is not here.
+    /// The next sequence number of each partition; 0 if absent.
     pub(crate) next: BTreeMap<PartitionName, Sequence>,
     /// The transactional id and the protocol of a producer that writes transactions.
     pub(crate) transaction: Option<(String, TransactionProtocol)>,
@@ -89,7 +89,7 @@ impl Producer {
     /// Connects to the first of these addresses (`host:port`) that answers.
     ///
     /// # Errors
-    /// When none does, or the brokers refuse a producer id.
+    /// If no address accepts a connection, or the brokers do not issue a producer id.
     pub async fn connect(bootstrap: &[String], settings: ProducerSettings) -> Result<Producer, ClientError> {
         let mut leaders = Leaders::new(bootstrap, settings.connection.clone());
         leaders.refresh(&[], Missing::StaysMissing).await?;
@@ -98,12 +98,12 @@ impl Producer {
         Ok(Producer { settings, leaders, partitioner, identity: Some(identity) })
     }
 
-    /// Sends records to a topic and waits until all are acknowledged. Returns the place of each record. The records of one
-    /// partition keep their order. A missing topic is created if the brokers are configured to do so
-    /// (`auto.create.topics.enable`).
+    /// Sends records to a topic and waits until all are acknowledged. Returns the partition and offset of each record.
+    /// The records of one partition keep their order. A missing topic is created if the brokers have
+    /// `auto.create.topics.enable`.
     ///
-    /// After an error, or when the caller stops waiting, some of the records may have been written. Sending them again may
-    /// then write those twice.
+    /// After an error or cancellation, some of the records may have been written. Sending them again may duplicate
+    /// those.
     ///
     /// # Errors
     /// [`ClientError::Partition`] with the partition that failed first; [`ClientError::Refused`] with
@@ -111,8 +111,8 @@ impl Producer {
     pub async fn send(&mut self, topic: &str, records: &[NewRecord]) -> Result<Vec<Written>, ClientError> {
         let chosen =
             choose_partitions(&mut self.leaders, &mut self.partitioner, &self.settings, topic, records).await?;
-        // Put back only after success. After a failure it is unknown which sequence number a broker expects, so the next send begins
-        // with another producer id.
+        // Restored only on success. After a failure the expected sequence numbers are unknown, so the next send gets a
+        // new producer id.
         let mut identity = match self.identity.take() {
             Some(identity) => identity,
             None => new_identity(&mut self.leaders, self.settings.delivery_max).await?,
@@ -132,7 +132,7 @@ pub(crate) async fn choose_partitions(
     topic: &str,
     records: &[NewRecord],
 ) -> Result<BTreeMap<i32, Vec<usize>>, ClientError> {
-    // Partitions are numbered from 0 without gaps, so if the last one exists, all do. No negative one does.
+    // Partitions are numbered from 0 without gaps, so checking the highest suffices. A negative one fails the check.
     let named = records.iter().filter_map(|record| record.partition);
     let last = named.clone().find(|partition| *partition < 0).or(named.max()).unwrap_or(0);
     let partitions = leaders.partitions(topic, last, Missing::MayBeCreated).await?;
@@ -144,7 +144,7 @@ pub(crate) async fn choose_partitions(
     Ok(chosen)
 }
 
-/// Asks some broker for a producer id. One that has just started may have none to give yet.
+/// Asks any broker for a producer id. Retries, because a broker that has just started may have none yet.
 async fn new_identity(leaders: &mut Leaders, patience: Duration) -> Result<Identity, ClientError> {
     let deadline = Instant::now() + patience;
     let mut backoff = Backoff::new();
@@ -159,7 +159,7 @@ async fn new_identity(leaders: &mut Leaders, patience: Duration) -> Result<Ident
     }
 }
 
-/// Reads the answer to InitProducerId.
+/// Parses an InitProducerId response.
 pub(crate) fn read_identity(answer: &Answer<'_>) -> Result<Identity, ClientError> {
     let response: InitProducerIdResponse = answer.read()?;
     check("InitProducerId", response.error_code, None)?;

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use ottla_vocabulary::{Offset, Timestamp};
 
-/// A name and a value that travel with a record.
+/// A record header.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Header {
-    /// Its name: text by agreement, which nobody checks. A record may have several headers of one name.
+    /// Its name, by convention UTF-8 but not validated. A record may have several headers with the same name.
     pub name: Vec<u8>,
     /// Its value, or null.
     pub value: Option<Vec<u8>>,
@@ -18,13 +18,13 @@ pub struct Header {
 pub struct NewRecord {
     /// The key, or null. Records with the same key go to the same partition.
     pub key: Option<Vec<u8>>,
-    /// The value, or null: on a compacted topic, the key's deletion.
+    /// The value, or null, which is a tombstone on a compacted topic.
     pub value: Option<Vec<u8>>,
     /// Its headers, in order.
     pub headers: Vec<Header>,
-    /// Its time; none for the time of sending.
+    /// Its timestamp; `None` for the time of sending.
     pub timestamp: Option<Timestamp>,
-    /// The partition; none to have it chosen, by the key if there is one.
+    /// The partition; `None` lets the partitioner choose.
     pub partition: Option<i32>,
 }
 
@@ -35,9 +35,9 @@ pub struct Record {
     pub topic: Arc<str>,
     /// The partition.
     pub partition: i32,
-    /// The record's place in the partition.
+    /// The offset.
     pub offset: Offset,
-    /// The producer's time for it, or the time at which the broker appended it, as the topic is configured.
+    /// The create time or the log append time, depending on the topic's configuration.
     pub timestamp: Timestamp,
     /// The key, or null.
     pub key: Option<Vec<u8>>,

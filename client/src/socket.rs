@@ -1,5 +1,5 @@
-//! One connection to a broker, in plaintext or over TLS, with a login where the settings have one: frames out and in, with a time
-//! limit on each exchange and a bound on what is read.
+//! One connection to a broker, in plaintext or over TLS, with an optional SASL login. Each exchange has a timeout and a
+//! limit on the response size.
 
 use std::time::Duration;
 
@@ -15,16 +15,15 @@ use crate::admin::Settings;
 use crate::error::ClientError;
 use ottla_wire::exchange::{Asked, Exchange, ReadError};
 
-/// What an idle connection keeps of its buffer: enough for usual answers, which then need no new memory.
+/// The buffer capacity that an idle connection keeps, so that typical responses need no allocation.
 const IDLE_BYTES_MAX: usize = 64 * 1024;
 
-/// A broker whose machine has vanished is noticed after so much silence, and this many questions of the system. Without this, an
-/// answer that may take minutes would be waited for in vain.
+/// TCP keepalive settings. They detect a broker whose machine has vanished during a request that may block for minutes.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_COUNT: u32 = 3;
 
-/// Bytes in both directions.
+/// A plaintext or TLS stream.
 trait Stream: AsyncRead + AsyncWrite + std::fmt::Debug + Send + Sync + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + std::fmt::Debug + Send + Sync + Unpin> Stream for T {}
@@ -34,11 +33,11 @@ impl<T: AsyncRead + AsyncWrite + std::fmt::Debug + Send + Sync + Unpin> Stream f
 pub struct Bounds {
     /// The newest version that may be used.
     pub version_max: i16,
-    /// The longest wait for the answer.
+    /// The response timeout.
     pub patience: Duration,
 }
 
-/// A connection that has introduced itself. After an error it is of no further use.
+/// A connection that has negotiated API versions. It must not be used after an error.
 #[derive(Debug)]
 pub struct Socket {
     stream: Box<dyn Stream>,
@@ -53,10 +52,11 @@ pub struct Socket {
 }
 
 impl Socket {
-    /// Connects to `host:port`, learns what is served there, and logs in. The settings bound this and each later exchange.
+    /// Connects to `host:port`, negotiates API versions, and logs in. The limits in `settings` also apply to later
+    /// exchanges.
     ///
     /// # Errors
-    /// When nobody listens, nobody answers in time, what answers is not a broker, or the login fails.
+    /// If the connection fails or times out, the peer is not a broker, or the login fails.
     pub async fn connect(address: &str, settings: &Settings) -> Result<Socket, ClientError> {
         let patience = settings.patience;
         let unreachable = |error| ClientError::Unreachable { address: address.to_owned(), error };
@@ -100,28 +100,28 @@ impl Socket {
         }
     }
 
-    /// `host:port`, as it was given.
+    /// Returns the `host:port` that was connected to.
     pub fn address(&self) -> &str {
         &self.address
     }
 
-    /// Whether a request would go out in this version or a newer one.
+    /// Returns whether a request would be sent in this version or a newer one.
     pub fn serves<'a, Request: Message<'a>>(&self, version: i16) -> bool {
         self.exchange.version::<Request>(i16::MAX).is_some_and(|newest| newest >= version)
     }
 
-    /// Asks in the newest version that both sides know and waits for the answer, which [`Socket::answer`] then reads.
+    /// Sends a request in the newest common version and waits for the response, which [`Socket::answer`] then decodes.
     ///
     /// # Errors
-    /// When there is no such version, no answer in time, or one to another question.
+    /// If there is no common version, the request times out, or the response belongs to another request.
     pub async fn ask<'a, Request: Message<'a>>(&mut self, request: &Request) -> Result<Asked, ClientError> {
         self.ask_within(Bounds { version_max: i16::MAX, patience: self.patience }, request).await
     }
 
-    /// As [`Socket::ask`], within these bounds.
+    /// Like [`Socket::ask`], within these bounds.
     ///
     /// # Errors
-    /// As there.
+    /// See [`Socket::ask`].
     pub async fn ask_within<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
@@ -144,15 +144,15 @@ impl Socket {
         Ok(asked)
     }
 
-    /// Reads the answer to the last question.
+    /// Decodes the response to the last request.
     ///
     /// # Errors
-    /// When it is not such a response.
+    /// If the response is malformed.
     pub fn answer<'a, Response: Message<'a>>(&'a self, asked: Asked) -> Result<Response, ClientError> {
         asked.read(&self.answer).map_err(|error| self.garbled(Response::NAME, error))
     }
 
-    /// Gives back what a large answer took, once it was read.
+    /// Frees the buffer of a large response after it has been read.
     pub fn rest(&mut self) {
         if IDLE_BYTES_MAX < self.answer.capacity() {
             self.answer = Vec::new();
@@ -167,7 +167,7 @@ impl Socket {
 
     async fn write_and_read(&mut self, frame: &[u8]) -> std::io::Result<()> {
         self.stream.write_all(frame).await?;
-        // Over TLS, what is written may still be kept here.
+        // The TLS layer may buffer writes.
         self.stream.flush().await?;
         let length = self.stream.read_u32().await? as usize;
         let most = self.answer_bytes_max;
@@ -175,7 +175,7 @@ impl Socket {
             let text = format!("it announces an answer of {length} bytes, and {most} are the most that is read");
             return Err(std::io::Error::new(std::io::ErrorKind::InvalidData, text));
         }
-        // Grows with what arrives, not with what was announced.
+        // Grow the buffer as bytes arrive instead of trusting the announced length.
         self.answer.clear();
         let received = (&mut self.stream).take(length as u64).read_to_end(&mut self.answer).await?;
         if received < length {
@@ -214,7 +214,7 @@ mod tests {
     use ottla_wire::{DescribeClusterRequest, DescribeClusterResponse, ErrorCode, Writer};
     use tokio::net::TcpListener;
 
-    /// A broker that introduces itself, and then answers once: with a cluster of so many brokers of 1000 bytes each.
+    /// Starts a broker that answers ApiVersions and then one DescribeCluster, with `count` brokers of 1000 bytes each.
     async fn broker(count: usize) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();

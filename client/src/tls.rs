@@ -1,6 +1,6 @@
-//! TLS of connections: the authorities to trust and the certificate to present, both read from PEM texts.
+//! The client's TLS configuration: trusted authorities and an optional client certificate, both read from PEM.
 //!
-//! A [`Tls`] never changes. Whoever renews a certificate makes another one, and connects anew.
+//! A [`Tls`] is immutable. To use a renewed certificate, create a new one and reconnect.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,26 +14,26 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// Whom a client trusts, and the certificate that it presents.
+/// The authorities that a client trusts, and the certificate that it presents.
 #[derive(Clone)]
 pub struct Tls(Arc<ClientConfig>);
 
-/// Why certificates cannot be used. The text never quotes them, because a private key may be among them.
+/// Why certificates cannot be used. Messages never quote the input, which may contain a private key.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// There is no certificate to trust.
     #[error("the authorities have no certificate in PEM form")]
     NoAuthority,
-    /// A section is damaged.
+    /// A PEM section is malformed.
     #[error("the {part} are not valid PEM")]
     Pem {
-        /// Which text.
+        /// The input that is malformed.
         part: &'static str,
     },
     /// The client's own certificate or key is missing.
     #[error("the client's identity lacks a {0}")]
     Incomplete(&'static str),
-    /// The certificates are well-formed and cannot be used.
+    /// The certificates are well-formed, but rustls rejects them.
     #[error("the certificates cannot be used: {0}")]
     Unusable(#[from] rustls::Error),
 }
@@ -42,7 +42,7 @@ impl Tls {
     /// Trusts `authorities`, and presents `identity`, a certificate chain with its private key, if one is given.
     ///
     /// # Errors
-    /// When a text is no PEM file, or holds nothing that can be used.
+    /// If an input is not valid PEM or contains nothing usable.
     pub fn new(authorities: &[u8], identity: Option<&[u8]>) -> Result<Tls, TlsError> {
         let mut roots = RootCertStore::empty();
         for certificate in certificates(authorities, "authorities")? {
@@ -67,12 +67,12 @@ impl Tls {
             }
             None => builder.with_no_client_auth(),
         };
-        // Each connection has the broker's certificate verified.
+        // Without resumption, every connection verifies the broker's certificate.
         config.resumption = Resumption::disabled();
         Ok(Tls(Arc::new(config)))
     }
 
-    /// Does the handshake with the broker of this `host:port`.
+    /// Performs the handshake with the broker at `host:port`.
     pub(crate) async fn connect(&self, stream: TcpStream, address: &str) -> std::io::Result<TlsStream<TcpStream>> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();

@@ -35,10 +35,10 @@ use requests::Requests;
 /// The last version of InitProducerId without two-phase commit.
 pub(crate) const INIT_PRODUCER_ID_VERSION: i16 = 5;
 
-/// How a [`TransactionalProducer`] works.
+/// The settings of a [`TransactionalProducer`].
 #[derive(Clone, Debug)]
 pub struct TransactionSettings {
-    /// How records are sent. Its `delivery_max` also limits how long a request to a coordinator is repeated.
+    /// The producer settings. Their `delivery_max` also limits how long a request to a coordinator is retried.
     pub producer: ProducerSettings,
     /// How long a transaction may be open before its coordinator aborts it and fences the producer.
     pub timeout: Duration,
@@ -79,7 +79,7 @@ pub struct TransactionalProducer {
     added: BTreeSet<PartitionName>,
 }
 
-/// The state of the current transaction. A call sets the state of its failure before it waits, since the caller may stop waiting.
+/// The state of the current transaction. Each call sets its failure state before it awaits, in case it is cancelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     /// No transaction is open.
@@ -90,9 +90,9 @@ enum State {
     Failed,
     /// The commit may have taken effect.
     Committing,
-    /// The coordinator has the transaction as aborted, and the producer needs a new epoch.
+    /// The abort has completed, and the producer needs a new epoch.
     Renewing,
-    /// The producer's epoch is out of date for good.
+    /// The producer has been fenced permanently.
     Fenced,
 }
 
@@ -100,7 +100,7 @@ impl TransactionalProducer {
     /// Connects and takes over a transactional id. An earlier producer with this id is fenced, and its open transaction is aborted.
     ///
     /// # Errors
-    /// When no broker answers, or the coordinator refuses the id or the timeout.
+    /// If no broker responds, or the coordinator rejects the id or the timeout.
     pub async fn connect(
         bootstrap: &[String],
         settings: TransactionSettings,
@@ -130,7 +130,7 @@ impl TransactionalProducer {
         (self.identity.id, self.identity.epoch)
     }
 
-    /// Sends records as part of the transaction, as [`crate::Producer::send`] does. A caller that stops waiting must abort.
+    /// Sends records as part of the transaction, like [`crate::Producer::send`]. A caller that cancels must abort.
     ///
     /// # Errors
     /// See [the module](self).
@@ -158,8 +158,8 @@ impl TransactionalProducer {
         Delivery::new(&mut self.leaders, &self.settings, &mut self.identity, topic, records, chosen).run().await
     }
 
-    /// Makes a group's offsets part of the transaction: they are committed if and only if the transaction is. A caller that stops
-    /// waiting must abort.
+    /// Adds a group's offsets to the transaction, so that they are committed if and only if the transaction is. A
+    /// caller that cancels must abort.
     ///
     /// # Errors
     /// See [the module](self). A member that has lost its partitions gets [`ClientError::MustAbort`].
@@ -214,7 +214,8 @@ impl TransactionalProducer {
 
     async fn abort_and_renew(&mut self) -> Result<(), ClientError> {
         let is_v1 = self.protocol() == TransactionProtocol::V1;
-        // Protocol 1 keeps the epoch. After a failure, a new one resets the sequence numbers and fences batches still under way.
+        // Protocol 1 keeps the epoch. After a failure, a new one resets the sequence numbers and fences batches in
+        // flight.
         let needs_epoch = is_v1 && self.state != State::Open;
         if self.state != State::Renewing {
             self.state = State::Failed;

@@ -1,6 +1,6 @@
 //! The administrator's client against a real broker: ours, or with `OTTLA_TEST_AGAINST=apache-kafka` Apache Kafka.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,7 +78,7 @@ async fn brokers_take_up_settings_while_they_run() {
     admin.alter_broker_config(Some(id), &set(keys[1], "7")).await.unwrap();
     let refused = admin.alter_broker_config(None, &set("num.partitions", "3")).await.unwrap_err();
     assert!(matches!(refused, ClientError::Refused { code: ErrorCode::InvalidRequest, .. }), "{refused}");
-    // A broker takes a setting up once it has replayed the record of it.
+    // A broker applies a setting once it has replayed its record.
     let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
     loop {
         let after = admin.broker_config(id, keys).await.unwrap();

@@ -1,6 +1,6 @@
-//! Clients of brokers that fail in ways which real ones seldom do.
+//! Clients against scripted brokers that fail in ways that are hard to provoke in real ones.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 mod scripted;
@@ -25,7 +25,7 @@ use ottla_wire::{
 use scripted::Asked;
 use tokio::sync::{Notify, mpsc};
 
-/// The longest wait for anything.
+/// The timeout of every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
 const HOST: &str = "127.0.0.1";
 
@@ -35,7 +35,7 @@ fn bootstrap(port: u16) -> [String; 1] {
 
 #[tokio::test]
 async fn a_member_leaves_a_silent_coordinator_for_the_next_one() {
-    // Where others say that the coordinator is.
+    // The port that FindCoordinator returns.
     let port = Arc::new(AtomicU16::new(0));
     let find = |asked: &Asked, port: &AtomicU16| {
         let port = port.load(Ordering::Relaxed).into();
@@ -183,7 +183,7 @@ async fn producers_and_consumers_wait_for_their_throttle_time() {
 async fn a_consumer_goes_back_to_where_a_log_was_cut() {
     let port = Arc::new(AtomicU16::new(0));
     let known = Arc::clone(&port);
-    // Epoch 3 begins at offset 1, and nobody has the records of epoch 2 any more.
+    // Epoch 3 begins at offset 1, and the records of epoch 2 are lost.
     let leader = scripted::broker(move |asked| match asked.api {
         ApiKey::Metadata => metadata(asked, &known),
         ApiKey::Fetch => {

@@ -1,6 +1,6 @@
 //! Consumer groups with a real broker: ours, or with `OTTLA_TEST_AGAINST=apache-kafka` Apache Kafka.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 mod proxy;
@@ -15,9 +15,9 @@ use ottla_wire::ApiKey;
 use proxy::Proxy;
 use tokio::time::Instant;
 
-/// The longest wait for anything.
+/// The timeout of every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
-/// Between two looks at what is waited for.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(5);
 
 fn join(bootstrap: &str) -> GroupConsumer {
@@ -38,7 +38,7 @@ async fn send(producer: &mut Producer, first: usize) {
     producer.send("flights", &(first..first + 200).map(record).collect::<Vec<_>>()).await.unwrap();
 }
 
-/// A broker where topics have so many partitions, and a producer that has sent it the first records.
+/// Starts a broker whose topics have `partitions` partitions, and sends it the first records.
 async fn broker_with_records(partitions: usize) -> (tempfile::TempDir, Broker, Producer) {
     let folder = tempfile::tempdir().unwrap();
     let properties = [
@@ -56,7 +56,7 @@ fn number(record: &Record) -> usize {
     String::from_utf8_lossy(record.value.as_deref().unwrap()).parse().unwrap()
 }
 
-/// Reads with all members until `is_so` of the numbers of their partitions and the count of records.
+/// Reads with all members until `is_so` holds for their partition counts and the number of records.
 async fn read_until(
     members: &mut [&mut GroupConsumer],
     numbers: &mut Vec<usize>,
@@ -71,7 +71,7 @@ async fn read_until(
         assert!(Instant::now() < deadline, "partitions {shares:?}, {} records: {members:?}", numbers.len());
         tokio::time::sleep(PAUSE).await;
         for member in members.iter_mut() {
-            // Giving up in between must lose nothing.
+            // Cancelling must not lose records.
             if let Ok(records) = tokio::time::timeout(Duration::from_millis(20), member.next()).await {
                 numbers.extend(records.unwrap().iter().map(number));
             }
@@ -117,7 +117,7 @@ async fn share_and_take_over(of_first: GroupProtocol, of_second: GroupProtocol) 
     second.leave().await.unwrap();
     assert_each_once(numbers, 600);
 
-    // A new member goes on where they were.
+    // A new member resumes at the committed offsets.
     send(&mut producer, 600).await;
     let mut later = Vec::new();
     read_until(&mut [&mut join_by(of_second, broker.bootstrap())], &mut later, |_, count| count == 200).await;
@@ -153,7 +153,7 @@ async fn a_member_shares_a_group_with_kafka_python_whoever_of_them_leads() {
     ours.leave().await.unwrap();
     read_until(&mut [], &mut numbers, |_, _| has(4)).await;
 
-    // Who was there first assigns the partitions: now it is the other one.
+    // The oldest member leads the group, which is now kafka-python.
     let mut ours = join(broker.bootstrap());
     read_until(&mut [&mut ours], &mut numbers, |shares, _| shares == [2] && has(2)).await;
     send(&mut producer, 200).await;
@@ -193,7 +193,7 @@ async fn heartbeats_go_on_while_records_are_handled() {
     let mut member = join(proxy.address());
     read_until(&mut [&mut member], &mut numbers, |_, count| count == 200).await;
 
-    // Nobody calls the member meanwhile. It finds its coordinator again, too.
+    // The member is not polled meanwhile. It must also find its coordinator again.
     let deadline = Instant::now() + DEADLINE;
     for _ in 0..3 {
         proxy.lose_next_answer(ApiKey::Heartbeat);

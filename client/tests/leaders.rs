@@ -1,6 +1,6 @@
 //! A client of several brokers, of which one dies.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use ottla_client::{Consumer, ConsumerSettings, Edge, GroupConsumer, NewRecord, P
 use ottla_test_cluster::{Cluster, Shape};
 
 const TOPIC: &str = "flights";
-/// The longest wait for anything.
+/// The timeout of every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Sends one record to each partition, all with this value.
@@ -55,7 +55,7 @@ async fn producers_and_consumers_follow_the_leaders_and_every_record_is_there_on
     let sent: Vec<u8> = (0..20).collect();
     let sent = BTreeMap::from([0, 1, 2].map(|partition| (partition, sent.clone())));
     assert_eq!(values, sent);
-    // A group reads again what could not be committed.
+    // A group rereads records whose offsets could not be committed.
     shared.values_mut().for_each(|values| {
         values.sort_unstable();
         values.dedup();
@@ -69,7 +69,7 @@ async fn a_leader_that_hangs_is_left_for_the_next_one_before_it_answers() {
     let mut cluster = Cluster::start(Shape::Combined(3)).unwrap();
     cluster.create(TOPIC, 3, 3, 2).unwrap();
     let bootstrap: Vec<String> = cluster.brokers().into_values().collect();
-    // Who waits for an answer of the paused broker waits for longer than the test.
+    // With this timeout, a client that waits for the paused broker fails the test.
     let patient = || Settings { patience: 10 * DEADLINE, ..Settings::default() };
     let settings = ProducerSettings { connection: patient(), ..ProducerSettings::default() };
     let mut producer = Producer::connect(&bootstrap, settings).await.unwrap();
@@ -84,7 +84,7 @@ async fn a_leader_that_hangs_is_left_for_the_next_one_before_it_answers() {
         }
         if value == 0 {
             let leader = cluster.partitions(TOPIC).unwrap()[0].leader;
-            // Who waits for less long asks again.
+            // A client with a shorter timeout retries.
             let connection = Settings { patience: Duration::from_secs(3), ..Settings::default() };
             let settings = ConsumerSettings { connection, trouble_max: DEADLINE, ..ConsumerSettings::default() };
             let mut other = Consumer::read_topic(&bootstrap, settings, TOPIC, Edge::End).await.unwrap();

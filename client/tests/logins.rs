@@ -1,6 +1,6 @@
 //! Our client logs in to a broker of ours, or with `OTTLA_TEST_AGAINST=apache-kafka` to Apache Kafka, and stays logged in.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 use std::time::{Duration, Instant};
@@ -31,7 +31,7 @@ async fn a_client_logs_in_and_renews_its_login_before_it_ends() {
 
     let mut admin = Admin::connect(&bootstrap, settings(SaslMechanism::Plain, "admin-secret")).await.unwrap();
     let (began, mut answers) = (Instant::now(), 0);
-    // An operation is never repeated behind the caller's back, so a connection that ended would show.
+    // Operations are not retried, so a closed connection would fail the test.
     while began.elapsed() < Duration::from_secs(4) {
         assert_eq!(admin.cluster().await.unwrap().brokers.len(), 1);
         answers += 1;

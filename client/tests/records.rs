@@ -1,6 +1,6 @@
-//! Records out and in again through a real broker: ours, or with `OTTLA_TEST_AGAINST=apache-kafka` Apache Kafka.
+//! Produces and consumes through a real broker: ours, or with `OTTLA_TEST_AGAINST=apache-kafka` Apache Kafka.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 mod proxy;
@@ -18,7 +18,7 @@ use ottla_vocabulary::{Offset, Timestamp};
 use ottla_wire::{ApiKey, ErrorCode};
 use proxy::Proxy;
 
-/// A broker, and its address as clients take it.
+/// Starts a broker and returns it with its bootstrap address.
 fn broker(properties: &[&str]) -> (tempfile::TempDir, Broker, [String; 1]) {
     let folder = tempfile::tempdir().unwrap();
     let properties: Vec<String> = properties.iter().map(|line| (*line).to_owned()).collect();
@@ -31,7 +31,7 @@ fn record(key: Option<&str>, value: &str) -> NewRecord {
     NewRecord { key: key.map(Into::into), value: Some(value.into()), ..NewRecord::default() }
 }
 
-/// Everything that a topic has now.
+/// Reads all current records of a topic.
 async fn all(bootstrap: &[String], topic: &str) -> Vec<Record> {
     let mut consumer =
         Consumer::read_topic(bootstrap, ConsumerSettings::default(), topic, Edge::Beginning).await.unwrap();
@@ -269,7 +269,7 @@ async fn a_producer_follows_its_topic_when_it_grows_or_is_made_anew() {
     let third = NewRecord { partition: Some(2), ..record(None, "value") };
     assert_eq!(producer.send("flights", &[third]).await.unwrap()[0].partition, 2);
 
-    // The new topic of this name knows nothing of the sequence numbers in the old one.
+    // The recreated topic has no record of the old topic's sequence numbers.
     admin.delete_topic("flights").await.unwrap();
     admin.create_topic(&topic).await.unwrap();
     let written = producer.send("flights", &[NewRecord { partition: Some(0), ..record(None, "value") }]).await.unwrap();

@@ -1,6 +1,6 @@
-//! Access rules and passwords, on a broker of ours and on Apache Kafka 4.4: what we send means there what it says here.
+//! Checks that the access rules and passwords that we send have the same effect on our broker and on Apache Kafka 4.4.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ async fn log_in(bootstrap: &str, mechanism: SaslMechanism, user: &str, password:
     Admin::connect(&[bootstrap.to_owned()], Settings { login: Some(login), ..Settings::default() }).await
 }
 
-/// Asks until the answer is the expected one: a broker learns what the controller changed a moment later.
+/// Polls until the result is the expected one, because a broker applies the controller's changes with a delay.
 async fn expect<T: PartialEq + std::fmt::Debug>(expected: T, mut ask: impl AsyncFnMut() -> T) {
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {

@@ -1,6 +1,6 @@
 //! Transactions of both protocols with a real broker: ours, or with `OTTLA_TEST_AGAINST=apache-kafka` Apache Kafka.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 mod proxy;
@@ -17,7 +17,7 @@ use ottla_wire::ApiKey;
 use proxy::Proxy;
 use tokio::time::timeout;
 
-/// The longest wait for anything.
+/// The timeout of every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
 const PROTOCOLS: [TransactionProtocol; 2] = [TransactionProtocol::V1, TransactionProtocol::V2];
 

@@ -1,4 +1,4 @@
-//! Access rules (ACLs): which there are, and changes to them.
+//! Lists, creates and deletes access rules (ACLs).
 
 use ottla_authorization::{Code, Filter, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_wire::create_acls_request::{AclCreation, CreateAclsRequest};
@@ -19,7 +19,7 @@ pub const ALL: Filter = Filter {
     permission: Permission::Any,
 };
 
-/// Selects one rule and no other.
+/// Returns a filter that selects exactly this rule.
 pub fn exactly(rule: &Rule) -> Filter {
     Filter {
         resource_type: rule.pattern.resource_type,
@@ -36,7 +36,7 @@ impl Admin {
     /// Returns the rules that a filter selects.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with `SecurityDisabled` where brokers have no authorizer.
+    /// [`ClientError::Refused`] with `SecurityDisabled` if the brokers have no authorizer.
     pub async fn acls(&mut self, filter: &Filter) -> Result<Vec<Rule>, ClientError> {
         let request = DescribeAclsRequest {
             resource_type_filter: filter.resource_type.code(),
@@ -68,10 +68,10 @@ impl Admin {
         Ok(rules)
     }
 
-    /// Creates rules with one request. Returns an answer for each, in their order; a rule that is there already is no error.
+    /// Creates rules in one request. Returns one result per rule, in order. An existing rule is not an error.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn create_acls(&mut self, rules: &[Rule]) -> Result<Vec<Result<(), ClientError>>, ClientError> {
         let creation = |rule: &Rule| AclCreation {
             resource_type: rule.pattern.resource_type.code(),
@@ -90,11 +90,11 @@ impl Admin {
         Ok(complete(answers.collect(), rules.len(), "CreateAcls"))
     }
 
-    /// Deletes the rules that these filters select, with one request. Returns an answer for each filter, in their order; to select
-    /// nothing is no error.
+    /// Deletes the rules that these filters select, in one request. Returns one result per filter, in order. A filter
+    /// that matches nothing is not an error.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn delete_acls(&mut self, filters: &[Filter]) -> Result<Vec<Result<(), ClientError>>, ClientError> {
         let selection = |filter: &Filter| DeleteAclsFilter {
             resource_type_filter: filter.resource_type.code(),
@@ -117,7 +117,7 @@ impl Admin {
     }
 }
 
-/// Adds an error for each question that a response leaves out.
+/// Pads `answers` with an error for each item missing from the response.
 fn complete(
     mut answers: Vec<Result<(), ClientError>>,
     asked: usize,

@@ -1,4 +1,4 @@
-//! What an administrator asks of brokers about themselves, and what of it changes while they run.
+//! Reads and changes the configuration of running brokers.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -14,23 +14,23 @@ use crate::error::ClientError;
 /// A setting that a broker runs with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerSetting {
-    /// Its value; none for one that is not set or kept secret.
+    /// The value; `None` if it is unset or sensitive.
     pub value: Option<String>,
-    /// Whether it was set while brokers ran, for this one or for all.
+    /// Whether it was set dynamically, for this broker or cluster-wide.
     pub is_dynamic: bool,
 }
 
 impl Admin {
-    /// Some of the settings that a broker runs with. Only the broker itself can say them.
+    /// Returns the given settings of a broker. The connection must be to that broker.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn broker_config(
         &mut self,
         broker: NodeId,
         keys: impl IntoIterator<Item = &str>,
     ) -> Result<BTreeMap<String, BrokerSetting>, ClientError> {
-        /// Kafka's sources of a value that was set for one broker or for all while they ran.
+        /// Kafka's config sources for dynamic per-broker and cluster-wide values.
         const DYNAMIC_BROKER_CONFIGS: [i8; 2] = [2, 3];
         let resource = DescribeConfigsResource {
             resource_type: ResourceType::Broker as i8,
@@ -52,11 +52,11 @@ impl Admin {
         Ok(settings)
     }
 
-    /// Changes settings while brokers run, for all of them or for one. Only that broker itself takes a change that is for it
-    /// alone.
+    /// Changes dynamic settings, cluster-wide or for one broker. For a per-broker change, the connection must be to
+    /// that broker.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `InvalidRequest` among them.
+    /// [`ClientError::Refused`] with a code such as `InvalidRequest`.
     pub async fn alter_broker_config(
         &mut self,
         broker: Option<NodeId>,
@@ -66,10 +66,10 @@ impl Admin {
         self.alter_config_here((ResourceType::Broker, &name), changes, Effect::Apply).await
     }
 
-    /// One configuration of many topics, by their names. A topic that was deleted meanwhile is left out.
+    /// Returns the value of one configuration key for each topic. Topics that no longer exist are omitted.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn topic_values(&mut self, topics: &[&str], key: &str) -> Result<BTreeMap<String, String>, ClientError> {
         let resources = topics.iter().map(|name| DescribeConfigsResource {
             resource_type: ResourceType::Topic as i8,

@@ -33,9 +33,9 @@ pub enum ResourceType {
 /// Where a value comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// It was set on a resource of this type while the cluster ran.
+    /// Set dynamically on a resource of this type.
     Dynamic(ResourceType),
-    /// It was set for all brokers while the cluster ran.
+    /// Set dynamically for all brokers.
     ClusterDefault,
     /// The broker's configuration file.
     Static,
@@ -48,7 +48,7 @@ pub enum Origin {
 /// One key of a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// The value; none if it is not set or is sensitive.
+    /// The value; `None` if it is unset or sensitive.
     pub value: Option<String>,
     /// Where the value comes from.
     pub origin: Origin,
@@ -66,7 +66,7 @@ impl Admin {
     /// Returns the whole configuration of a resource.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `UnknownTopicOrPartition` among them.
+    /// [`ClientError::Refused`] with a code such as `UnknownTopicOrPartition`.
     pub async fn config(&mut self, kind: ResourceType, name: &str) -> Result<BTreeMap<String, Config>, ClientError> {
         let resource =
             DescribeConfigsResource { resource_type: kind as i8, resource_name: name.into(), configuration_keys: None };
@@ -99,10 +99,10 @@ impl Admin {
         Ok(configs)
     }
 
-    /// Changes some keys of a resource, all or none.
+    /// Changes some keys of a resource atomically.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `InvalidConfig` among them.
+    /// [`ClientError::Refused`] with a code such as `InvalidConfig`.
     pub async fn alter_config(
         &mut self,
         (kind, name): (ResourceType, &str),
@@ -113,7 +113,7 @@ impl Admin {
         owner.as_mut().unwrap_or(self).alter_config_here((kind, name), changes, effect).await
     }
 
-    /// Sends a change to the broker that this connection leads to.
+    /// Sends a change to the connected broker.
     pub(super) async fn alter_config_here(
         &mut self,
         (kind, name): (ResourceType, &str),
@@ -130,10 +130,10 @@ impl Admin {
         results.try_for_each(|one| check("IncrementalAlterConfigs", one.error_code, one.error_message.as_deref()))
     }
 
-    /// Returns the names of the resources of one type. Of groups, only those with a configuration are listed.
+    /// Returns the names of the resources of one type. Groups are listed only if they have a configuration.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`]. Brokers before 4.1 list only client metrics.
+    /// See [`ClientError`]. Brokers before 4.1 list only client metrics.
     pub async fn config_resources(&mut self, kind: ResourceType) -> Result<Vec<String>, ClientError> {
         let request = ListConfigResourcesRequest { resource_types: vec![kind as i8].into() };
         let answer = self.connection.ask(&request).await?;
@@ -153,7 +153,7 @@ impl Admin {
     }
 }
 
-/// Returns changes as the operations of KIP-339.
+/// Converts changes to the operations of KIP-339.
 pub(crate) fn alterable(changes: &BTreeMap<String, ConfigChange>) -> Array<'_, AlterableConfig<'_>> {
     const SET: i8 = 0;
     const DELETE: i8 = 1;

@@ -1,4 +1,4 @@
-//! Passwords for SCRAM: who has one, and changes to them. Brokers never see a password, only what is derived from it.
+//! Lists and changes SCRAM credentials. Brokers receive only the salted password, never the password itself.
 
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +16,7 @@ use super::{Admin, check};
 use crate::batch::Answers;
 use crate::error::ClientError;
 
-/// A password to be set, in the form in which brokers take it.
+/// A credential to set, in the form that brokers accept.
 #[derive(Clone, PartialEq, Eq)]
 pub struct NewCredential {
     user: String,
@@ -33,7 +33,7 @@ impl NewCredential {
     }
 }
 
-/// Whoever knows the salted password can log in with it.
+/// Omits the salted password, which is enough to log in.
 impl fmt::Debug for NewCredential {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "NewCredential({}, {})", self.user, self.mechanism)
@@ -44,7 +44,7 @@ impl Admin {
     /// Returns the mechanisms for which each user has a password.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn scram_credentials(&mut self) -> Result<BTreeMap<String, BTreeSet<ScramMechanism>>, ClientError> {
         const REQUEST: &str = "DescribeUserScramCredentials";
         let answer = self.connection.ask(&DescribeUserScramCredentialsRequest { users: None }).await?;
@@ -60,11 +60,11 @@ impl Admin {
         Ok(found)
     }
 
-    /// Sets and deletes passwords with one request. At most one change for each user and mechanism.
+    /// Sets and deletes passwords in one request, with at most one change per user and mechanism.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`]. A user whose change is refused has its error in the answers, `ResourceNotFound` among
-    /// them for a password that is not there.
+    /// See [`ClientError`]. Errors for individual users are in the returned map, such as `ResourceNotFound` for
+    /// deleting a password that does not exist.
     pub async fn alter_scram_credentials(
         &mut self,
         set: &[NewCredential],

@@ -1,4 +1,4 @@
-//! The log directories of a broker: what lies in them, and how replicas move from one to another (KIP-113).
+//! Describes a broker's log directories and moves replicas between them (KIP-113).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,28 +11,28 @@ use super::members::PartitionName;
 use super::{Admin, check};
 use crate::error::ClientError;
 
-/// A log directory of the broker that is asked.
+/// A log directory of the connected broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogDirectory {
     /// Its path.
     pub path: String,
-    /// Whether its disk has failed. Nobody knows then what lies in it.
+    /// Whether its disk has failed, in which case its contents are unknown.
     pub is_offline: bool,
-    /// Whether it gets no new replicas. Brokers before 4.3 know no such state.
+    /// Whether it is closed to new replicas. Always false for brokers before 4.3.
     pub is_cordoned: bool,
-    /// The size of its file system in bytes, and how much of that is free.
+    /// The total and the free bytes of its file system.
     pub space: Option<(u64, u64)>,
-    /// The replicas that are in service here, with their bytes.
+    /// The current replicas in this directory, with their sizes in bytes.
     pub replicas: BTreeMap<PartitionName, u64>,
-    /// Copies of replicas that are on their way here, with the bytes that have arrived.
+    /// The future replicas being copied to this directory, with the bytes copied so far.
     pub arriving: BTreeMap<PartitionName, u64>,
 }
 
 impl Admin {
-    /// The log directories of the broker that this connection leads to.
+    /// Returns the log directories of the connected broker.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn log_directories(&mut self) -> Result<Vec<LogDirectory>, ClientError> {
         let answer = self.connection.ask(&DescribeLogDirsRequest { topics: None }).await?;
         let response: DescribeLogDirsResponse<'_> = answer.read()?;
@@ -59,10 +59,10 @@ impl Admin {
         Ok(directories)
     }
 
-    /// Has the broker that this connection leads to move replicas of its own to these directories. Returns those that it refused.
+    /// Moves replicas of the connected broker to these directories. Returns the replicas whose move was rejected.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn move_replicas(
         &mut self,
         directories: &BTreeMap<String, BTreeSet<PartitionName>>,

@@ -37,15 +37,15 @@ impl Admin {
     /// Returns the features by name.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn features(&mut self) -> Result<BTreeMap<String, Feature>, ClientError> {
         read(&self.connection.ask_at_most(VERSION, &request()).await?)
     }
 
-    /// Sets the levels of features, all or none.
+    /// Sets the levels of features atomically.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `InvalidUpdateVersion` among them.
+    /// [`ClientError::Refused`] with a code such as `InvalidUpdateVersion`.
     pub async fn update_features(
         &mut self,
         levels: &BTreeMap<String, i16>,
@@ -71,7 +71,7 @@ impl Admin {
     }
 }
 
-/// Returns the request whose answer has the features.
+/// Returns the ApiVersions request, whose response lists the features.
 pub(crate) fn request() -> ApiVersionsRequest<'static> {
     ApiVersionsRequest {
         client_software_name: "ottla".into(),
@@ -80,7 +80,7 @@ pub(crate) fn request() -> ApiVersionsRequest<'static> {
     }
 }
 
-/// Reads the answer to [`request`].
+/// Parses the response to [`request`].
 pub(crate) fn read(answer: &Answer<'_>) -> Result<BTreeMap<String, Feature>, ClientError> {
     let response: ApiVersionsResponse<'_> = answer.read()?;
     check("ApiVersions", response.error_code, None)?;

@@ -1,4 +1,4 @@
-//! Groups of both protocols as an administrator sees them: their members and their committed offsets.
+//! Administers classic and consumer groups: their members and their committed offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +58,7 @@ impl Admin {
     /// Returns the groups of all brokers by id.
     ///
     /// # Errors
-    /// When a broker does not answer: a list without its groups would be misleading.
+    /// If any broker fails to respond, because the list would be incomplete.
     pub async fn groups(&mut self) -> Result<BTreeMap<String, ListedGroup>, ClientError> {
         let request = ListGroupsRequest::default();
         let listed = self.ask_all_brokers(&request, |answer| {
@@ -73,10 +73,10 @@ impl Admin {
         Ok(listed.await?.into_values().flatten().collect())
     }
 
-    /// Returns a group of either protocol; none if there is no such group.
+    /// Returns a group of either protocol, or `None` if it does not exist.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn group(&mut self, id: &str) -> Result<Option<Group>, ClientError> {
         let request = ConsumerGroupDescribeRequest { group_ids: vec![id.into()].into(), ..Default::default() };
         match self.ask_group(id, i16::MAX, &request, read_consumer_group).await {
@@ -95,7 +95,7 @@ impl Admin {
     /// Returns all committed offsets of a group.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn group_offsets(&mut self, id: &str) -> Result<Offsets, ClientError> {
         self.ask_group(id, offsets::FETCH_VERSION, &offsets::fetch_all(id), offsets::read_fetched).await
     }
@@ -138,7 +138,7 @@ impl Admin {
     /// Deletes a group with its offsets.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `NonEmptyGroup` and `GroupIdNotFound` among them.
+    /// [`ClientError::Refused`] with a code such as `NonEmptyGroup` or `GroupIdNotFound`.
     pub async fn delete_group(&mut self, id: &str) -> Result<(), ClientError> {
         let request = DeleteGroupsRequest { groups_names: vec![id.into()].into() };
         let deleted = self.ask_group(id, i16::MAX, &request, |answer| {

@@ -1,4 +1,4 @@
-//! The nodes of a cluster: which there are, which partitions move between them, and how one of them leaves.
+//! Cluster membership: lists nodes, reassigns partitions between them, and removes them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ use ottla_wire::{
 use super::{Admin, check, unanswered};
 use crate::error::ClientError;
 
-/// The log that the controllers vote on.
+/// The topic of the metadata log.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// A registered broker.
@@ -40,16 +40,16 @@ pub type PartitionName = (String, i32);
 pub struct Quorum {
     /// The active controller.
     pub leader: Option<NodeId>,
-    /// Who votes.
+    /// The voters by node id.
     pub voters: BTreeMap<NodeId, Voter>,
 }
 
 /// A voter of the metadata quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Voter {
-    /// The directory by which it votes.
+    /// The id of its metadata directory.
     pub directory: Uuid,
-    /// How long ago it had everything that the leader had.
+    /// The time since it was last caught up with the leader.
     pub behind: Duration,
 }
 
@@ -75,11 +75,11 @@ pub struct MetadataReplica {
     pub directory: Uuid,
     /// Whether it votes. Other nodes only observe.
     pub is_voter: bool,
-    /// Where its copy ends; negative if the leader does not know.
+    /// Its log end offset; negative if the leader does not know.
     pub end: Offset,
     /// When it last fetched; negative if the leader does not know.
     pub fetched: Timestamp,
-    /// When it last had everything that the leader had; negative if the leader does not know.
+    /// When it was last caught up with the leader; negative if the leader does not know.
     pub caught_up: Timestamp,
 }
 
@@ -95,10 +95,10 @@ pub struct Reassignment {
 }
 
 impl Admin {
-    /// All registered brokers. Those before 4.0 leave out the fenced ones.
+    /// Returns all registered brokers. Clusters before 4.0 omit fenced brokers.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn registered_brokers(&mut self) -> Result<Vec<Broker>, ClientError> {
         let include_fenced_brokers = self.connection.socket().await?.serves::<DescribeClusterRequest>(2);
         let answer =
@@ -113,14 +113,14 @@ impl Admin {
         Ok(brokers.collect())
     }
 
-    /// The metadata quorum: who leads it and who votes.
+    /// Returns the leader and the voters of the metadata quorum.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn quorum(&mut self) -> Result<Quorum, ClientError> {
         let log = self.metadata_log().await?;
         let voters = log.replicas.iter().filter(|replica| replica.is_voter);
-        // The leader takes itself for caught up at the time of its answer.
+        // The leader reports itself as caught up at the time of its response.
         let now = voters.clone().map(|voter| voter.caught_up.0).max().unwrap_or(0);
         let voters = voters.map(|voter| {
             let behind = Duration::from_millis(u64::try_from(now.saturating_sub(voter.caught_up.0)).unwrap_or(0));
@@ -132,7 +132,7 @@ impl Admin {
     /// Returns how far each node has copied the metadata log.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn metadata_log(&mut self) -> Result<MetadataLog, ClientError> {
         let partitions = vec![PartitionData { partition_index: 0 }].into();
         let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions };
@@ -159,18 +159,18 @@ impl Admin {
         })
     }
 
-    /// The partitions whose replicas are being replaced.
+    /// Returns the partitions that are being reassigned.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn reassignments(&mut self) -> Result<BTreeSet<PartitionName>, ClientError> {
         Ok(self.describe_reassignments().await?.into_keys().collect())
     }
 
-    /// Returns the partitions whose replicas are being replaced, with the replicas.
+    /// Returns the partitions that are being reassigned, with their replicas.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn describe_reassignments(&mut self) -> Result<BTreeMap<PartitionName, Reassignment>, ClientError> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: self.connection.server_patience(), topics: None };
         let answer = self.connection.ask(&request).await?;
@@ -188,10 +188,10 @@ impl Admin {
         Ok(moving)
     }
 
-    /// Has partitions move to these replicas, the preferred leader first. The answers have what was refused.
+    /// Reassigns partitions to these replicas, the preferred leader first. Returns the partitions that were rejected.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn reassign(
         &mut self,
         replicas: &BTreeMap<PartitionName, Vec<NodeId>>,
@@ -199,10 +199,11 @@ impl Admin {
         self.alter_reassignments(replicas.iter().map(|(name, replicas)| (name, Some(replicas))).collect()).await
     }
 
-    /// Stops moving these partitions, which keep their old replicas. Returns those that were refused.
+    /// Cancels the reassignment of these partitions, which keep their old replicas. Returns the partitions that were
+    /// rejected.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn cancel_reassignments(
         &mut self,
         partitions: &BTreeSet<PartitionName>,
@@ -242,10 +243,10 @@ impl Admin {
         Ok(refused)
     }
 
-    /// Takes a controller's vote on the metadata log away. One that has none is as it should be.
+    /// Removes a voter from the metadata quorum. Succeeds if it is not a voter.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn remove_voter(&mut self, id: NodeId, directory: Uuid) -> Result<(), ClientError> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: id.0, voter_directory_id: directory };
         let answer = self.connection.ask(&request).await?;
@@ -254,10 +255,10 @@ impl Admin {
         unless_absent(removed, ErrorCode::VoterNotFound)
     }
 
-    /// Has the cluster forget a broker that will not come back. One that it does not know is forgotten.
+    /// Unregisters a broker that will not return. Succeeds if it is not registered.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn unregister_broker(&mut self, id: NodeId) -> Result<(), ClientError> {
         let answer = self.connection.ask(&UnregisterBrokerRequest { broker_id: id.0 }).await?;
         let response: UnregisterBrokerResponse<'_> = answer.read()?;
@@ -265,10 +266,10 @@ impl Admin {
         unless_absent(forgotten, ErrorCode::BrokerIdNotRegistered)
     }
 
-    /// Has the cluster forget a controller that will not come back. One that it does not know is forgotten.
+    /// Unregisters a controller that will not return. Succeeds if it is not registered.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn unregister_controller(&mut self, id: NodeId) -> Result<(), ClientError> {
         let answer = self.connection.ask(&UnregisterControllerRequest { controller_id: id.0 }).await?;
         let response: UnregisterControllerResponse<'_> = answer.read()?;
@@ -277,7 +278,7 @@ impl Admin {
     }
 }
 
-/// What is absent need not be removed.
+/// Treats the error code `absent` as success.
 fn unless_absent(done: Result<(), ClientError>, absent: ErrorCode) -> Result<(), ClientError> {
     match done {
         Err(ClientError::Refused { code, .. }) if code == absent => Ok(()),

@@ -1,4 +1,4 @@
-//! The logs of partitions: where they begin and end, and the deletion of their oldest records.
+//! Lists the offsets of partitions and deletes their oldest records.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,10 @@ use crate::error::ClientError;
 use crate::metadata::Missing;
 
 impl Admin {
-    /// Returns an offset for each of these partitions. A partition without a record at or after a time is left out.
+    /// Returns an offset for each partition. A query by time omits partitions with no record at or after that time.
     ///
     /// # Errors
-    /// When a partition does not exist, or has no leader that answers.
+    /// If a partition does not exist or has no responsive leader.
     pub async fn offsets(
         &mut self,
         partitions: impl IntoIterator<Item = &PartitionName>,
@@ -32,10 +32,10 @@ impl Admin {
         Ok(found)
     }
 
-    /// Deletes the records before these offsets. Returns where each partition begins now.
+    /// Deletes the records before these offsets. Returns the new log start offsets.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `OffsetOutOfRange` among them. Other partitions may have been changed.
+    /// [`ClientError::Refused`] with a code such as `OffsetOutOfRange`. Other partitions may have been changed.
     pub async fn delete_records(&mut self, before: &Offsets) -> Result<Offsets, ClientError> {
         let mut starts = Offsets::new();
         for (leader, partitions) in self.by_leader(&before.keys().cloned().collect()).await? {

@@ -15,13 +15,13 @@ pub const CLIENT_ID: &str = "client-id";
 /// The entity type of addresses.
 pub const IP: &str = "ip";
 
-/// Whom a quota applies to: a name for each entity type, or none for the default of that type.
+/// The subject of a quota: a name for each entity type, or `None` for the default of that type.
 pub type QuotaEntity = BTreeMap<String, Option<String>>;
 
-/// New values by key, such as `producer_byte_rate`; none removes a quota.
+/// New values by key, such as `producer_byte_rate`; `None` removes a quota.
 pub type QuotaChanges = BTreeMap<String, Option<f64>>;
 
-/// Returns the entity of a user with all its client ids; without a name, the default of users.
+/// Returns the entity for a user across all client ids; without a name, the default user entity.
 pub fn user_entity(name: Option<&str>) -> QuotaEntity {
     QuotaEntity::from([(USER.to_owned(), name.map(str::to_owned))])
 }
@@ -30,7 +30,7 @@ impl Admin {
     /// Returns the quotas of all entities.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn quotas(&mut self) -> Result<BTreeMap<QuotaEntity, BTreeMap<String, f64>>, ClientError> {
         let answer = self.connection.ask(&DescribeClientQuotasRequest::default()).await?;
         let response: DescribeClientQuotasResponse<'_> = answer.read()?;
@@ -42,10 +42,10 @@ impl Admin {
         Ok(entries.collect())
     }
 
-    /// Changes the quotas of several entities with one request. Returns the entities whose change was refused.
+    /// Changes the quotas of several entities in one request. Returns the entities whose change was rejected.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn alter_quotas(
         &mut self,
         changes: &BTreeMap<QuotaEntity, QuotaChanges>,

@@ -15,7 +15,7 @@ use crate::error::ClientError;
 use crate::metadata::Missing;
 
 impl Admin {
-    /// Connects to one broker, for the operations that speak about "the broker that this connection leads to".
+    /// Connects to a specific broker, for operations that apply to the connected broker.
     ///
     /// # Errors
     /// [`ClientError::Refused`] with `BrokerNotAvailable` when no such broker is running.
@@ -30,7 +30,7 @@ impl Admin {
         Admin::connect(std::slice::from_ref(address), self.leaders.settings().clone()).await
     }
 
-    /// Asks every running broker. Waits for one that is still loading its coordinators.
+    /// Sends a request to every running broker. Retries while a broker is still loading its coordinators.
     pub(super) async fn ask_all_brokers<'a, Request: Message<'a>, T>(
         &mut self,
         request: &Request,
@@ -52,7 +52,7 @@ impl Admin {
         Ok(answers)
     }
 
-    /// Asks a broker that the last lookup named, once.
+    /// Sends a request, without retries, to a broker from the last metadata lookup.
     pub(super) async fn ask_broker<'a, Request: Message<'a>, T>(
         &mut self,
         broker: NodeId,

@@ -1,5 +1,5 @@
-//! Transactions as their coordinators see them, producers as partitions see them, and the abort of a transaction that only a
-//! partition still knows (KIP-664).
+//! Describes transactions and producers, and aborts hanging transactions, which a partition has open but no coordinator
+//! knows (KIP-664).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -33,7 +33,7 @@ pub struct TransactionFilter {
     pub older_than: Option<Duration>,
 }
 
-/// A transactional id in the list of all.
+/// An entry in the list of transactional ids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedTransaction {
     /// The broker that coordinates it.
@@ -53,7 +53,7 @@ pub struct Transaction {
     pub producer_id: ProducerId,
     /// The producer's epoch.
     pub producer_epoch: ProducerEpoch,
-    /// How long it may be open.
+    /// The transaction timeout.
     pub timeout: Duration,
     /// When it began.
     pub started: Option<Timestamp>,
@@ -82,7 +82,7 @@ impl Admin {
     /// Returns the transactional ids of all brokers.
     ///
     /// # Errors
-    /// When a broker does not answer, or does not know a state of the filter.
+    /// If a broker does not respond, or does not recognize a state in the filter.
     pub async fn transactions(
         &mut self,
         filter: &TransactionFilter,
@@ -116,10 +116,10 @@ impl Admin {
         Ok(listed.collect())
     }
 
-    /// Returns the transaction of a transactional id; none if its coordinator does not know the id.
+    /// Returns the transaction of a transactional id, or `None` if its coordinator does not know the id.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn transaction(&mut self, transactional_id: &str) -> Result<Option<Transaction>, ClientError> {
         let request = DescribeTransactionsRequest { transactional_ids: vec![transactional_id.into()].into() };
         let key = Key::Transaction(transactional_id.to_owned());
@@ -132,7 +132,7 @@ impl Admin {
     /// Fences the producer of a transactional id, which aborts its open transaction.
     ///
     /// # Errors
-    /// As for every operation: see [`ClientError`].
+    /// See [`ClientError`].
     pub async fn fence_producer(&mut self, transactional_id: &str) -> Result<(), ClientError> {
         let request = InitProducerIdRequest {
             transactional_id: Some(transactional_id.into()),
@@ -162,11 +162,11 @@ impl Admin {
         Ok(producers)
     }
 
-    /// Aborts a producer's open transaction in one partition, without its coordinator. Only for a transaction that the coordinator
-    /// will never end: any other could be committed in its other partitions.
+    /// Aborts a producer's open transaction in one partition, bypassing its coordinator. Use this only for a hanging
+    /// transaction: a live one could still be committed in its other partitions.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] with Kafka's code, `InvalidProducerEpoch` and `TransactionCoordinatorFenced` among them.
+    /// [`ClientError::Refused`] with a code such as `InvalidProducerEpoch` or `TransactionCoordinatorFenced`.
     pub async fn abort_transaction(
         &mut self,
         partition: &PartitionName,

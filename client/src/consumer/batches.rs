@@ -1,7 +1,6 @@
 //! Turns the fetched bytes of one partition into records, one batch at a time.
 //!
-//! Control batches are for brokers and give no records. Batches of aborted transactions give none either, if the fetch asked for
-//! committed records only.
+//! Control batches yield no records. Under `read_committed`, neither do the batches of aborted transactions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,22 +14,22 @@ use crate::record::{Header, Record};
 /// The bytes of one partition, and which of its transactions were aborted.
 #[derive(Debug, Default)]
 pub(super) struct Fetched {
-    /// Batches, of which the last may be cut off.
+    /// The batches. The last one may be truncated.
     pub(super) bytes: Vec<u8>,
-    /// Each aborted transaction: who wrote it, and its first offset. Empty when everything is to be read.
+    /// The producer and first offset of each aborted transaction. Empty under `read_uncommitted`.
     pub(super) aborted: Vec<(ProducerId, Offset)>,
 }
 
-/// Reads the batches of one fetch in their order.
+/// Reads the batches of one fetch in order.
 #[derive(Debug)]
 pub(super) struct BatchReader {
     topic: Arc<str>,
     partition: i32,
-    /// The most that one batch may decompress to.
+    /// The maximum decompressed size of a batch.
     batch_bytes_max: usize,
-    /// Aborted transactions that have not begun yet.
+    /// Aborted transactions that start after the batches read so far.
     to_come: Vec<(ProducerId, Offset)>,
-    /// Those who are within an aborted transaction.
+    /// The producers whose current transaction is aborted.
     aborting: BTreeSet<ProducerId>,
 }
 
@@ -44,7 +43,7 @@ impl BatchReader {
         BatchReader { topic, partition, batch_bytes_max, to_come: aborted, aborting: BTreeSet::new() }
     }
 
-    /// The records of a batch from offset `from` on.
+    /// Returns the records of a batch from offset `from` on.
     pub(super) fn read(
         &mut self,
         batch: &BatchView<'_>,
@@ -99,7 +98,7 @@ mod tests {
     use ottla_records::{BatchBuilder, BatchOptions, batches};
     use ottla_vocabulary::{ProducerEpoch, Timestamp};
 
-    /// One batch of two records, in a transaction.
+    /// Builds a transactional batch of two records.
     fn records(producer: i64, base_offset: i64) -> Vec<u8> {
         let mut builder = BatchBuilder::new(options(producer, base_offset));
         for offset in [base_offset, base_offset + 1] {

@@ -1,4 +1,4 @@
-//! One fetch: partitions and offsets go to the broker that leads them, bytes come back.
+//! Builds a Fetch request for one leader and parses its response.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,37 +15,35 @@ use crate::admin::members::PartitionName;
 use crate::connection::Connection;
 use crate::error::ClientError;
 
-/// How long a broker waits for new records: Kafka's `fetch.max.wait.ms`. A partition that moves to a leader waits as long before
-/// it is read.
+/// How long a broker waits for new records: Kafka's `fetch.max.wait.ms`. A partition that moves to another leader waits
+/// up to this long for the fetch in flight there.
 const WAIT: Duration = Duration::from_millis(500);
-/// The most that is read of one partition at once, so that one answer has records of several: Kafka's
-/// `max.partition.fetch.bytes`.
+/// The maximum bytes per partition, so that one response has room for several: Kafka's `max.partition.fetch.bytes`.
 const PARTITION_BYTES_MAX: i32 = 1024 * 1024;
 /// The last version that names topics; later ones have ids. Every broker serves it.
 const VERSION_WITH_NAMES: i16 = 12;
 
-/// Where to go on in a partition.
+/// Where to continue in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Position {
     pub(super) offset: Offset,
-    /// The epoch of the last batch before it, if that was read. By this the leader sees whether its log has another batch there
-    /// now (KIP-320).
+    /// The epoch of the preceding batch, if it was read. The leader uses it to detect log truncation (KIP-320).
     pub(super) last_epoch: LeaderEpoch,
 }
 
-/// The answer for a partition.
+/// The result for one partition.
 #[derive(Debug)]
 pub(super) enum Found {
     /// Its batches.
     Batches(Fetched),
-    /// What was read last is not in the log any more: the log was cut back, and is the same only up to here.
+    /// The log was truncated, and matches the records read so far only up to this position at most.
     CutBack(Position),
 }
 
-/// The answer for each partition.
+/// The result for each partition.
 pub(super) type Answers = BTreeMap<PartitionName, Result<Found, ClientError>>;
 
-/// Asks for records from these positions on, each with the epoch of the leader that is asked. `turn` is one higher for each request to the same broker.
+/// Fetches from these positions, each paired with its current leader epoch. `turn` counts the requests to this broker.
 pub(super) async fn ask(
     connection: &mut Connection,
     positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>,
@@ -90,8 +88,8 @@ fn answers<'a>(
     Ok(answers)
 }
 
-/// Each partition comes first in its turn. A broker fills its answer from the front, so the last ones would get nothing while
-/// the others have much.
+/// Lists the partitions, rotated by `turn`. A broker fills its response in request order, so without rotation busy
+/// partitions would starve the last ones.
 fn topics(positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>, turn: usize) -> Vec<FetchTopic<'_>> {
     let mut topics: Vec<_> = by_topic(positions).into_iter().collect();
     let count = topics.len().max(1);

@@ -1,4 +1,4 @@
-//! Where partitions begin and end, and which offset has a time: asked of their leaders.
+//! Looks up the start offset, the end offset or the offset for a time at partition leaders (ListOffsets).
 
 use std::collections::BTreeMap;
 
@@ -16,10 +16,10 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
 
-/// The answer for each partition.
+/// The result for each partition.
 pub(super) type Answers = BTreeMap<PartitionName, Result<Offset, ClientError>>;
 
-/// Asks one broker about partitions that it leads.
+/// Queries one broker about partitions that it leads.
 pub(super) async fn ask(
     connection: &mut Connection,
     partitions: &BTreeMap<PartitionName, OffsetQuery>,
@@ -28,7 +28,7 @@ pub(super) async fn ask(
     let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| {
         let partitions = partitions.into_iter().map(|(partition_index, query)| {
             let timestamp = match query {
-                // Kafka's numbers for the two ends, in the place of a time.
+                // Kafka's special timestamps for the earliest and latest offsets.
                 OffsetQuery::Edge(Edge::Beginning) => -2,
                 OffsetQuery::Edge(Edge::End) => -1,
                 OffsetQuery::Time(time) => time.0.max(0),
@@ -55,7 +55,7 @@ pub(super) async fn ask(
     Ok(offsets)
 }
 
-/// Finds these offsets, whoever leads the partitions. What fails is tried again for `trouble_max`.
+/// Looks up these offsets at the current leaders. Retries failures for `trouble_max`.
 pub(crate) async fn find(
     leaders: &mut Leaders,
     mut wanted: BTreeMap<PartitionName, OffsetQuery>,
@@ -90,7 +90,7 @@ pub(crate) async fn find(
     }
 }
 
-/// An answer for each of these partitions.
+/// Queries each leader once.
 async fn find_once(
     leaders: &mut Leaders,
     wanted: &BTreeMap<PartitionName, OffsetQuery>,
@@ -117,7 +117,7 @@ async fn find_once(
                 let answer = answers.remove(&name).unwrap_or_else(|| Err(unanswered("ListOffsets")));
                 (name, answer)
             })),
-            // The others of this broker are asked for again together with this one.
+            // One error is enough: this broker's other partitions stay wanted and are retried too.
             Err(error) => offsets.extend(partitions.into_keys().next().map(|name| (name, Err(error)))),
         }
     }

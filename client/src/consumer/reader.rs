@@ -1,8 +1,8 @@
-//! The task that reads for a consumer. It has one request under way with each leader and passes records to the caller batch by
+//! A consumer's background task. It keeps one request in flight per leader and passes records to the caller batch by
 //! batch.
 //!
-//! When a leader fails, is silent, or gives nothing for a while, the task looks up the leaders, and meanwhile reads from the others.
-//! The caller gets an error only if it is permanent or lasts too long.
+//! If a leader fails, stops responding or returns no records for a while, the task refreshes the leaders while it keeps
+//! reading from the others. The caller gets an error only if it is permanent or lasts too long.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::error::ClientError;
 use crate::leaders::{Leaders, State};
 use crate::record::Record;
 
-/// Records of one partition, and where it goes on.
+/// Records of one partition, and its next offset.
 #[derive(Debug)]
 pub(super) struct Progress {
     pub(super) partition: PartitionName,
@@ -37,7 +37,7 @@ pub(super) struct Reader {
     leaders: Leaders,
     settings: ConsumerSettings,
     partitions: BTreeMap<PartitionName, Partition>,
-    /// How many requests each leader was sent.
+    /// The number of requests sent to each leader.
     turns: BTreeMap<NodeId, usize>,
     rounds: JoinSet<Round>,
     decompressor: Decompressor,
@@ -50,16 +50,16 @@ struct Partition {
     /// The epoch of the last batch that was read before this position.
     last_epoch: LeaderEpoch,
     state: State,
-    /// When the last records came.
+    /// When records last arrived.
     quiet_since: Instant,
-    /// Since when it cannot be read.
+    /// When the current run of failures began.
     failing: Option<Instant>,
 }
 
 /// The partitions of a fetch, each with the epoch of its leader.
 type Positions = BTreeMap<PartitionName, (Position, LeaderEpoch)>;
 
-/// A request that has ended, with the connection that was lent to it.
+/// A completed request, with the connection that was lent to it.
 struct Round {
     leader: NodeId,
     connection: Connection,
@@ -115,7 +115,7 @@ impl Reader {
         }
     }
 
-    /// Sends a request to each leader that has none under way.
+    /// Sends a request to each leader that has none in flight.
     async fn ask_leaders(&mut self) {
         let mut requests: BTreeMap<NodeId, (BTreeMap<PartitionName, OffsetQuery>, Positions)> = BTreeMap::new();
         let mut leaderless = Vec::new();
@@ -136,7 +136,7 @@ impl Reader {
             }
         }
         for (leader, (edges, positions)) in requests {
-            // Unknown offsets come first: behind a fetch, they would wait for new records.
+            // Resolve unknown offsets first. After a fetch, they would have to wait for new records.
             let asked: Vec<PartitionName> =
                 if edges.is_empty() { positions.keys().cloned().collect() } else { edges.keys().cloned().collect() };
             for name in asked {
@@ -152,10 +152,10 @@ impl Reader {
         }
     }
 
-    /// Processes the answer of a leader.
+    /// Processes a leader's response.
     async fn process(&mut self, round: Round) {
         self.leaders.take_back(round.leader, round.connection);
-        // Those that another leader has taken over meanwhile are left out.
+        // Skip partitions that have since moved to another leader.
         let is_asked = |partition: &Partition| partition.state == State::Asked(round.leader);
         let asked = self.partitions.iter().filter(|(_, partition)| is_asked(partition));
         let asked: Vec<PartitionName> = asked.map(|(name, _)| name.clone()).collect();
@@ -207,7 +207,7 @@ impl Reader {
                     self.partition(&name).quiet_since = Instant::now();
                     self.progress(&name, Position { offset: next, last_epoch }, records).await;
                 }
-                // A broker cuts its answer at a number of bytes, though never the first batch.
+                // A broker truncates its response at the byte limit, but never within the first batch.
                 Err(BatchError::Partial { .. }) if !is_first => return,
                 Err(error) => return self.fail(vec![name], error.into()).await,
             }
@@ -226,7 +226,7 @@ impl Reader {
         let _ = self.progress.send(Ok(Progress { partition: name.clone(), next: position.offset, records })).await;
     }
 
-    /// Goes on at an end of the partition when its offset is not in the log any more.
+    /// Resets the position if it is out of range and a reset policy is set. Otherwise fails the partition.
     async fn reset_or_fail(&mut self, name: PartitionName, error: ClientError) {
         match (&error, self.settings.reset) {
             (ClientError::Refused { code: ErrorCode::OffsetOutOfRange, .. }, Some(edge)) => {
@@ -239,7 +239,7 @@ impl Reader {
         }
     }
 
-    /// Has partitions tried again. Reports the error if it is permanent or has lasted for `trouble_max`.
+    /// Marks partitions for a retry. Reports the error if it is permanent or has lasted for `trouble_max`.
     async fn fail(&mut self, names: Vec<PartitionName>, error: ClientError) {
         let mut told = None;
         for name in names {

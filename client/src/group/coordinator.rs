@@ -1,7 +1,8 @@
 //! A member's requests to its group's coordinator, the broker that keeps the group's members and committed offsets.
 //!
-//! The coordinator is looked up before the first request, and again when [`Coordinator::learn`] is given an error that says it has
-//! moved. Other brokers are asked too while an answer may take minutes, because a coordinator that has vanished says nothing.
+//! The coordinator is looked up before the first request, and again when [`Coordinator::learn`] sees an error that
+//! indicates a move. During requests that may block for minutes, other brokers are polled too, because a vanished
+//! coordinator sends no error.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
@@ -36,21 +37,21 @@ const LEAVE_GROUP_VERSION: i16 = 2;
 /// The member epochs with which a member of the consumer protocol joins and leaves.
 const JOIN_EPOCH: i32 = 0;
 const LEAVE_EPOCH: i32 = -1;
-/// The shortest time between heartbeats, whatever a broker asks for.
+/// The minimum heartbeat interval, regardless of the broker's setting.
 const HEARTBEAT_MIN: Duration = Duration::from_millis(10);
 
-/// The connection to the coordinator, and who this member is.
+/// The connection to the coordinator, and this member's identity.
 #[derive(Debug)]
 pub(super) struct Coordinator {
     pub(super) leaders: Leaders,
     settings: GroupSettings,
     connection: Option<Connection>,
     group: String,
-    /// Empty until the coordinator has given one.
+    /// Empty until the member has an id.
     member_id: String,
     /// The generation of a classic group, or the member epoch.
     generation: i32,
-    /// Shows the three fields above to the caller's side.
+    /// Publishes the three fields above to the `GroupConsumer`.
     pub(super) membership: watch::Sender<Membership>,
 }
 
@@ -73,7 +74,7 @@ impl Coordinator {
         }
     }
 
-    /// Joins the group, which takes until all members have joined. One of them, the leader, gets everyone's topics and must
+    /// Joins the group, which completes when all members have joined. The group leader gets all subscriptions and must
     /// assign the partitions.
     pub(super) async fn join(&mut self, topics: &BTreeSet<String>) -> Result<Option<Subscriptions>, ClientError> {
         let metadata = range::write_subscription(topics).map_err(|error| garbled("JoinGroup", error))?;
@@ -92,7 +93,7 @@ impl Coordinator {
         let is_leader = response.leader == response.member_id;
         let (member_id, generation) = (response.member_id.to_string(), response.generation_id);
         let members = response.members.iter().map(|member| {
-            // A member whose bytes cannot be read gets no partitions, and the others can work.
+            // A member with a malformed subscription gets no partitions, so that the others can proceed.
             let topics = range::read_subscription(&member.metadata).unwrap_or_default();
             (member.member_id.to_string(), topics)
         });
@@ -105,7 +106,7 @@ impl Coordinator {
         joined.map(|()| is_leader.then_some(members))
     }
 
-    /// Waits for the partitions that the leader assigned to this member. The leader gives everyone's.
+    /// Waits for this member's assignment. The group leader passes the assignments of all members.
     pub(super) async fn sync(
         &mut self,
         assigned: BTreeMap<String, BTreeSet<PartitionName>>,
@@ -146,7 +147,7 @@ impl Coordinator {
     /// Sends a heartbeat of the consumer protocol, which joins the group if necessary. Returns the member's assignment, if the
     /// coordinator has sent it, and the time until the next heartbeat.
     ///
-    /// Every heartbeat has all fields, so a lost answer needs no special care.
+    /// Every heartbeat carries all fields, so a lost response needs no special handling.
     pub(super) async fn consumer_beat(
         &mut self,
         topics: &BTreeSet<String>,
@@ -197,7 +198,7 @@ impl Coordinator {
         self.membership.send_replace(Membership { group: self.group.clone(), member_id, generation });
     }
 
-    /// Gives up membership, and with it the partitions. The group may have removed the member already.
+    /// Leaves the group. Succeeds if the group has already removed the member.
     pub(super) async fn leave(&mut self) -> Result<(), ClientError> {
         if self.member_id.is_empty() {
             return Ok(());
@@ -219,17 +220,17 @@ impl Coordinator {
         if is_refused(&left, ErrorCode::UnknownMemberId) { Ok(()) } else { left }
     }
 
-    /// Commits the offsets up to which the group has read. A topic that was deleted needs none.
+    /// Commits offsets. Deleted topics are ignored.
     pub(super) async fn commit(&mut self, offsets: &Offsets) -> Result<(), ClientError> {
         if offsets.is_empty() {
             return Ok(());
         }
-        // The last identity that the coordinator gave: without one, the commit would pass for an administrator's.
+        // Use the last identity that the coordinator issued. Without one, this would count as an admin commit.
         let request = offsets::commit(&self.membership.borrow(), offsets);
         offsets::read_committed(&self.connection().await?.ask_at_most(offsets::COMMIT_VERSION, &request).await?)
     }
 
-    /// Returns the committed offsets of these partitions. A partition without one is left out.
+    /// Returns the committed offsets of these partitions, omitting partitions that have none.
     pub(super) async fn committed(&mut self, partitions: &BTreeSet<PartitionName>) -> Result<Offsets, ClientError> {
         if partitions.is_empty() {
             return Ok(Offsets::new());
@@ -238,7 +239,7 @@ impl Coordinator {
         offsets::read_fetched(&self.connection().await?.ask_at_most(offsets::FETCH_VERSION, &request).await?)
     }
 
-    /// Forgets the coordinator or the member id if this error says that they are out of date.
+    /// Discards the coordinator or the member id if this error shows that it is stale.
     pub(super) fn learn(&mut self, error: &ClientError) {
         if coordinators::has_moved(error) {
             self.connection = None;
@@ -257,8 +258,8 @@ impl Coordinator {
         Ok(self.connection.as_mut().expect("the coordinator is known"))
     }
 
-    /// Asks what the coordinator answers when all members have joined, which they may take the whole rebalance timeout for. Fails
-    /// with `NotCoordinator` once another broker has taken over.
+    /// Sends a request that blocks until all members have joined, for up to the rebalance timeout. Fails with
+    /// `NotCoordinator` once another broker has taken over.
     async fn ask_while_others_join<'a, Request: Message<'a>>(
         &mut self,
         request: &Request,
@@ -276,19 +277,19 @@ impl Coordinator {
     }
 }
 
-/// Asks some broker for the address of a group's coordinator.
+/// Asks any broker for the address of a group's coordinator.
 async fn find(leaders: &Leaders, group: &str) -> Result<String, ClientError> {
     coordinators::find(leaders, &Key::Group(group.to_owned())).await
 }
 
 /// Returns a random member id.
 fn new_member_id() -> String {
-    // Each hasher of the standard library has other keys, which come from the system's randomness.
+    // Each `RandomState` has different keys, seeded by the operating system.
     let half = || u128::from(RandomState::new().hash_one(()));
     Uuid((half() << 64 | half()).to_be_bytes()).to_string()
 }
 
-/// Returns when the coordinator has another address than this one.
+/// Waits until the coordinator's address differs from `known`.
 async fn has_moved(leaders: &Leaders, group: &str, known: &[String], interval: Duration) {
     loop {
         tokio::time::sleep(interval).await;
@@ -300,12 +301,12 @@ async fn has_moved(leaders: &Leaders, group: &str, known: &[String], interval: D
     }
 }
 
-/// Whether a request was refused with this code.
+/// Returns whether a request failed with this error code.
 pub(super) fn is_refused<T>(result: &Result<T, ClientError>, expected: ErrorCode) -> bool {
     matches!(result, Err(ClientError::Refused { code, .. }) if *code == expected)
 }
 
-/// The error for bytes of another member that cannot be read, or ours that cannot be written.
+/// Returns the error for a subscription or an assignment that cannot be encoded or decoded.
 fn garbled(request: &'static str, error: WireError) -> ClientError {
     ClientError::Garbled { address: "a member of the group".to_owned(), request, error: ReadError::Wire(error) }
 }

@@ -1,8 +1,8 @@
-//! The task of a member. It joins the group, sends heartbeats while the caller handles records, and in a classic group joins again
-//! for each rebalance. The consumer protocol is in `reconcile`.
+//! A member's background task. It joins the group, sends heartbeats while the caller handles records, and in a classic
+//! group rejoins for each rebalance. The consumer protocol is in `reconcile`.
 //!
-//! Before a rebalance the caller's side stops reading and reports its positions, which are committed. The task speaks to it by
-//! [`Role`], and it answers by [`Command`].
+//! The task signals the `GroupConsumer` through [`Role`] and receives [`Command`]s from it. Before a rebalance, the
+//! `GroupConsumer` stops reading and reports its positions, which are committed.
 
 mod reconcile;
 
@@ -21,33 +21,33 @@ use crate::consumer::{Offsets, Start};
 use crate::error::ClientError;
 use crate::metadata::Missing;
 
-/// After how many heartbeats the group's leader looks whether its topics have other partitions than those it assigned. That is half
-/// a minute by default, where Kafka's clients take five: long for somebody who waits for a new topic.
+/// The number of heartbeats after which the group leader checks for changed partition counts. That is 30 seconds by
+/// default. The Java client's five minutes are too long for someone waiting for a new topic.
 const BEATS_BETWEEN_LOOKS: u32 = 10;
 
-/// The state of a member, as the caller's side must follow it.
+/// The state of a member, which the `GroupConsumer` follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Role {
-    /// It has none yet.
+    /// It has no partitions yet.
     Joining,
-    /// It reads these.
+    /// It reads these partitions.
     Reading(BTreeMap<PartitionName, Start>),
-    /// It must let go of those it had, by [`Command::Release`].
+    /// It must give up its partitions with [`Command::Release`].
     Releasing,
 }
 
-/// A request of the caller's side.
+/// A request from the `GroupConsumer` to the task.
 #[derive(Debug)]
 pub(super) enum Command {
-    /// Commit these offsets and say how it went.
+    /// Commit these offsets and report the result.
     Commit(Offsets, oneshot::Sender<Result<(), ClientError>>),
-    /// Commit these offsets at the next opportunity. If that fails, later ones make up for it.
+    /// Commit these offsets without retries. A later commit makes up for a failure.
     Note(Offsets),
-    /// The partitions are not read any more; these are their last offsets.
+    /// The partitions are no longer read; these are their final offsets.
     Release(Offsets),
     /// Read the partitions again from their committed offsets.
     Rewind,
-    /// Leave the group, say how it went, and end.
+    /// Leave the group, report the result, and stop.
     Leave(oneshot::Sender<Result<(), ClientError>>),
 }
 
@@ -67,7 +67,7 @@ pub(super) struct Member {
     topics: BTreeSet<String>,
     role: watch::Sender<Role>,
     failures: mpsc::Sender<ClientError>,
-    /// The partitions of each topic as this member assigned them, if it leads the group.
+    /// The partition count of each topic at the last assignment, if this member leads the group.
     assigned: Option<BTreeMap<String, usize>>,
 }
 
@@ -89,7 +89,7 @@ impl Member {
         }
         let mut next = Next::Join;
         while next != Next::End {
-            // Joining may take as long as the slowest member; a command interrupts it, and it begins anew.
+            // Joining may take as long as the slowest member. A command interrupts it, after which it restarts.
             next = tokio::select! {
                 () = self.join_persistently() => self.stay(&mut commands).await,
                 Some(command) = commands.recv() => match self.carry_out(command).await {
@@ -100,7 +100,7 @@ impl Member {
         }
     }
 
-    /// Joins the group and repeats failed attempts. Reports an error if it is permanent or has lasted for `trouble_max`.
+    /// Joins the group, retrying on failure. Reports an error if it is permanent or has lasted for `trouble_max`.
     async fn join_persistently(&mut self) {
         let mut since = Instant::now();
         let mut backoff = Backoff::new();
@@ -109,7 +109,7 @@ impl Member {
             if !may_join_again(&error)
                 && (!error.is_retriable() || self.settings.consumer.trouble_max <= since.elapsed())
             {
-                // This fails only when the caller's side is gone, and then the task is about to be aborted.
+                // This fails only if the `GroupConsumer` is gone, and then the task is about to be aborted.
                 let _ = self.failures.send(error).await;
                 since = Instant::now();
             } else {
@@ -141,13 +141,13 @@ impl Member {
         Ok(())
     }
 
-    /// Has the caller's side read these partitions.
+    /// Tells the `GroupConsumer` to read these partitions.
     fn begin_reading(&mut self, partitions: BTreeSet<PartitionName>, committed: &Offsets) {
         let starts = partitions.into_iter().map(|name| {
             let start = match (committed.get(&name), self.settings.consumer.reset) {
                 (Some(offset), _) => Start::At(*offset),
                 (None, Some(edge)) => Start::Edge(edge),
-                // Out of every log's range, which the reader tells the caller.
+                // Always out of range, so the reader reports an error to the caller.
                 (None, None) => Start::At(Offset(-1)),
             };
             (name, start)
@@ -155,7 +155,7 @@ impl Member {
         self.role.send_replace(Role::Reading(starts.collect()));
     }
 
-    /// Has the caller's side release its partitions, if it reads any.
+    /// Tells the `GroupConsumer` to release its partitions, if it reads any.
     fn ask_for_release(&mut self) {
         self.role.send_if_modified(|role| {
             let is_reading = matches!(role, Role::Reading(_));
@@ -166,7 +166,7 @@ impl Member {
         });
     }
 
-    /// Returns the committed offsets. Tries again for a while: to join again instead would interrupt all other members.
+    /// Returns the committed offsets. Retries for a while, because rejoining would interrupt all other members.
     async fn committed(&mut self, partitions: &BTreeSet<PartitionName>) -> Result<Offsets, ClientError> {
         let deadline = Instant::now() + self.settings.consumer.connection.patience;
         let mut backoff = Backoff::new();
@@ -214,7 +214,7 @@ impl Member {
         may_join_again(&error) || !error.is_retriable()
     }
 
-    /// Whether this member leads the group, and the topics have other partitions than it assigned.
+    /// Returns whether this member leads the group and a partition count has changed since the assignment.
     async fn has_other_partitions(&mut self) -> bool {
         let Some(assigned) = &self.assigned else { return false };
         let topics = assigned.keys().cloned().collect();
@@ -230,7 +230,7 @@ impl Member {
     }
 
     async fn carry_out(&mut self, command: Command) -> Next {
-        // An answer that nobody waits for any more is dropped.
+        // A reply is dropped if its receiver is gone.
         match command {
             Command::Commit(offsets, answer) => {
                 let _ = answer.send(self.commit(&offsets).await);
@@ -260,7 +260,7 @@ impl Member {
         }
     }
 
-    /// Commits offsets. Tries again for a while if the coordinator is moving.
+    /// Commits offsets. Retries for a while if the coordinator is moving.
     async fn commit(&mut self, offsets: &Offsets) -> Result<(), ClientError> {
         let deadline = Instant::now() + self.settings.consumer.connection.patience;
         let mut backoff = Backoff::new();
@@ -274,7 +274,7 @@ impl Member {
     }
 }
 
-/// Whether the error only says that the member must join again.
+/// Returns whether the error only means that the member must rejoin.
 fn may_join_again(error: &ClientError) -> bool {
     use ErrorCode::{IllegalGeneration, RebalanceInProgress, UnknownMemberId};
     matches!(error, ClientError::Refused { code: IllegalGeneration | RebalanceInProgress | UnknownMemberId, .. })

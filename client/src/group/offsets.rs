@@ -38,7 +38,7 @@ pub(crate) fn commit<'a>(membership: &Membership, offsets: &'a Offsets) -> Offse
     }
 }
 
-/// Reads the answer to a commit. A topic that was deleted needs no offsets.
+/// Parses an OffsetCommit response. Deleted topics are ignored.
 pub(crate) fn read_committed(answer: &Answer<'_>) -> Result<(), ClientError> {
     let response: OffsetCommitResponse<'_> = answer.read()?;
     for topic in &response.topics {
@@ -49,8 +49,8 @@ pub(crate) fn read_committed(answer: &Answer<'_>) -> Result<(), ClientError> {
     Ok(())
 }
 
-/// Returns the request for the offsets at which a member starts. It is refused while an open transaction may still change them
-/// (KIP-447).
+/// Returns the request for a member's start offsets. The broker rejects it while an open transaction may still change
+/// them (KIP-447).
 pub(crate) fn fetch_stable<'a>(group: &str, partitions: &'a BTreeSet<PartitionName>) -> OffsetFetchRequest<'a> {
     let topics = numbers_by_topic(partitions).into_iter();
     let topics = topics
@@ -63,7 +63,7 @@ pub(crate) fn fetch_all<'a>(group: &str) -> OffsetFetchRequest<'a> {
     OffsetFetchRequest { group_id: group.to_owned().into(), topics: None, ..OffsetFetchRequest::default() }
 }
 
-/// Reads the answer to a fetch. A partition without a committed offset is left out.
+/// Parses an OffsetFetch response, omitting partitions without a committed offset.
 pub(crate) fn read_fetched(answer: &Answer<'_>) -> Result<Offsets, ClientError> {
     let response: OffsetFetchResponse<'_> = answer.read()?;
     check("OffsetFetch", response.error_code, None)?;

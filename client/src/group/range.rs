@@ -1,8 +1,7 @@
-//! The assignor `range` of Kafka's clients, and the formats in which members send their topics and the group's leader sends the
-//! partitions.
+//! Kafka's `range` assignor, and the encodings of subscriptions and assignments.
 //!
-//! All client libraries share these formats. They are written in version 0, which every library reads. Later versions only add
-//! fields for assignors that move partitions in steps.
+//! All client libraries share these encodings. They are written in version 0, which every library reads. Later versions
+//! only add fields for cooperative assignors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +16,8 @@ pub(crate) const PROTOCOL_TYPE: &str = "consumer";
 /// The version that is written.
 const VERSION: i16 = 0;
 
-/// Gives each member, by its id, its partitions. For each topic on its own, the members in the order of their ids get equal ranges, the
-/// first ones a partition more if it does not come out even.
+/// Assigns partitions to members. Each topic is split into equal ranges in the order of member ids, and the first
+/// members get one extra partition each if there is a remainder.
 pub(super) fn assign(
     members: &BTreeMap<String, BTreeSet<String>>,
     partition_count: impl Fn(&str) -> usize,
@@ -40,26 +39,26 @@ pub(super) fn assign(
     assigned
 }
 
-/// Writes the topics that a member reads.
+/// Encodes a member's subscribed topics.
 pub(super) fn write_subscription(topics: &BTreeSet<String>) -> Result<Vec<u8>, WireError> {
     let topics = topics.iter().map(Into::into).collect();
     write(&ConsumerProtocolSubscription { topics, ..ConsumerProtocolSubscription::default() })
 }
 
-/// Reads the topics that a member reads.
+/// Decodes a member's subscribed topics.
 pub(super) fn read_subscription(bytes: &[u8]) -> Result<BTreeSet<String>, WireError> {
     let subscription: ConsumerProtocolSubscription<'_> = read(bytes)?;
     Ok(subscription.topics.iter().map(|topic| topic.into_owned()).collect())
 }
 
-/// Writes the partitions of a member.
+/// Encodes a member's assignment.
 pub(super) fn write_assignment(partitions: &BTreeSet<PartitionName>) -> Result<Vec<u8>, WireError> {
     let topics = numbers_by_topic(partitions).into_iter();
     let topics = topics.map(|(topic, numbers)| TopicPartition { topic: topic.into(), partitions: numbers.into() });
     write(&ConsumerProtocolAssignment { assigned_partitions: topics.collect(), user_data: None })
 }
 
-/// Reads the partitions of a member. No bytes at all are no partitions.
+/// Decodes a member's assignment. Empty input is an empty assignment.
 pub(crate) fn read_assignment(bytes: &[u8]) -> Result<BTreeSet<PartitionName>, WireError> {
     if bytes.is_empty() {
         return Ok(BTreeSet::new());
@@ -79,7 +78,7 @@ fn write<'a, Data: Message<'a>>(data: &Data) -> Result<Vec<u8>, WireError> {
     Ok(writer.into_bytes())
 }
 
-/// Reads what may be of a version that is newer than any we know: fields are only ever added at the end.
+/// Decodes any version, including unknown newer ones, since fields are only ever appended.
 fn read<'a, Data: Message<'a>>(bytes: &'a [u8]) -> Result<Data, WireError> {
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?.min(Data::VERSION_MAX);
@@ -94,7 +93,7 @@ mod tests {
         names.split(' ').map(str::to_owned).collect()
     }
 
-    /// The partitions of each member, as `member: topic-partition …`.
+    /// Returns the partitions of each member, as `member: topic-partition …`.
     fn assigned(members: &[(&str, &str)]) -> Vec<String> {
         let members = members.iter().map(|(member, names)| ((*member).to_owned(), topics(names))).collect();
         let counts = BTreeMap::from([("five", 5), ("two", 2)]);

@@ -1,9 +1,9 @@
-//! One send under way: batches go out, at most one for each partition and one request for each leader at a time, until all
-//! records are acknowledged or one batch has failed for good.
+//! Delivers the records of one send. At most one batch per partition and one request per leader are in flight, until
+//! all records are acknowledged or a batch fails permanently.
 //!
-//! A batch that may have arrived is sent again as it is, byte for byte, because only then does the broker recognise it. One at a
-//! time keeps the order of records, whatever has to be repeated. A partition whose leader is silent goes on with the next leader as
-//! soon as there is one.
+//! A batch that may have arrived is resent unchanged, so that the broker can detect the duplicate. Sending one batch at
+//! a time preserves order across retries. If a leader stops responding, its partitions move on as soon as they have a
+//! new leader.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,12 +25,12 @@ use crate::leaders::{Leaders, State};
 use crate::record::NewRecord;
 use crate::transaction::TransactionProtocol;
 
-/// The size at which a request takes no further partition. It bounds the memory for each leader, and is far below the
-/// 100 MiB that brokers take by default.
+/// The size at which no more partitions are added to a request. It bounds the memory per leader, and is far below the
+/// brokers' default limit of 100 MiB.
 const REQUEST_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The last version that names topics; later ones have ids. Every broker serves it.
 const VERSION_WITH_NAMES: i16 = 12;
-/// The last version with which a broker does not add the partition to the transaction itself (KIP-890).
+/// The last version in which the broker does not implicitly add the partition to the transaction (KIP-890).
 const VERSION_OF_TRANSACTIONS_V1: i16 = 11;
 
 /// The state of one send.
@@ -47,16 +47,16 @@ pub(crate) struct Delivery<'a> {
 
 /// The records of one partition that are not acknowledged yet.
 struct Queue {
-    /// The records, by their places in what the caller gave.
+    /// The records, as indexes into the caller's slice.
     records: Vec<usize>,
     /// How many of them are acknowledged.
     done: usize,
-    /// The batch that comes next, once it was made.
+    /// The next batch, once it has been built.
     batch: Option<Arc<Batch>>,
-    /// The size up to which records are put into one batch.
+    /// The current maximum size of a batch.
     batch_bytes_max: usize,
     state: State,
-    /// The first attempt to deliver the records that come next.
+    /// When delivery of the next batch was first attempted.
     since: Option<Instant>,
 }
 
@@ -70,7 +70,7 @@ struct Batch {
 /// The batch of each partition in a request.
 type Batches = BTreeMap<i32, Arc<Batch>>;
 
-/// A request that has ended, with the connection that was lent to it.
+/// A completed request, with the connection that was lent to it.
 struct Sent {
     leader: NodeId,
     connection: Connection,
@@ -82,7 +82,7 @@ struct Sent {
 type Answers = BTreeMap<i32, Result<Option<Offset>, ClientError>>;
 
 impl<'a> Delivery<'a> {
-    /// `chosen` has the records of each partition.
+    /// Prepares a send. `chosen` lists the records of each partition.
     pub(crate) fn new(
         leaders: &'a mut Leaders,
         settings: &'a ProducerSettings,
@@ -119,7 +119,7 @@ impl<'a> Delivery<'a> {
         Ok(self.written)
     }
 
-    /// Sends a request to each leader that has none under way.
+    /// Sends a request to each leader that has none in flight.
     fn send(&mut self) -> Result<(), ClientError> {
         let mut requests: BTreeMap<NodeId, Batches> = BTreeMap::new();
         let ready =
@@ -147,7 +147,7 @@ impl<'a> Delivery<'a> {
         Ok(())
     }
 
-    /// The batch to send: one that must be repeated, or one of the records that come next.
+    /// Returns the batch to retry, or else builds one from the next records.
     fn next_batch(&mut self, partition: i32) -> Result<Arc<Batch>, ClientError> {
         let queue = self.waiting.get_mut(&partition).expect("the partition waits");
         queue.since.get_or_insert_with(Instant::now);
@@ -179,10 +179,10 @@ impl<'a> Delivery<'a> {
         Ok(Arc::clone(queue.batch.insert(batch)))
     }
 
-    /// Processes the answer to a request.
+    /// Processes a response.
     fn process(&mut self, sent: Sent) -> Result<(), ClientError> {
         self.leaders.take_back(sent.leader, sent.connection);
-        // Another leader may have been asked for a partition meanwhile, and may even have answered.
+        // A partition may since have been sent to another leader, and may even be acknowledged.
         let is_asked = |queue: &Queue| queue.state == State::Asked(sent.leader);
         let mut batches = sent.batches;
         batches.retain(|partition, _| self.waiting.get(partition).is_some_and(is_asked));
@@ -219,7 +219,7 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Makes smaller batches from now on. The topic takes less than we put into this one, and has used none of its sequence
+    /// Halves the batch size after the topic rejected a batch as too large. The rejected batch used no sequence
     /// numbers.
     fn divide(&mut self, partition: i32, batch: &Batch) {
         let queue = self.queue(partition);
@@ -228,7 +228,7 @@ impl<'a> Delivery<'a> {
         queue.state = State::Ready;
     }
 
-    /// Has partitions tried again after a lookup of their leaders, unless the error is permanent or lasts too long.
+    /// Marks partitions for a retry after a leader lookup. Fails if the error is permanent or has lasted too long.
     fn fail(&mut self, partitions: Vec<i32>, error: ClientError) -> Result<(), ClientError> {
         for partition in partitions {
             let delivery_max = self.settings.delivery_max;
@@ -305,7 +305,7 @@ fn answers(response: &ProduceResponse<'_>) -> Answers {
         response.responses.iter().flat_map(|topic| topic.partition_responses.into_iter().collect::<Vec<_>>())
     {
         let outcome = match ErrorCode::from(partition.error_code) {
-            // The batch is older than the ones whose places the broker remembers.
+            // A duplicate that is too old for the broker to remember its offset.
             ErrorCode::DuplicateSequenceNumber => Ok(None),
             _ => check("Produce", partition.error_code, partition.error_message.as_deref())
                 .map(|()| Some(Offset(partition.base_offset))),
@@ -315,7 +315,7 @@ fn answers(response: &ProduceResponse<'_>) -> Answers {
     answers
 }
 
-/// The time of records that came without one.
+/// Returns the timestamp for records that have none.
 fn now() -> Timestamp {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))

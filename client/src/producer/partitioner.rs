@@ -1,15 +1,15 @@
-//! Which partition a record goes to, when its sender does not say.
+//! Chooses the partition of a record that does not name one.
 //!
-//! Keys go where Java's default partitioner puts them, so that producers of several kinds can write to one topic and each key
-//! stays in one partition. Records without a key fill a whole batch for one partition and go on with the next one: spread
-//! singly, they would make many small batches.
+//! Keys are hashed like in Java's default partitioner, so that each key stays in one partition across client libraries.
+//! Records without a key stick to one partition until they fill a batch, because spreading them individually would make
+//! many small batches.
 
 use ottla_vocabulary::NodeId;
 
 use crate::metadata::Partitions;
 use crate::record::NewRecord;
 
-/// Chooses partitions and remembers whose turn it is.
+/// Chooses partitions, rotating among them for records without a key.
 #[derive(Debug)]
 pub(crate) struct Partitioner {
     turn: usize,
@@ -18,12 +18,12 @@ pub(crate) struct Partitioner {
 }
 
 impl Partitioner {
-    /// Producers that begin at different turns do not all fill the same partition first.
+    /// Starts the rotation at `turn`, so that producers do not all fill the same partition first.
     pub(crate) fn new(turn: usize) -> Partitioner {
         Partitioner { turn, batch: None }
     }
 
-    /// The partition of a record. `partitions` are those of the topic, of which there is at least one.
+    /// Returns the partition of a record. `partitions` must not be empty.
     pub(crate) fn choose(&mut self, record: &NewRecord, partitions: &Partitions, batch_bytes_max: usize) -> i32 {
         if let Some(partition) = record.partition {
             return partition;
@@ -57,16 +57,16 @@ impl Partitioner {
     }
 }
 
-/// About what a record takes in a batch: its fields, and a few bytes for their lengths.
+/// Estimates the size of a record in a batch.
 pub(crate) fn record_bytes(record: &NewRecord) -> usize {
-    /// More than the lengths and deltas of a usual record take, and less than the largest ones would.
+    /// An estimate for the lengths and deltas of a record: above the typical size, below the maximum.
     const FRAME_BYTES: usize = 24;
     let length = |field: &Option<Vec<u8>>| field.as_ref().map_or(0, Vec::len);
     let headers: usize = record.headers.iter().map(|header| header.name.len() + length(&header.value) + 10).sum();
     length(&record.key) + length(&record.value) + headers + FRAME_BYTES
 }
 
-/// The 32-bit MurmurHash2 with the seed of Kafka's Java client.
+/// Computes the 32-bit MurmurHash2 with the seed of Kafka's Java client.
 fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const M: u32 = 0x5bd1_e995;

@@ -50,7 +50,8 @@ impl Requests {
         }
     }
 
-    /// Returns a new epoch. With the `current` one, this fails instead of fencing a producer that has taken over (KIP-360).
+    /// Requests a new epoch. If `current` is given, this fails instead of fencing a producer that has taken over
+    /// (KIP-360).
     pub(super) async fn init(
         &mut self,
         leaders: &Leaders,
@@ -90,7 +91,7 @@ impl Requests {
             for topic in &response.results_by_topic_v3_and_below {
                 codes.extend(topic.results_by_partition.iter().map(|partition| partition.partition_error_code));
             }
-            // The partition that caused a refusal comes before those that were only skipped for it.
+            // Report the partition that caused the failure, not those that were skipped because of it.
             codes.sort_by_key(|code| ErrorCode::from(*code) == ErrorCode::OperationNotAttempted);
             codes.into_iter().try_for_each(|code| check("AddPartitionsToTxn", code, None))
         };

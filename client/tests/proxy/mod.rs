@@ -1,4 +1,4 @@
-//! A broker's address in front of the broker, where an answer can be lost on its way.
+//! A proxy in front of a broker that can drop a response.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI16, Ordering};
@@ -7,7 +7,7 @@ use ottla_wire::ApiKey;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// The key of no request.
+/// A value that is no API key.
 const NONE: i16 = -1;
 
 /// Forwards requests and answers, one at a time for each connection.
@@ -18,19 +18,19 @@ pub(crate) struct Proxy {
 }
 
 impl Proxy {
-    /// Takes a port, which the broker can be told to advertise.
+    /// Binds a port for the broker to advertise.
     pub(crate) async fn bind() -> Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         Proxy { address, listener: std::sync::Mutex::new(Some(listener)), loses: Arc::new(AtomicI16::new(NONE)) }
     }
 
-    /// `host:port`.
+    /// Returns the proxy's `host:port`.
     pub(crate) fn address(&self) -> &str {
         &self.address
     }
 
-    /// Begins to work.
+    /// Starts forwarding.
     pub(crate) fn forward_to(&self, broker: &str) {
         let listener = self.listener.lock().unwrap().take().expect("it forwards to one broker");
         let (broker, loses) = (broker.to_owned(), Arc::clone(&self.loses));
@@ -48,7 +48,7 @@ impl Proxy {
         self.loses.store(request.key(), Ordering::Relaxed);
     }
 
-    /// Whether that has happened.
+    /// Returns whether that response has been dropped.
     pub(crate) fn has_lost_it(&self) -> bool {
         self.loses.load(Ordering::Relaxed) == NONE
     }
@@ -68,7 +68,7 @@ async fn forward(mut client: TcpStream, mut broker: TcpStream, loses: Arc<Atomic
     }
 }
 
-/// A request or an answer with its length in front.
+/// Reads a frame, including its length prefix.
 async fn frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     let length = stream.read_u32().await?;
     let mut frame = length.to_be_bytes().to_vec();

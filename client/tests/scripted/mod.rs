@@ -1,4 +1,4 @@
-//! Brokers that answer as a test wants them to.
+//! Fake brokers whose responses are scripted by a test.
 
 use ottla_wire::api_versions_response::{ApiVersion, ApiVersionsResponse};
 use ottla_wire::frame::response_frame;
@@ -20,7 +20,7 @@ impl Asked {
         Request::read(&mut Reader::new(&self.body), self.version).unwrap()
     }
 
-    /// The answer to the request.
+    /// Encodes a response to the request.
     pub(crate) fn answer<'a, Response: Message<'a>>(&self, response: &Response) -> Option<Vec<u8>> {
         Some(response_frame(response, self.version, self.correlation_id).unwrap().into_bytes())
     }

@@ -1,8 +1,8 @@
-//! The task of a member in the consumer protocol (KIP-848): heartbeats bring the partitions that the coordinator has assigned, and
-//! report those that the member owns.
+//! A member's task under the consumer protocol (KIP-848). Heartbeats report the owned partitions and return the
+//! assigned ones.
 //!
-//! When the assignment changes, the caller's side releases its partitions, their offsets are committed, and reading starts again
-//! with the new set. No other member waits for that, except for a partition that it takes over.
+//! When the assignment changes, the `GroupConsumer` releases its partitions, their offsets are committed, and reading
+//! restarts with the new set. Other members wait only for the partitions that they take over.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,14 +17,14 @@ use crate::error::ClientError;
 use crate::group::coordinator::Assignment;
 use crate::metadata::Missing;
 
-/// What a member has, and what it should have.
+/// A member's current and target assignments.
 #[derive(Debug, Default)]
 struct Reconciliation {
-    /// The partitions that the coordinator has assigned; none before the member has joined.
+    /// The partitions that the coordinator has assigned; `None` before the member has joined.
     target: Option<Assignment>,
-    /// The partitions that no other member may be given.
+    /// The partitions reported as owned, which the coordinator withholds from other members.
     owned: Assignment,
-    /// Whether the caller's side was given `owned` and has not released it.
+    /// Whether the `GroupConsumer` was given `owned` and has not released it.
     is_reading: bool,
 }
 
@@ -81,7 +81,7 @@ impl Member {
         self.begin_reading(partitions, &committed);
         let has_changed = state.owned != *target;
         (state.owned, state.is_reading) = (target.clone(), true);
-        // The coordinator learns of the change at once.
+        // Acknowledge a change immediately.
         Ok(if has_changed { Duration::ZERO } else { interval })
     }
 
@@ -116,7 +116,7 @@ impl Member {
         let has_lasted = self.settings.consumer.trouble_max <= failing_since.get_or_insert_with(Instant::now).elapsed();
         if !is_fenced && (!error.is_retriable() || has_lasted) {
             *failing_since = None;
-            // While an earlier error waits for the caller, this one is dropped.
+            // Dropped if the caller has not received the previous error yet.
             let _ = self.failures.try_send(error);
         }
     }
