@@ -1,4 +1,4 @@
-//! What to do after an error, for the errors of brokers and connections whose own words do not say it.
+//! Hints for broker and connection errors whose messages do not say what to do next.
 
 use ottla_client::{ClientError, ErrorCode};
 

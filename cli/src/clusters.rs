@@ -1,4 +1,4 @@
-//! What runs in a folder, read from what it shows.
+//! Selects the cluster that a command connects to, and reads the state of the local clusters from their folder.
 
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use crate::login;
 /// Reads the view of the clusters in a folder.
 ///
 /// # Errors
-/// When nothing was ever started there.
+/// If no cluster was ever started there.
 pub(crate) fn view(state: &Path) -> Result<View> {
     let view = folder::view(state)?;
     view.with_context(|| format!("nothing was started in {} yet: `ottla up -f FILE` starts a cluster", state.display()))
@@ -25,27 +25,28 @@ pub(crate) fn view(state: &Path) -> Result<View> {
 /// The heading of the options that choose a cluster.
 pub(crate) const HEADING: &str = "Cluster";
 
-/// Which cluster a client speaks to.
+/// The options that select a cluster.
 #[derive(Debug, Args)]
 pub(crate) struct Target {
-    /// Brokers to begin with. Without this option they are those of the cluster that `ottla up` runs here.
+    /// The bootstrap brokers [default: those of the cluster that `ottla up` runs here].
     #[arg(long, short, global = true, value_name = "HOST:PORT,…", value_delimiter = ',')]
     #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING)]
     bootstrap_server: Vec<String>,
-    /// Which cluster, where several run here.
+    /// The local cluster to use, if several are running.
     #[arg(long, global = true, value_name = "NAME", help_heading = HEADING, conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
-    /// How to log in: a file with properties, as Kafka's own tools take it.
+    /// A properties file with TLS and SASL settings, as used by Kafka's own tools.
     #[arg(long, global = true, value_name = "FILE", env = "OTTLA_COMMAND_CONFIG", help_heading = HEADING)]
     command_config: Option<PathBuf>,
 }
 
 impl Target {
-    /// The addresses to begin with and how to speak there, for whoever wants to use a topic. Who does not say how to log in to a cluster
-    /// that runs here has the operator's way: its listeners may ask for certificates, passwords or rights.
+    /// Returns the bootstrap addresses and connection settings for a command on `topic`. Without `--command-config`, a
+    /// local cluster is accessed as the operator, because its client listeners may require certificates, passwords or
+    /// ACLs.
     ///
     /// # Errors
-    /// When it is not clear which cluster is meant, it has no listener that is open, or the file with properties cannot be used.
+    /// If the cluster is ambiguous or has no open listener, or the properties file is invalid.
     pub(crate) fn connection(&self, state: &Path, topic: &str) -> Result<(Vec<String>, Settings)> {
         let (named, settings) = match &self.command_config {
             Some(file) => login::read(file)?,
@@ -69,7 +70,7 @@ impl Target {
         Ok((addresses, settings))
     }
 
-    /// The cluster that is meant.
+    /// Returns the local cluster selected by `--cluster` or by the topic.
     fn cluster(&self, state: &Path, topic: &str) -> Result<Kafka> {
         let view = view(state)?;
         if process(state)?.is_none() {
@@ -101,7 +102,7 @@ impl Target {
     }
 }
 
-/// How the operator connects to a cluster that runs here.
+/// Returns the addresses and settings with which the operator connects to a local cluster.
 fn own_way(state: &Path, kafka: &Kafka) -> Result<(Vec<String>, Settings)> {
     let access = folder::access(state, kafka)?;
     if access.address.is_empty() {
@@ -112,7 +113,7 @@ fn own_way(state: &Path, kafka: &Kafka) -> Result<(Vec<String>, Settings)> {
     Ok((access.address.split(',').map(str::to_owned).collect(), Settings { tls, ..Settings::default() }))
 }
 
-/// The name of a cluster, with its namespace where there are several.
+/// Returns the name of a cluster, prefixed by its namespace if there are several namespaces.
 pub(crate) fn full_name(view: &View, kafka: &Kafka) -> String {
     match view.kafkas.iter().all(|other| other.namespace() == kafka.namespace()) {
         true => kafka.name().to_owned(),
@@ -120,7 +121,7 @@ pub(crate) fn full_name(view: &View, kafka: &Kafka) -> String {
     }
 }
 
-/// Reads what stands between keys and values. A tab is hard to type, so `\\t` means one.
+/// Parses a key separator. A tab is hard to type, so `\t` stands for one.
 ///
 /// # Errors
 /// Never.
@@ -128,15 +129,15 @@ pub(crate) fn separator(text: &str) -> Result<String, Infallible> {
     Ok(text.replace("\\t", "\t"))
 }
 
-/// A runtime for a client.
+/// Builds a single-threaded runtime for a client.
 ///
 /// # Errors
-/// When the system refuses.
+/// If the operating system is out of resources.
 pub(crate) fn runtime() -> Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build().context("start the runtime")
 }
 
-/// The process that runs the clusters of a folder.
+/// Returns the id of the process that runs the clusters of a folder, if there is one.
 ///
 /// # Errors
 /// When the folder cannot be read.
@@ -144,7 +145,7 @@ pub(crate) fn process(state: &Path) -> Result<Option<i32>> {
     Ok(folder::process_of(state)?)
 }
 
-/// The state of a resource in a word, and why it is not ready.
+/// Returns the state of a resource in one word, and the reason if it is not ready.
 pub(crate) fn standing<K: Marker>(resource: &CustomResource<K>) -> (String, Option<String>) {
     let conditions = conditions(resource);
     let find = |kind: &str| conditions.iter().find(|one| one["type"] == kind && one["status"] == "True");
@@ -152,7 +153,7 @@ pub(crate) fn standing<K: Marker>(resource: &CustomResource<K>) -> (String, Opti
         return ("Ready".to_owned(), None);
     }
     let text = |value: &Value| value.as_str().map(str::to_owned);
-    // Topics say it in Kubernetes' way, clusters in Strimzi's.
+    // Topics use Kubernetes' `Ready=False`; clusters use Strimzi's `NotReady=True`.
     let refused = conditions.iter().find(|one| one["type"] == "Ready" && one["status"] == "False");
     match find("NotReady").or(refused) {
         Some(condition) => (text(&condition["reason"]).unwrap_or_default(), text(&condition["message"])),
@@ -161,7 +162,7 @@ pub(crate) fn standing<K: Marker>(resource: &CustomResource<K>) -> (String, Opti
     }
 }
 
-/// The warnings in the statuses of all resources, as lines to print.
+/// Returns the warnings in the statuses of all resources, as lines to print.
 pub(crate) fn warnings(view: &View) -> Vec<String> {
     let of_kafkas = view.kafkas.iter().flat_map(warnings_of);
     let of_users = view.users.iter().flat_map(warnings_of);
@@ -175,16 +176,16 @@ fn warnings_of<K: Marker>(resource: &CustomResource<K>) -> Vec<String> {
     texts.map(|text| format!("warning about {}: {text}", resource.name())).collect()
 }
 
-/// Where clients connect to a cluster.
+/// Returns the bootstrap address of each listener of a cluster.
 pub(crate) fn addresses(kafka: &Kafka) -> Vec<String> {
     let listeners = kafka.status["listeners"].as_array().into_iter().flatten();
     listeners.filter_map(|listener| listener["bootstrapServers"].as_str().map(str::to_owned)).collect()
 }
 
-/// The one node that is meant by a name or by its end, such as `0`.
+/// Finds a node by its name or by a suffix of it, such as `0`.
 ///
 /// # Errors
-/// When there is none, or several.
+/// If no node or several nodes match.
 pub(crate) fn node<'v>(view: &'v View, name: &str) -> Result<&'v ottla_local::view::Node> {
     let meant: Vec<_> =
         view.nodes.iter().filter(|node| node.name == name || node.name.ends_with(&format!("-{name}"))).collect();

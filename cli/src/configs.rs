@@ -27,12 +27,12 @@ pub(crate) const EXAMPLES: Examples = &[
     ("List the subscriptions to client metrics", "ottla configs list client-metrics"),
 ];
 
-/// What to do with configurations.
+/// The subcommands of `ottla configs`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// Show the settings of a resource.
     Describe(Describe),
-    /// Change settings of a resource, all or none.
+    /// Change settings of a resource atomically.
     Alter {
         #[command(flatten)]
         resource: Resource,
@@ -54,7 +54,7 @@ pub(crate) struct Describe {
     /// Only these settings, whether they are set or inherited.
     #[arg(value_name = "KEY")]
     keys: Vec<String>,
-    /// Also the settings that are inherited.
+    /// Include inherited settings.
     #[arg(long)]
     all: bool,
     /// Explain each setting, with the values that it overrides.
@@ -62,7 +62,7 @@ pub(crate) struct Describe {
     verbose: bool,
 }
 
-/// The resource whose configuration is meant.
+/// The resource to configure.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("which").required(true))]
 pub(crate) struct Resource {
@@ -140,7 +140,7 @@ impl Resource {
     }
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.expect("an action is required") {
         Action::Describe(options) => describe(admin, &options, output).await?,
@@ -170,7 +170,7 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
     Ok(())
 }
 
-/// What is shown in place of a sensitive value.
+/// The placeholder for a sensitive value.
 const HIDDEN: &str = "(hidden)";
 
 async fn describe(admin: &mut Admin, options: &Describe, output: Output) -> Result<()> {

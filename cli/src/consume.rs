@@ -1,4 +1,4 @@
-//! `ottla consume`: prints the records of a topic, a line for each.
+//! `ottla consume`: prints the records of a topic, one per line.
 
 use std::collections::BTreeMap;
 use std::io::{BufWriter, ErrorKind, Write};
@@ -41,7 +41,7 @@ pub(crate) struct Arguments {
     topic: OneTopic,
     #[command(flatten)]
     target: Target,
-    /// End after the last record that is there now, instead of waiting for more.
+    /// Exit at the current end of the topic instead of waiting for more records.
     #[arg(long, short = 'e', conflicts_with_all = ["group", "new"])]
     end: bool,
     /// Begin with the oldest record (the default, unlike in Kafka's script).
@@ -50,7 +50,7 @@ pub(crate) struct Arguments {
     /// Only records that are written from now on.
     #[arg(long, group = "start", conflicts_with = "group")]
     new: bool,
-    /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or so long ago, such as 10m.
+    /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m.
     #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = since)]
     since: Option<Timestamp>,
     /// Begin at this offset of the partition.
@@ -59,22 +59,22 @@ pub(crate) struct Arguments {
     /// Only this partition.
     #[arg(long, short, value_name = "NUMBER", conflicts_with = "group")]
     partition: Option<i32>,
-    /// Share the topic with the other members of a group, and go on where it was.
+    /// Consume as a member of this group, starting at its committed offsets.
     #[arg(long, short, value_name = "NAME")]
     group: Option<String>,
     /// The protocol of the group.
     #[arg(long, value_enum, value_name = "PROTOCOL", default_value = "classic", requires = "group")]
     group_protocol: Protocol,
-    /// Which records of transactions are read.
+    /// Whether records of open and aborted transactions are read.
     #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
     isolation_level: IsolationLevel,
-    /// End after so many records.
+    /// Exit after this many records.
     #[arg(long, short = 'n', visible_alias = "max-messages", value_name = "COUNT")]
     count: Option<usize>,
-    /// End when no record has come for this long.
+    /// Exit when no record has arrived for this long.
     #[arg(long, value_name = "MILLISECONDS")]
     timeout_ms: Option<u64>,
-    /// Print the key of a record before its value, with this in between.
+    /// Print the key of a record before its value, separated by this text.
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = clusters::separator)]
     key_separator: Option<String>,
     /// Print these before the value, separated by tabs.
@@ -125,10 +125,10 @@ fn since(text: &str) -> Result<Timestamp> {
     time.map_err(|error| anyhow!("{error}, or a duration such as 10m"))
 }
 
-/// Prints records until there are enough, or nobody reads them.
+/// Prints records until the limit is reached or the output is closed.
 ///
 /// # Errors
-/// When the brokers do not give them.
+/// If the records cannot be fetched.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let (addresses, connection) = arguments.target.connection(state, arguments.topic.name())?;
     let settings = ConsumerSettings { connection, isolation: arguments.isolation_level.into(), ..Default::default() };
@@ -150,7 +150,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     })
 }
 
-/// Prints the records that a member of a group gets. Then commits the offsets of those that were printed, and leaves the group.
+/// Prints records as a member of a group. Then commits the offsets of the printed records and leaves the group.
 async fn share<W: Write>(
     (addresses, consumer): (&[String], ConsumerSettings),
     group: &str,
@@ -159,7 +159,7 @@ async fn share<W: Write>(
 ) -> Result<()> {
     let mut terminated = signal(SignalKind::terminate())?;
     let topic = arguments.topic.name();
-    // A member would wait in silence for a topic whose name is misspelled.
+    // Otherwise a member would wait silently for a misspelled topic.
     if Admin::connect(addresses, consumer.connection.clone()).await?.topic(topic).await?.is_none() {
         complain(&format!("there is no topic {topic} yet; waiting for it"));
     }
@@ -177,7 +177,7 @@ async fn share<W: Write>(
     };
     let left = tokio::select! {
         left = member.leave() => left,
-        // Whoever asks twice does not wait for a broker that is gone.
+        // A second Ctrl-C stops waiting for an unreachable broker.
         _ = tokio::signal::ctrl_c() => Ok(()),
     };
     outcome.and(left.map_err(Into::into))
@@ -213,7 +213,7 @@ async fn read<W: Write>(
     Ok(())
 }
 
-/// Returns a consumer at the start that the options ask for.
+/// Returns a consumer positioned according to the options.
 async fn open(addresses: &[String], settings: ConsumerSettings, arguments: &Arguments) -> Result<Consumer> {
     let (topic, edge) = (arguments.topic.name(), if arguments.new { Edge::End } else { Edge::Beginning });
     if arguments.partition.is_none() && arguments.since.is_none() {
@@ -223,7 +223,7 @@ async fn open(addresses: &[String], settings: ConsumerSettings, arguments: &Argu
     let partitions = topics::select(&mut admin, topic, arguments.partition.as_slice()).await?;
     let mut starts = partitions.iter().map(|name| (name.clone(), Start::Edge(edge))).collect::<BTreeMap<_, _>>();
     if let Some(time) = arguments.since {
-        // The ends come first, so that a record that is written meanwhile is not skipped.
+        // Get the end offsets first, so that a record written in the meantime is not skipped.
         let mut offsets = admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?;
         offsets.extend(admin.offsets(&partitions, OffsetQuery::Time(time)).await?);
         starts.extend(offsets.into_iter().map(|(name, offset)| (name, Start::At(offset))));
@@ -242,7 +242,7 @@ async fn open(addresses: &[String], settings: ConsumerSettings, arguments: &Argu
     Ok(Consumer::read(addresses, settings, starts).await?)
 }
 
-/// Waits for the next records. Returns none when `--timeout-ms` has passed.
+/// Waits for the next records. Returns `None` when `--timeout-ms` has passed.
 async fn in_time(
     arguments: &Arguments,
     next: impl Future<Output = Result<Vec<Record>, ClientError>>,
@@ -251,7 +251,8 @@ async fn in_time(
     tokio::time::timeout(patience, next).await.ok().transpose()
 }
 
-/// Returns when whoever reads the output has gone, such as `head`. Writing would tell, but there may be nothing more to write.
+/// Waits until the reader of standard output, such as `head`, has exited. A write would detect that too, but there may
+/// be nothing more to write.
 async fn reader_leaves() {
     loop {
         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -268,12 +269,12 @@ struct Printer<'a, W> {
     separator: Option<&'a str>,
     fields: &'a [Field],
     is_json: bool,
-    /// How many more records are wanted.
+    /// The number of records still to print.
     left: usize,
 }
 
 impl<W: Write> Printer<'_, W> {
-    /// Prints as many of these records as are wanted, and returns how many.
+    /// Prints records up to the limit, and returns how many were printed.
     fn print(&mut self, records: &[Record]) -> Result<usize> {
         let wanted = &records[..records.len().min(self.left)];
         match wanted.iter().try_for_each(|record| self.write(record)).and_then(|()| self.output.flush()) {

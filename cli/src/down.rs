@@ -1,4 +1,5 @@
-//! `ottla down`: ends what runs in a folder, and deletes what the manifests let go.
+//! `ottla down`: stops the clusters of a folder, and optionally deletes the data that their manifests allow to be
+//! deleted.
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,21 +12,21 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::clusters;
 use crate::tell::say;
 
-/// How often to look whether everything has ended.
+/// How often to check whether the supervisor has exited.
 const GLANCE: Duration = Duration::from_millis(50);
 
 /// Options of `ottla down`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// Delete the clusters too, with the volumes whose storage says `deleteClaim: true`, and those of type ephemeral.
+    /// Also delete the clusters, their ephemeral volumes, and volumes with `deleteClaim: true`.
     #[arg(long)]
     delete: bool,
 }
 
-/// Ends the clusters of a folder.
+/// Stops the clusters of a folder.
 ///
 /// # Errors
-/// When the process that runs them cannot be told, or the data cannot be deleted.
+/// If the supervisor cannot be signalled, or the data cannot be deleted.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     match clusters::process(state)? {
         None => say("nothing runs"),

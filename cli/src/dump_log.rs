@@ -41,7 +41,7 @@ pub(crate) struct Arguments {
     /// Print the header of each batch.
     #[arg(long)]
     batches: bool,
-    /// Print each record. Those of the brokers' own topics are decoded.
+    /// Print each record. Records of internal topics are decoded.
     #[arg(long, visible_alias = "print-data-log")]
     records: bool,
     #[command(flatten)]
@@ -102,7 +102,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// Adds the files below a path that can be verified, in order and with their sizes.
+/// Collects the verifiable files under a path, in order and with their sizes.
 fn collect(path: &Path, files: &mut Vec<(PathBuf, u64)>) -> std::io::Result<()> {
     let metadata = path.metadata()?;
     if !metadata.is_dir() {
@@ -115,7 +115,7 @@ fn collect(path: &Path, files: &mut Vec<(PathBuf, u64)>) -> std::io::Result<()> 
     let mut entries = path.read_dir()?.collect::<Result<Vec<_>, _>>()?;
     entries.sort_by_key(std::fs::DirEntry::file_name);
     for entry in entries {
-        // A link could lead in a circle, and only root may read lost+found.
+        // A symbolic link could form a cycle, and only root may read lost+found.
         if !entry.file_type()?.is_symlink() && entry.file_name() != "lost+found" {
             collect(&entry.path(), files)?;
         }

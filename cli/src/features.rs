@@ -24,18 +24,18 @@ pub(crate) const EXAMPLES: Examples = &[
 
 const METADATA_VERSION: &str = "metadata.version";
 
-/// What to do with features.
+/// The subcommands of `ottla features`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// Show the level of each feature and the levels that are supported (the default).
     Describe,
-    /// Raise features, all or none.
+    /// Raise feature levels atomically.
     Upgrade(Levels),
-    /// Lower features, all or none. Level 0 turns a feature off.
+    /// Lower feature levels atomically. Level 0 turns a feature off.
     Downgrade {
         #[command(flatten)]
         levels: Levels,
-        /// Also if metadata is lost.
+        /// Downgrade even if metadata is lost.
         #[arg(long = "unsafe")]
         is_unsafe: bool,
     },
@@ -47,7 +47,7 @@ pub(crate) struct Levels {
     /// A feature with its new level; may be repeated. metadata.version also takes a release, such as 4.4.
     #[arg(long, required = true, value_name = "NAME=LEVEL", value_parser = feature_and_level)]
     feature: Vec<(String, i16)>,
-    /// Have the controller check the change without making it.
+    /// Validate the change without applying it.
     #[arg(long)]
     dry_run: bool,
 }
@@ -58,7 +58,7 @@ fn feature_and_level(text: &str) -> Result<(String, i16)> {
     Ok((name.to_owned(), of_release.or(level.parse().ok()).with_context(|| format!("{level} is not a level"))?))
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     let features = admin.features().await?;
     let (options, change) = match action.unwrap_or(Action::Describe) {

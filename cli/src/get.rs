@@ -13,9 +13,9 @@ use crate::tell::say;
 /// Options of `ottla get`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// Only what is of this kind, such as `kafka`, `topic` or `configmap`.
+    /// Only objects of this kind, such as `kafka`, `topic` or `configmap`.
     kind: Option<String>,
-    /// Only what has this name.
+    /// Only objects with this name.
     name: Option<String>,
 }
 

@@ -29,7 +29,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Delete a group", "ottla groups delete billing"),
 ];
 
-/// What to do with groups.
+/// The subcommands of `ottla groups`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// List the groups (the default).
@@ -55,7 +55,7 @@ pub(crate) enum Action {
     Delete(OneGroup),
 }
 
-/// One group, named directly or as Kafka's scripts name it.
+/// One group, given as an argument or with the option of Kafka's scripts.
 #[derive(Debug, Args)]
 pub(crate) struct OneGroup {
     /// The group. `--group GROUP` works too.
@@ -90,7 +90,7 @@ pub(crate) struct Describe {
     state: bool,
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::List { state: Vec::new() }) {
         Action::List { state } => {
@@ -117,7 +117,7 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
     Ok(())
 }
 
-/// Returns the partitions that options such as `orders` and `orders:0,2` name.
+/// Returns the partitions selected by options such as `orders` and `orders:0,2`.
 async fn select(admin: &mut Admin, options: &[String]) -> Result<BTreeSet<PartitionName>> {
     let mut partitions = BTreeSet::new();
     for option in options {
@@ -169,7 +169,7 @@ fn member_row(group: &str, member: &GroupMember) -> Value {
     json!([group, member.id, member.instance_id, member.host, member.client_id, partitions])
 }
 
-/// Returns a row for each partition that a group reads or has an offset for, and remarks on the total.
+/// Returns a row for each partition that a group reads or has an offset for, and prints the total lag as a remark.
 async fn lag_rows(admin: &mut Admin, id: &str, group: &Group, output: Output) -> Result<Vec<Value>> {
     let committed = admin.group_offsets(id).await?;
     let mut owners: BTreeMap<&PartitionName, Option<&GroupMember>> =

@@ -1,13 +1,14 @@
-//! The examples in the help, and the spelling of Kafka's scripts, in which an action is an option such as `--describe`.
+//! The examples in the help, and support for the syntax of Kafka's scripts, where an action is an option such as
+//! `--describe`.
 
 use std::ffi::OsString;
 
 use clap::Command;
 
-/// Commands with what they do. The tests run them as they are, one after the other, against three brokers.
+/// Pairs of a description and a command line. The tests run the commands in order against three brokers.
 pub(crate) type Examples = &'static [(&'static str, &'static str)];
 
-/// Adds examples to the help of a command. Each of its actions gets those that use it.
+/// Adds examples to the help of a command. Each subcommand gets the examples that use it.
 pub(crate) fn with_examples(command: Command, examples: Examples) -> Command {
     let name = command.get_name().to_owned();
     let text = |words: &str| {

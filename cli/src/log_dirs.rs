@@ -1,4 +1,4 @@
-//! `ottla log-dirs`: shows what takes up the space on the brokers' disks.
+//! `ottla log-dirs`: shows the disk usage of the brokers.
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
@@ -16,7 +16,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Show the size of each replica of a topic", "ottla log-dirs describe --topic-list orders"),
 ];
 
-/// What to show of log directories.
+/// The subcommands of `ottla log-dirs`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// Show the log directories, or the replicas of some topics in them (the default).
@@ -34,7 +34,7 @@ pub(crate) struct Describe {
     topic_list: Vec<String>,
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     let Describe { broker_list, topic_list } = action.map(|Action::Describe(options)| options).unwrap_or_default();
     let mut brokers: Vec<NodeId> = broker_list.into_iter().map(NodeId).collect();

@@ -1,6 +1,6 @@
-//! How a client logs in, read from the file that Kafka's own tools take by `--command-config`.
+//! Reads connection settings from the `--command-config` file, in the format of Kafka's own tools.
 //!
-//! Certificates are read in PEM form. A key that means nothing here is an error: somebody may rely on it.
+//! Certificates must be PEM files. An unsupported key is an error, because the user may be relying on it.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ use ottla_client::{Login, SaslMechanism, Settings, Tls};
 use ottla_config::Properties;
 use ottla_config::jaas::LoginModule;
 
-/// The keys that are understood.
+/// The supported keys.
 const KEYS: [&str; 9] = [
     "bootstrap.servers",
     "client.id",
@@ -22,10 +22,10 @@ const KEYS: [&str; 9] = [
     "sasl.jaas.config",
 ];
 
-/// Reads a file: the brokers that it names, if it does, and how to speak to them.
+/// Returns the bootstrap addresses in a file, if any, and its connection settings.
 ///
 /// # Errors
-/// When it cannot be read or used; with the key.
+/// If the file cannot be read or is invalid. The error names the key.
 pub(crate) fn read(file: &Path) -> Result<(Vec<String>, Settings)> {
     let text = std::fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
     let properties = Properties::parse(&text).with_context(|| format!("read {}", file.display()))?;
@@ -59,7 +59,7 @@ fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
     Ok((brokers.split(',').filter(|broker| !broker.is_empty()).map(str::to_owned).collect(), settings))
 }
 
-/// The file that a store names.
+/// Reads the PEM file of a trust store or key store, if one is configured.
 fn pem(properties: &Properties, store: &str) -> Result<Option<Vec<u8>>> {
     let Some(location) = properties.get(&format!("{store}.location")) else { return Ok(None) };
     let kind = properties.get(&format!("{store}.type")).unwrap_or("JKS");

@@ -1,4 +1,4 @@
-//! `ottla logs`: what a node writes about its work.
+//! `ottla logs`: prints the log output of a local node.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -12,18 +12,18 @@ use crate::clusters;
 use crate::status::table;
 use crate::tell::{is_read, say};
 
-/// How often a file is looked at for more.
+/// How often the file is polled for new lines.
 const GLANCE: Duration = Duration::from_millis(200);
 
 /// Options of `ottla logs`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// The node: its name, or the end of it, such as `0`. Without one, the files of all are listed.
+    /// The node's name or a suffix of it, such as `0`. Without it, the log files of all nodes are listed.
     node: Option<String>,
-    /// Go on as the node goes on writing.
+    /// Keep printing new lines as they are written.
     #[arg(long, short)]
     follow: bool,
-    /// How many of the last lines.
+    /// The number of most recent lines to print.
     #[arg(long, short = 'n', default_value_t = 100, value_name = "COUNT")]
     lines: usize,
 }
@@ -49,7 +49,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         let position = file.stream_position()?;
         let length = std::fs::metadata(path).map_or(position, |facts| facts.len());
         if length < position {
-            // It was begun anew.
+            // The log was rotated.
             file = File::open(path).with_context(|| format!("read {path}"))?;
         }
         let mut more = Vec::new();

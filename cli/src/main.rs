@@ -1,8 +1,8 @@
-//! `ottla`: clusters from Strimzi's manifests as processes of this machine, and the commands with which people use and administer
+//! `ottla`: runs clusters from Strimzi's manifests as local processes, and provides the commands to use and administer
 //! any Kafka cluster.
 //!
-//! This file reads the command line; each command has a module of its own. What runs clusters is `ottla-local`, and nodes are this very
-//! program as `ottla broker`.
+//! This file parses the command line; each command has its own module. `ottla-local` supervises the clusters, and each
+//! node is this same executable, run as `ottla broker`.
 
 mod advice;
 mod clusters;
@@ -67,15 +67,15 @@ struct Arguments {
 /// The subcommands.
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Start the clusters of manifests, and follow the files while they change.
+    /// Start the clusters in manifests, and apply changes to the files.
     Up(up::Arguments),
     /// Show clusters, nodes and topics, and where clients connect.
     Status,
-    /// Show what a node writes about its work.
+    /// Show the log output of a node.
     Logs(logs::Arguments),
     /// Print resources and planned objects as YAML.
     Get(get::Arguments),
-    /// End the clusters. Their data stays.
+    /// Stop the clusters. Their data is kept.
     Down(down::Arguments),
     /// Send the lines of the input to a topic.
     Produce(produce::Arguments),
@@ -91,12 +91,12 @@ enum Command {
     Configs(Administration<configs::Action>),
     /// Show and change the limits of users, client ids and addresses.
     Quotas(Administration<quotas::Action>),
-    /// Show transactions and producers, and abort transactions that hang.
+    /// Show transactions and producers, and abort hanging transactions.
     Transactions(Administration<transactions::Action>),
     /// Move partitions between brokers.
     #[command(alias = "reassign-partitions")]
     Reassign(Administration<reassign::Action>),
-    /// Show the space that partitions take on the brokers' disks.
+    /// Show the disk usage of partitions.
     LogDirs(Administration<log_dirs::Action>),
     /// Show the controllers and how far each node has copied the metadata.
     #[command(alias = "metadata-quorum")]
@@ -107,16 +107,16 @@ enum Command {
     DumpLog(dump_log::Arguments),
     /// Measure throughput and latency.
     Perf(perf::Arguments),
-    /// Print the script that completes commands and options in a shell.
+    /// Print a shell completion script.
     Completion {
         /// The shell.
         shell: Shell,
     },
-    /// Run a single broker by a server.properties, as `ottla-broker` does.
+    /// Run a single broker from a server.properties file, like `ottla-broker`.
     Broker(Box<Broker>),
 }
 
-/// The options of a command that works through an administrator's connection.
+/// The options of a command that uses the admin client.
 #[derive(Debug, Args)]
 struct Administration<Action: Subcommand> {
     #[command(subcommand)]
@@ -174,8 +174,8 @@ fn main() -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// Reads the command line, in our spelling or in that of Kafka's scripts. Returns the folder of `--state` and the command. Ends the
-/// program if the line is wrong or asks for help.
+/// Parses the command line, in our syntax or that of Kafka's scripts. Returns the `--state` folder and the command.
+/// Exits on a usage error or a request for help.
 fn parse() -> (PathBuf, Command) {
     let (mut program, words) = (program(), std::env::args_os().collect::<Vec<OsString>>());
     let matches =

@@ -1,5 +1,5 @@
-//! What commands print: a table for people, or the same rows as JSON for programs. Results go to standard output, and remarks and
-//! progress to standard error, so that a pipe gets only the results.
+//! Command output: a table for people, or the same rows as JSON for programs. Results go to standard output, and
+//! remarks and progress to standard error, so that a pipe gets only the results.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -56,7 +56,7 @@ impl Output {
         say(&if self.is_json() { facts.to_string() } else { sentence.to_owned() });
     }
 
-    /// Prints a remark for people.
+    /// Prints a remark to standard error, unless the output is JSON.
     pub(crate) fn remark(self, text: &str) {
         if !self.is_json() {
             complain(text);
@@ -88,7 +88,7 @@ impl Table {
     }
 }
 
-/// Returns columns without lines between them.
+/// Formats rows as aligned columns without borders.
 pub(crate) fn aligned(heads: Vec<String>, rows: impl Iterator<Item = Vec<String>>) -> String {
     let mut table = comfy_table::Table::new();
     table.load_style(presets::NOTHING).set_header(heads);
@@ -99,8 +99,8 @@ pub(crate) fn aligned(heads: Vec<String>, rows: impl Iterator<Item = Vec<String>
     table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns a value as a table shows it. Control characters are escaped: clients choose many of these names, and must not be able to
-/// send commands to a terminal.
+/// Formats a value as a table cell. Control characters are escaped, because clients choose many of these names and must
+/// not be able to inject terminal commands.
 pub(crate) fn cell(value: &Value) -> String {
     let text = match value {
         Value::Null => String::new(),
@@ -153,7 +153,7 @@ pub(crate) fn count(number: usize, noun: &str) -> String {
 /// What a progress bar counts.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Unit {
-    /// Things with this name, such as `records`.
+    /// Items with this name, such as `records`.
     Items(&'static str),
     /// Bytes.
     Bytes,

@@ -1,4 +1,4 @@
-//! `ottla perf`: measures how fast a cluster takes and gives records, and how long a record takes from producer to consumer.
+//! `ottla perf`: measures produce and consume throughput, and end-to-end latency.
 
 mod produce;
 
@@ -53,10 +53,10 @@ struct Consume {
     /// Stop after this many records [default: at the current end].
     #[arg(long, short = 'n', alias = "messages", value_name = "COUNT")]
     num_records: Option<u64>,
-    /// Which records of transactions are read.
+    /// Whether records of open and aborted transactions are read.
     #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
     isolation_level: IsolationLevel,
-    /// Fail if no record comes for this long.
+    /// Fail if no record arrives for this long.
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = values::duration)]
     timeout: Duration,
 }
@@ -111,7 +111,7 @@ async fn consume((addresses, connection): (Vec<String>, Settings), options: &Con
 }
 
 async fn latency((addresses, connection): (Vec<String>, Settings), options: &Latency) -> Result<Table> {
-    /// A record that takes longer was lost for this measurement, for example because its partition is new.
+    /// A record that takes longer counts as lost, for example because it went to a newly added partition.
     const ARRIVAL_MAX: Duration = Duration::from_secs(60);
     let topic = options.topic.name();
     let settings = ProducerSettings { connection: connection.clone(), ..ProducerSettings::default() };
@@ -140,7 +140,7 @@ async fn latency((addresses, connection): (Vec<String>, Settings), options: &Lat
     Ok(Table::new("records avg-ms p50-ms p95-ms p99-ms p999-ms max-ms", [json!(row)]))
 }
 
-/// Returns the parser of a record's size. Brokers take no request of more than 100 MiB by default.
+/// Returns the parser of a record's size. By default, brokers accept requests of at most 100 MiB.
 fn record_size() -> clap::builder::RangedI64ValueParser<u32> {
     clap::value_parser!(u32).range(0..=100 << 20)
 }
@@ -175,10 +175,10 @@ impl Latencies {
     }
 }
 
-/// Makes records of random capital letters, as Kafka's tool does, so that compression gains about as much.
+/// Generates records of random capital letters like Kafka's tool, so that they compress about as well.
 struct Payloads {
     size: usize,
-    /// Values are slices of this, which is quicker than drawing each letter.
+    /// Values are slices of this buffer, which is faster than generating each letter.
     letters: Vec<u8>,
 }
 

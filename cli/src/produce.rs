@@ -1,5 +1,5 @@
-//! `ottla produce`: each line of the input becomes a record. Lines are sent as they come: those that come while others are under
-//! way go together.
+//! `ottla produce`: each line of the input becomes a record. Lines are sent as they arrive; those that arrive while a
+//! request is in flight are batched.
 
 use std::io::{BufRead, BufReader, IsTerminal, Read};
 use std::path::Path;
@@ -27,7 +27,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Copy a topic with its keys and headers", "ottla consume orders --end --output json | ottla produce copy --json"),
 ];
 
-/// How much is read at once, and how much of that may wait while records are under way: 4 MiB, enough for several batches.
+/// The size of one read, and the number of reads that may be queued during a send: 4 MiB, enough for several batches.
 const CHUNK_BYTES_MAX: usize = 256 << 10;
 const CHUNKS_MAX: usize = 16;
 
@@ -38,7 +38,7 @@ pub(crate) struct Arguments {
     topic: OneTopic,
     #[command(flatten)]
     target: Target,
-    /// What stands between key and value of a line, such as `:`. Without it lines are values, and records have no keys.
+    /// The separator between key and value in a line, such as `:`. Without it, records have no keys.
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = clusters::separator)]
     key_separator: Option<String>,
     /// A key or value that is exactly this text is sent as null.
@@ -50,7 +50,7 @@ pub(crate) struct Arguments {
     /// A header for every record; may be repeated.
     #[arg(long, short = 'H', value_name = "NAME=VALUE", value_parser = header)]
     header: Vec<Header>,
-    /// The partition for all records [default: by the key].
+    /// The partition for all records [default: chosen by key].
     #[arg(long, short, value_name = "NUMBER")]
     partition: Option<i32>,
     #[command(flatten)]
@@ -65,7 +65,7 @@ fn header(text: &str) -> Result<Header> {
 /// Sends the lines of the input, and returns once all are acknowledged.
 ///
 /// # Errors
-/// When a line has no key, or the brokers do not take a record.
+/// If a line is malformed, or the brokers reject a record.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let topic = arguments.topic.name();
     let connection = arguments.target.connection(state, topic)?;
@@ -143,12 +143,12 @@ fn json_record(line: &[u8]) -> Result<NewRecord> {
     Ok(NewRecord { key: bytes(&fields["key"])?, value: bytes(value)?, headers, ..NewRecord::default() })
 }
 
-/// Reads lines on a thread of its own, since a read may wait for ever. Gives those together that are there together.
+/// Reads lines on a separate thread, since a read may block forever. Lines that are available together form one chunk.
 fn lines(input: impl Read + Send + 'static) -> mpsc::Receiver<std::io::Result<Vec<Vec<u8>>>> {
     let (sender, lines) = mpsc::channel(CHUNKS_MAX);
     std::thread::spawn(move || {
         let mut input = BufReader::with_capacity(CHUNK_BYTES_MAX, input);
-        // Ends at the end of the input, after an error, or when nobody wants more.
+        // Stops at the end of the input, after an error, or when the receiver is dropped.
         while let Some(chunk) = chunk(&mut input).transpose() {
             let is_over = chunk.is_err();
             if sender.blocking_send(chunk).is_err() || is_over {
@@ -159,7 +159,7 @@ fn lines(input: impl Read + Send + 'static) -> mpsc::Receiver<std::io::Result<Ve
     lines
 }
 
-/// Waits for a line, and adds those that came with it. Returns none at the end.
+/// Waits for a line, and adds the complete lines that are already buffered. Returns `None` at the end of the input.
 fn chunk(input: &mut BufReader<impl Read>) -> std::io::Result<Option<Vec<Vec<u8>>>> {
     let mut lines = Vec::new();
     loop {

@@ -29,7 +29,7 @@ pub(crate) enum Action {
     },
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     let log = admin.metadata_log().await?;
     let is_leader = |replica: &MetadataReplica| replica.is_voter && Some(replica.id) == log.leader;

@@ -35,7 +35,7 @@ const KEYS: &str = "the quotas are producer_byte_rate, consumer_byte_rate, reque
 /// How the default of an entity type is shown.
 const DEFAULT: &str = "<default>";
 
-/// What to do with quotas.
+/// The subcommands of `ottla quotas`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// Show all quotas, or those of an entity (the default).
@@ -51,7 +51,7 @@ pub(crate) enum Action {
     },
 }
 
-/// Whom a quota applies to. A user and a client id can be combined.
+/// The entity that a quota applies to. A user and a client id can be combined.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Entity {
     /// A user, such as `alice` or `CN=alice`.
@@ -86,7 +86,7 @@ impl Entity {
     }
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::Describe(Entity::default())) {
         Action::Describe(filter) => {
@@ -128,7 +128,7 @@ fn shown(name: Option<&str>) -> &str {
     name.unwrap_or(DEFAULT)
 }
 
-/// Reads a number, which may end in a binary unit.
+/// Parses a number with an optional binary unit.
 pub(crate) fn rate(text: &str) -> Option<f64> {
     let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("", 1)];
     let (number, unit) = units.into_iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;

@@ -1,6 +1,6 @@
-//! `ottla reassign`: plans how partitions move between brokers, starts the moves, and follows them to their end.
+//! `ottla reassign`: plans how partitions move between brokers, starts the moves, and waits for them.
 //!
-//! Plans are the JSON files of `kafka-reassign-partitions`, so either program can carry out the plan of the other.
+//! Plans use the JSON format of `kafka-reassign-partitions`, so either program can execute the other's plans.
 
 mod file;
 mod spread;
@@ -33,16 +33,16 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Stop the moves of a plan", "ottla reassign cancel plan.json"),
 ];
 
-/// The pause between two looks at moving partitions doubles from the first to the second of these.
+/// The first and the longest pause between polls. The pause doubles each time.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
-/// How often a partition may have other replicas than planned, without moving, before that counts as final. The broker that answers
-/// learns of a completed move a moment after the controller.
+/// The number of polls after which replicas that differ from the plan, with nothing moving, count as final. The
+/// connected broker learns of a completed move slightly later than the controller.
 const LOOKS_MAX: usize = 8;
 
 /// The replicas of each partition, the preferred leader first.
 type Plan = BTreeMap<PartitionName, Vec<NodeId>>;
 
-/// What to do about reassignments.
+/// The subcommands of `ottla reassign`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// Show the partitions that are moving (the default).
@@ -51,7 +51,7 @@ pub(crate) enum Action {
     Generate(Generate),
     /// Start the moves of a plan, and wait until they are complete.
     Execute(Execute),
-    /// Show whether a plan is complete, and then remove its throttle. Fails while it is not.
+    /// Check that a plan is complete and remove its throttle. Fails if it is not complete.
     Verify(PlanFile),
     /// Stop the moves of a plan. Partitions that are still moving keep their old replicas.
     Cancel(PlanFile),
@@ -63,7 +63,7 @@ pub(crate) struct Generate {
     /// The topics; may be repeated.
     #[arg(long, value_delimiter = ',', required_unless_present = "topics_to_move_json_file")]
     topic: Vec<String>,
-    /// The topics, in the file that kafka-reassign-partitions takes.
+    /// The topics, in the file format of kafka-reassign-partitions.
     #[arg(long, value_name = "FILE")]
     topics_to_move_json_file: Option<PathBuf>,
     /// The brokers that get replicas [default: all that are running].
@@ -90,7 +90,7 @@ pub(crate) struct Execute {
     additional: bool,
 }
 
-/// A plan, named directly or as Kafka's script names it.
+/// A plan file, given as an argument or with the option of Kafka's script.
 #[derive(Debug, Args)]
 pub(crate) struct PlanFile {
     /// The plan. `--reassignment-json-file FILE` works too.
@@ -113,7 +113,7 @@ fn bytes_per_second(text: &str) -> Result<u64> {
     Ok(rate.context("expected bytes per second, such as 50000000 or 50MiB")? as u64)
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::List) {
         Action::List => {
@@ -216,7 +216,7 @@ async fn wait(admin: &mut Admin, plan: &Plan) -> Result<()> {
     }
 }
 
-/// Returns how many bytes the new replicas lack. This is only for display, so a broker that does not answer is left out.
+/// Returns how many bytes remain to be copied. This is only for display, so unresponsive brokers are skipped.
 async fn bytes_left(admin: &mut Admin, moving: &BTreeMap<PartitionName, Reassignment>) -> u64 {
     let mut sizes: BTreeMap<(NodeId, PartitionName), u64> = BTreeMap::new();
     for broker in moving.values().flat_map(|one| &one.replicas).collect::<BTreeSet<_>>() {
@@ -263,7 +263,8 @@ async fn replicas(admin: &mut Admin, plan: &Plan) -> Result<Plan> {
     }
 }
 
-/// Leaves out the replicas that are being added. A moving partition lists them beside the old ones, which is not its replication factor.
+/// Removes the replicas that are being added. A moving partition lists them with the old ones, which would inflate its
+/// replication factor.
 async fn before_moves(admin: &mut Admin, mut current: Plan) -> Result<Plan> {
     for (name, moving) in admin.describe_reassignments().await? {
         current.entry(name).and_modify(|replicas| replicas.retain(|id| !moving.adding.contains(id)));

@@ -1,4 +1,4 @@
-//! The producer of `ottla produce` and `ottla perf produce`: a plain one, or one that commits a transaction every so many records.
+//! The producer of `ottla produce` and `ottla perf produce`: either plain, or committing a transaction every N records.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -101,9 +101,10 @@ impl Sender {
         Ok(())
     }
 
-    /// Aborts the open transaction after a failure, so that readers need not wait for its timeout. Returns what became of the records.
+    /// Aborts the open transaction after a failure, so that consumers need not wait for its timeout. Returns a message
+    /// about the outcome.
     pub(crate) async fn give_up(&mut self) -> String {
-        /// The abort is a courtesy, and must not keep the user waiting for brokers that are gone.
+        /// The abort is best effort, and must not keep the user waiting for unreachable brokers.
         const ABORT_MAX: Duration = Duration::from_secs(5);
         let done = crate::output::count(self.done, "record");
         let Kind::Transactional { producer, .. } = &mut self.producer else { return format!("stopped after {done}") };

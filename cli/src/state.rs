@@ -29,7 +29,7 @@ pub(crate) fn with_option(program: Command) -> Command {
     program.arg(option).mut_subcommands(with_option)
 }
 
-/// Returns the folder that the command line names last, or else that of the environment or the default.
+/// Returns the last `--state` on the command line, or else the value from the environment or the default.
 pub(crate) fn folder(matches: &ArgMatches) -> PathBuf {
     let levels = std::iter::successors(Some(matches), |level| level.subcommand().map(|(_, next)| next));
     let is_given = |level: &&ArgMatches| {

@@ -1,4 +1,4 @@
-//! `ottla status`: tables as kubectl prints them, then what is wrong.
+//! `ottla status`: prints kubectl-style tables of the local resources, followed by errors and warnings.
 
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -10,10 +10,10 @@ use serde_json::Value;
 use crate::clusters::{self, addresses, standing};
 use crate::tell::say;
 
-/// Prints how everything in a folder is.
+/// Prints the status of the clusters in a folder.
 ///
 /// # Errors
-/// When nothing was ever started there.
+/// If no cluster was ever started there.
 pub(crate) fn run(state: &Path) -> Result<()> {
     let view = clusters::view(state)?;
     let is_running = clusters::process(state)?.is_some();
@@ -64,7 +64,7 @@ fn text(view: &View, is_running: bool) -> String {
     parts.join("\n\n")
 }
 
-/// The errors and warnings to print, one paragraph for each kind.
+/// Returns the errors and the warnings, as one paragraph each.
 fn troubles(view: &View, is_running: bool) -> Vec<String> {
     let mut troubles = Vec::new();
     if is_running {
@@ -82,12 +82,12 @@ fn troubles(view: &View, is_running: bool) -> Vec<String> {
     [troubles, warnings].into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n")).collect()
 }
 
-/// Columns without lines between them.
+/// Formats rows as aligned columns without borders.
 pub(crate) fn table<const N: usize>(heads: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
     crate::output::aligned(heads.map(str::to_owned).into(), rows.map(Vec::from))
 }
 
-/// How long ago something was, in its largest unit.
+/// Formats the time since `since` in a single unit.
 fn age(since: i64) -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let seconds = (i64::try_from(now.as_millis()).unwrap_or(i64::MAX) - since).max(0) / 1000;

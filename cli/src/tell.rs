@@ -1,18 +1,18 @@
-//! Lines for people. A reader that has gone away, such as `head`, is no reason to fail.
+//! Prints lines without panicking when the reader, such as `head`, has closed the pipe.
 
 use std::io::Write;
 
-/// Answers.
+/// Prints a line to standard output.
 pub(crate) fn say(text: &str) {
     let _ = is_read(text);
 }
 
-/// Answers somebody who may have stopped reading; returns whether they have not.
+/// Prints a line to standard output, and returns whether the write succeeded.
 pub(crate) fn is_read(text: &str) -> bool {
     writeln!(std::io::stdout(), "{text}").is_ok()
 }
 
-/// Says what went wrong, or how far something is.
+/// Prints an error or a progress message to standard error.
 pub(crate) fn complain(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
 }

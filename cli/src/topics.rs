@@ -25,12 +25,12 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Delete a topic", "ottla topics delete old-orders --if-exists"),
 ];
 
-/// What to do with topics.
+/// The subcommands of `ottla topics`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// List the topics (the default).
     List {
-        /// Leave out the brokers' own topics.
+        /// Omit internal topics.
         #[arg(long)]
         exclude_internal: bool,
     },
@@ -38,7 +38,7 @@ pub(crate) enum Action {
     Describe(Describe),
     /// Create a topic.
     Create(Create),
-    /// Add partitions to a topic. Keys then go to other partitions than before.
+    /// Add partitions to a topic. This changes which partition a key maps to.
     Alter {
         #[command(flatten)]
         topic: OneTopic,
@@ -117,7 +117,7 @@ pub(crate) struct DeleteRecords {
     all: bool,
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::List { exclude_internal: false }) {
         Action::List { exclude_internal } => list(admin, exclude_internal, output).await,
@@ -234,8 +234,8 @@ async fn create(admin: &mut Admin, options: Create, output: Output) -> Result<()
     Ok(())
 }
 
-/// Waits until the connected broker knows so many partitions of a topic, so that the next command of a script finds them. The change
-/// has been made either way, so this gives up in silence.
+/// Waits until the connected broker knows `count` partitions of a topic, so that the next command of a script finds
+/// them. The change has been made either way, so a timeout is not an error.
 async fn await_partitions(admin: &mut Admin, topic: &str, count: usize) {
     const PAUSE: Duration = Duration::from_millis(20);
     const WAIT_MAX: Duration = Duration::from_secs(10);
@@ -267,7 +267,7 @@ async fn offsets(admin: &mut Admin, topic: &str, time: Option<Timestamp>, output
 }
 
 async fn delete_records(admin: &mut Admin, options: DeleteRecords, output: Output) -> Result<()> {
-    /// Kafka's number for "up to the high watermark".
+    /// Kafka's special offset for "up to the high watermark".
     const ALL: i64 = -1;
     let topic = options.topic.name();
     let partitions = select(admin, topic, options.partition.as_slice()).await?;

@@ -1,6 +1,7 @@
-//! `ottla transactions`: shows transactions and producers, finds transactions that hang, and aborts them.
+//! `ottla transactions`: shows transactions and producers, and finds and aborts hanging transactions.
 //!
-//! A transaction hangs when a partition has it open and no coordinator will ever end it. Readers of committed records cannot pass it.
+//! A transaction hangs when a partition has it open and no coordinator will ever end it. It blocks `read_committed`
+//! consumers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +19,7 @@ use crate::output::{Output, Table, Unit, progress};
 use crate::topics;
 use crate::values::{self, OneTopic, shown};
 
-/// Each of its partitions is led by one coordinator of transactions.
+/// The topic whose partition leaders are the transaction coordinators.
 const STATE_TOPIC: &str = "__transaction_state";
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -32,11 +33,11 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Fence a producer and abort its open transaction", "ottla transactions force-terminate importer"),
 ];
 
-/// The number of partitions whose producers are asked for at once. It bounds the size of an answer.
+/// The number of partitions whose producers are requested at once. It bounds the size of a response.
 const PARTITIONS_MAX: usize = 500;
 const PRODUCER_COLUMNS: &str = "topic partition producer-id producer-epoch coordinator-epoch last-sequence last-timestamp transaction-start-offset";
 
-/// What to do with transactions.
+/// The subcommands of `ottla transactions`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// List the transactional ids (the default).
@@ -80,7 +81,7 @@ pub(crate) struct List {
     older_than: Option<Duration>,
 }
 
-/// One transactional id, named directly or as Kafka's scripts name it.
+/// One transactional id, given as an argument or with the option of Kafka's scripts.
 #[derive(Debug, Args)]
 pub(crate) struct OneId {
     /// The transactional id. `--transactional-id ID` works too.
@@ -107,7 +108,7 @@ pub(crate) struct FindHanging {
     max_transaction_timeout: u32,
 }
 
-/// Carries out an action.
+/// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::List(List::default())) {
         Action::List(List { state, older_than }) => {
@@ -182,7 +183,7 @@ async fn find_hanging(admin: &mut Admin, options: &FindHanging, output: Output) 
         }
         let coordinated = coordinated(admin, open.iter().map(|(_, producer)| producer.id).collect()).await?;
         open.retain(|(name, producer)| !coordinated.contains_key(&(producer.id, name.clone())));
-        // A transaction that has ended since the partition was asked is not hanging.
+        // A transaction that has ended since the first request is not hanging.
         let again = admin.producers(&open.iter().map(|(name, _)| name.clone()).collect()).await?;
         open.retain(|(name, producer)| again.get(name).is_some_and(|producers| producers.contains(producer)));
         hanging.extend(open);
@@ -218,7 +219,8 @@ async fn coordinated(
     Ok(coordinated)
 }
 
-/// A coordinator that is down lists nothing, so its transactions would seem to hang although it may still commit them.
+/// Fails if a coordinator is down. Its transactions would not be listed and would seem to hang, although it may still
+/// commit them.
 async fn ensure_all_coordinators(admin: &mut Admin) -> Result<()> {
     let state = admin.topic(STATE_TOPIC).await.with_context(|| format!("cannot describe {STATE_TOPIC}"))?;
     let partitions = state.map(|topic| topic.partitions).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `ottla up`: runs clusters in this process or in one behind it, and tells how far they are.
+//! `ottla up`: runs clusters in the foreground or in a background process, and reports their progress.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -19,29 +19,29 @@ use tracing_subscriber::prelude::*;
 use crate::clusters::{self, addresses, standing};
 use crate::tell::{complain, say};
 
-/// How often to look how far everything is.
+/// How often the state of the clusters is polled.
 const GLANCE: Duration = Duration::from_millis(50);
-/// A node that does not run for longer is told.
+/// How long a node must be failing before it is reported.
 const TROUBLE_MIN: Duration = Duration::from_secs(2);
-/// Without news for so long, what is awaited is told.
+/// How long there may be no output before the pending steps are reported.
 const SILENCE: Duration = Duration::from_secs(10);
 
 /// Options of `ottla up`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// Manifests, or folders of them. What stands in them may change while the clusters run.
+    /// Manifests, or folders of them. Changes to them are applied while the clusters run.
     #[arg(long = "filename", short = 'f', required = true, num_args = 1.., value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Return once everything is ready, and let it run on until `ottla down`.
+    /// Return once everything is ready, and keep it running until `ottla down`.
     #[arg(long, short)]
     detach: bool,
-    /// The address at which clients reach the nodes. Any other than this machine's own lets others in.
+    /// The address at which clients reach the nodes. A non-loopback address exposes them to other machines.
     #[arg(long, value_name = "ADDRESS", default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
     host: IpAddr,
-    /// The rack of a node, as `my-cluster-kafka-0=a`; where a cluster asks for racks, other nodes have one of their own.
+    /// The rack of a node, as `my-cluster-kafka-0=a`. In a rack-aware cluster, each other node gets its own rack.
     #[arg(long = "rack", value_name = "NODE=RACK", value_parser = node_and_rack)]
     racks: Vec<(String, String)>,
-    /// Says nothing: somebody else looks how far it is.
+    /// Marks the background process of `--detach`, whose parent reports the progress.
     #[arg(long, hide = true)]
     behind: bool,
 }
@@ -62,7 +62,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     if arguments.host.is_unspecified() {
         bail!("--host {}: clients need to be told one address of this machine", arguments.host);
     }
-    // What is wrong with the files is told before anything is written.
+    // Report errors in the manifests before anything is written.
     ottla_local::manifests::read(&arguments.files)?;
     let folder = Folder::open(state)?;
     log(folder.path(), arguments.behind)?;
@@ -112,9 +112,10 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     })
 }
 
-/// What the supervisor says beside the statuses: to a terminal as plain lines, else to a file with times.
+/// Sets up the supervisor's log: plain lines on standard error, or timestamped lines in a file for a background
+/// process.
 fn log(folder: &Path, is_behind: bool) -> Result<()> {
-    // A terminal shows by the statuses what is only in the log otherwise.
+    // In the foreground, the reported statuses already cover the debug messages.
     let level = if is_behind { LevelFilter::DEBUG } else { LevelFilter::INFO };
     let levels = Targets::new().with_target("ottla_local", level).with_default(LevelFilter::WARN);
     if is_behind {
@@ -133,7 +134,7 @@ fn log(folder: &Path, is_behind: bool) -> Result<()> {
     Ok(())
 }
 
-/// Has the same command run behind this one, and waits until everything is ready.
+/// Runs the same command in a background process, and waits until everything is ready.
 fn detach(state: &Path) -> Result<()> {
     let began = Instant::now();
     let arguments = std::env::args_os().skip(1);
@@ -166,15 +167,15 @@ fn last_words(child: &mut Child) -> String {
     text.trim().trim_start_matches("ottla: ").to_owned()
 }
 
-/// Tells of clusters what has not been told yet.
+/// Reports the progress of the clusters, printing each line once.
 struct News {
     began: Instant,
     told: Instant,
-    /// What was told, or need not be.
+    /// The lines that were already reported or are suppressed.
     lines: BTreeSet<String>,
-    /// Since when nodes are in trouble, and whether that was told. One that starts anew at once is not worth a word.
+    /// When each node began to fail, and whether that was reported. A node that restarts immediately is not reported.
     troubles: BTreeMap<String, (Instant, bool)>,
-    /// Whether everything was ready, or cannot be, once.
+    /// Whether the start is over: everything became ready or failed.
     is_over: bool,
 }
 
@@ -217,10 +218,10 @@ impl News {
         }
     }
 
-    /// What edits of the files lead to.
+    /// Reports the failures and warnings that result from edits to the manifests.
     fn tell_of_changes(&mut self, view: &View) {
         let present = [failures(view), clusters::warnings(view)].concat();
-        // What was mended may come up again.
+        // Forget resolved problems, so that they are reported if they recur.
         self.lines.retain(|line| present.contains(line));
         present.iter().for_each(|line| self.once(line, line));
     }
@@ -255,7 +256,7 @@ impl News {
     }
 }
 
-/// Whether everything that could come of a cluster has come.
+/// Returns whether a state is final rather than transitional.
 fn is_judged(word: &str) -> bool {
     !["Pending", "Creating", "Updating"].contains(&word)
 }
@@ -264,12 +265,12 @@ fn is_ready(view: &View) -> bool {
     view.kafkas.iter().all(|kafka| standing(kafka).0 == "Ready")
 }
 
-/// What is wrong, as far as it does not pass by itself.
+/// Returns the problems that do not resolve by themselves.
 fn failures(view: &View) -> Vec<String> {
     let of_kafkas = view.kafkas.iter().map(|kafka| (kafka.name(), standing(kafka)));
     let of_topics = view.topics.iter().map(|topic| (topic.name(), standing(topic)));
     let of_users = view.users.iter().map(|user| (user.name(), standing(user)));
-    // A binding waits for its cluster and its user, which is no failure of its own.
+    // A binding that waits for its cluster or its user has not failed.
     let are_sources_ready = is_ready(view) && view.users.iter().all(|user| standing(user).0 == "Ready");
     let of_accesses =
         view.accesses.iter().filter(|_| are_sources_ready).map(|access| (access.name(), standing(access)));

@@ -13,7 +13,7 @@ use ottla_client::{Codec, Compression, Effect};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-/// One topic, named directly or as Kafka's scripts name it.
+/// One topic, given as an argument or with the option of Kafka's scripts.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct OneTopic {
     /// The topic. `--topic TOPIC` works too.
@@ -39,13 +39,13 @@ pub(crate) struct Changes {
     /// Settings to remove, separated by commas.
     #[arg(long, value_name = "KEY", value_delimiter = ',')]
     delete_config: Vec<String>,
-    /// Have the brokers check the change without making it.
+    /// Validate the change without applying it.
     #[arg(long)]
     dry_run: bool,
 }
 
 impl Changes {
-    /// Returns the new value of each key, or none for a key that is removed.
+    /// Returns the new value of each key, or `None` for a key that is removed.
     pub(crate) fn by_key(&self) -> Result<BTreeMap<String, Option<String>>> {
         let mut changes: BTreeMap<_, _> = settings(&self.add_config)?.into_iter().map(|(k, v)| (k, Some(v))).collect();
         for key in &self.delete_config {
@@ -56,7 +56,7 @@ impl Changes {
         Ok(changes)
     }
 
-    /// Returns whether the change is made.
+    /// Returns whether the change is applied or only validated.
     pub(crate) fn effect(&self) -> Effect {
         effect(self.dry_run)
     }
@@ -117,13 +117,13 @@ pub(crate) fn compression() -> impl TypedValueParser<Value = Compression> {
     PossibleValuesParser::new(Codec::ALL.map(Codec::name)).map(move |name| Compression::new(named(name)))
 }
 
-/// Returns the time that is so long ago.
+/// Returns the time `duration` ago.
 pub(crate) fn ago(duration: Duration) -> Timestamp {
     let millis = i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
     Timestamp(jiff::Timestamp::now().as_millisecond().saturating_sub(millis))
 }
 
-/// Returns a timestamp as a cell: the time in UTC, or nothing for Kafka's -1.
+/// Formats a timestamp as a cell: the time in UTC, or null for Kafka's -1.
 pub(crate) fn shown(time: Timestamp) -> Value {
     match jiff::Timestamp::from_millisecond(time.0) {
         _ if time.0 < 0 => Value::Null,

@@ -1,4 +1,4 @@
-//! Prints batches and records, one on each line: as `name: value` pairs or as JSON. Records of the brokers' own topics are decoded.
+//! Prints batches and records, one per line, as `name: value` pairs or as JSON. Records of internal topics are decoded.
 
 use std::io::Write;
 use std::path::Path;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::output::{self, Output, cell};
 use crate::values::shown;
 
-/// What is printed.
+/// Which levels of detail are printed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Detail {
     pub(super) batches: bool,
@@ -25,7 +25,7 @@ pub(super) struct Printer<W> {
     writer: W,
     detail: Detail,
     output: Output,
-    /// The topic of the current file, by the name of its folder.
+    /// The topic of the current file, derived from the name of its folder.
     topic: String,
 }
 
@@ -110,7 +110,7 @@ impl<W: Write> Printer<W> {
     }
 }
 
-/// Returns the key and the value of a record of an internal topic as text; none for any other topic.
+/// Decodes the key and value of a record of an internal topic. Returns `None` for other topics.
 fn decoded(topic: &str, record: &Record<'_>) -> Result<Option<(Value, Value)>, WireError> {
     fn text(decoded: Option<impl std::fmt::Debug>) -> Value {
         json!(decoded.map(|decoded| format!("{decoded:?}")))

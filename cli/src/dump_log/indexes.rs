@@ -18,7 +18,7 @@ pub(super) struct Indexes {
     positions: BTreeMap<u64, i64>,
     /// The greatest offset in the offset index.
     offset_max: Option<i64>,
-    /// Timestamps with their offsets, the last one first.
+    /// Timestamps with their offsets, in reverse order.
     times: Vec<(i64, i64)>,
     /// The greatest timestamp of the batches so far.
     time_max: Option<i64>,

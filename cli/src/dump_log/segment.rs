@@ -11,12 +11,12 @@ use ottla_vocabulary::Offset;
 use super::decode::Printer;
 use super::indexes::Indexes;
 
-/// The most that one batch may decompress to. A few damaged bytes can claim gigabytes.
+/// The maximum decompressed size of a batch. A few damaged bytes can expand to gigabytes.
 const RECORDS_BYTES_MAX: usize = 1 << 30;
-/// The walk of a file ends after this many problems: the rest would say nothing new.
+/// Verification of a file stops after this many problems, because more would add no information.
 const PROBLEMS_MAX: usize = 20;
 
-/// What a file holds.
+/// The result of verifying a file.
 #[derive(Debug, Default)]
 pub(super) struct Summary {
     /// The first and the last offset, unless the file is empty.
@@ -75,7 +75,7 @@ pub(super) fn walk(
         bar.inc(bytes.len() as u64);
     }
     bar.inc(length - position);
-    // Indexes cannot be judged by a damaged segment.
+    // Indexes cannot be verified against a damaged segment.
     if summary.problems.is_empty() {
         summary.problems = indexes.problems(next_min);
     }
@@ -83,7 +83,7 @@ pub(super) fn walk(
     Ok(summary)
 }
 
-/// Reads the next batch into `bytes`. Its length is checked against the `left` bytes of the file before memory is taken for it.
+/// Reads the next batch into `bytes`. Checks its length against the `left` bytes of the file before allocating.
 fn read_batch(file: &mut impl Read, left: u64, bytes: &mut Vec<u8>) -> std::io::Result<Result<(), BatchError>> {
     bytes.clear();
     file.by_ref().take(HEADER_BYTES as u64).read_to_end(bytes)?;

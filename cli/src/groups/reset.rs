@@ -35,11 +35,11 @@ pub(crate) struct Reset {
     dry_run: bool,
 }
 
-/// Where the offsets move. An offset outside of a partition moves to its nearer end.
+/// The new offsets. An offset out of range is clamped to the partition's start or end.
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct Destination {
-    /// To the first record that is kept.
+    /// To the oldest retained record.
     #[arg(long)]
     to_earliest: bool,
     /// To the end: skip everything.
@@ -97,7 +97,7 @@ pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> R
     Ok(())
 }
 
-/// Returns the offsets that are asked for. A partition that goes to one of its ends is left out.
+/// Returns the requested offsets, omitting partitions that move to their start or end.
 async fn destinations(
     admin: &mut Admin,
     to: &Destination,

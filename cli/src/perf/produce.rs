@@ -32,17 +32,17 @@ pub(super) struct Options {
     /// Records per second, or -1 for as many as possible.
     #[arg(long, value_name = "RATE", default_value_t = -1, allow_negative_numbers = true)]
     throughput: i64,
-    /// The most bytes of values that a producer sends at once.
+    /// The maximum bytes of values that a producer sends at once.
     #[arg(long, value_name = "BYTES", default_value_t = 256 << 10)]
     batch_size: u32,
-    /// The number of producers. Each has one request under way, and adds its number to the transactional id.
+    /// The number of producers. Each has one request in flight, and appends its number to the transactional id.
     #[arg(long, value_name = "COUNT", default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=1000))]
     producers: u16,
     #[command(flatten)]
     sending: sender::Options,
 }
 
-/// What the producers share.
+/// The state shared by the producers.
 struct Run<'a> {
     options: &'a Options,
     payloads: Payloads,

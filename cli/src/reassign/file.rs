@@ -36,7 +36,7 @@ struct NamedTopic {
     topic: String,
 }
 
-/// Reads a plan, and checks what can be checked without a cluster.
+/// Reads a plan, and validates it as far as possible without a cluster.
 pub(super) fn read_plan(path: &Path) -> Result<Plan> {
     let file: PlanFile = read(path, "a plan, as `ottla reassign generate` prints it")?;
     let mut plan = Plan::new();

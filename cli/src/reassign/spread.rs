@@ -49,8 +49,8 @@ fn in_rack(racks: &Racks, replicas: &[NodeId], broker: NodeId) -> usize {
     replicas.iter().filter(|id| racks[*id].is_some() && racks[*id] == racks[&broker]).count()
 }
 
-/// Moves at most one replica of each partition to a broker that has at least two fewer. Returns whether any has moved. Each move lowers
-/// the sum of the squared loads, so repeating this comes to an end.
+/// Moves at most one replica of each partition to a broker that has at least two fewer. Returns whether any moved. Each
+/// move lowers the sum of the squared loads, so repeating this terminates.
 fn level_replicas(plan: &mut Plan, racks: &Racks, load: &mut Load) -> bool {
     let mut has_moved = false;
     for replicas in plan.values_mut() {
@@ -73,7 +73,7 @@ fn level_replicas(plan: &mut Plan, racks: &Racks, load: &mut Load) -> bool {
     has_moved
 }
 
-/// Prefers another replica where that one leads at least two partitions fewer. Returns whether any preference has changed.
+/// Makes another replica the preferred leader if it leads at least two partitions fewer. Returns whether any changed.
 fn level_leaders(plan: &mut Plan, leaders: &mut Load) -> bool {
     let mut has_changed = false;
     for replicas in plan.values_mut() {

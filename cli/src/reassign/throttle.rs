@@ -13,7 +13,7 @@ use super::Plan;
 const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 const REPLICAS: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 
-/// Throttles what the current replicas send and what the new ones fetch.
+/// Throttles replication from the current replicas to the new ones.
 pub(super) async fn set(admin: &mut Admin, current: &Plan, plan: &Plan, rate: u64) -> Result<()> {
     // A partition that is already moving lists its new replicas among the current ones.
     let moving = admin.describe_reassignments().await?;
@@ -43,7 +43,8 @@ pub(super) async fn set(admin: &mut Admin, current: &Plan, plan: &Plan, rate: u6
     Ok(())
 }
 
-/// Removes the throttle from the topics of a plan that are at rest, and from the brokers once no partition is moving.
+/// Removes the throttle from the plan's topics that are no longer moving, and from the brokers once no partition is
+/// moving.
 pub(super) async fn remove(admin: &mut Admin, plan: &Plan) -> Result<()> {
     let moving: BTreeSet<String> = admin.reassignments().await?.into_iter().map(|(topic, _)| topic).collect();
     let deleted = |keys: [&str; 2]| keys.map(|key| (key.to_owned(), ConfigChange::Delete)).into();

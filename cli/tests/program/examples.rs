@@ -4,10 +4,10 @@ use ottla_test_cluster::{Cluster, Shape};
 
 use crate::shell::Shell;
 
-/// In the order in which each finds what the earlier ones have made.
+/// Ordered so that each command finds what the earlier ones created.
 const COMMANDS: &str =
     "topics produce consume groups configs quotas transactions reassign log-dirs quorum features perf completion";
-/// These have their tests in `tests/local` and in those of the server.
+/// These are tested in `tests/local` and in the server's tests.
 const OF_LOCAL_CLUSTERS: &str = "up status logs get down broker help";
 
 fn run_examples(shell: &Shell, command: &str) {

@@ -1,9 +1,10 @@
-//! The program where it has nothing to run: what it says, and that it leaves nothing behind. Clusters are in `tests/local`.
+//! The errors of the program when there is no cluster to run, and that it leaves no files. `tests/local` tests
+//! clusters.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Runs the program, which is to fail, and gives what it says.
+/// Runs the program, expects it to fail, and returns its standard error.
 fn refused(folder: &Path, arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_ottla")).current_dir(folder).args(arguments).output();
     let output = output.expect("the program starts");

@@ -1,6 +1,6 @@
-//! The real program against real brokers of ours, by command lines as people type them.
+//! Runs the real program against our brokers, with command lines as users type them.
 
-// A test: what goes wrong is a failure.
+// In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
 mod administration;

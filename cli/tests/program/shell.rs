@@ -49,7 +49,7 @@ impl Shell {
         String::from_utf8(stdout).unwrap()
     }
 
-    /// Runs a line that must fail with these words.
+    /// Runs a line that must fail with `words` in its standard error.
     #[track_caller]
     pub(crate) fn fails(&self, line: &str, words: &str) {
         let Output { status, stderr, .. } = self.command(line).output().unwrap();
