@@ -1,9 +1,9 @@
-//! The audit log: who was denied what, at INFO, and who was allowed what, at DEBUG, on the logger that Kafka uses for it.
-//! Refused connections are in it too, at INFO: failed TLS handshakes, logins and re-authentications.
+//! The audit log: denied requests at INFO and allowed requests at DEBUG, on the logger that Kafka uses for them.
+//! Refused connections (failed TLS handshakes, logins and re-authentications) are logged at INFO too.
 //!
-//! A client that is denied often tries again as fast as it can. Each client therefore has a few lines in a period; what comes
-//! beyond them is counted, and the end of the period tells how much that was. So no client can fill the disk, or hide what others
-//! are denied.
+//! A client that is denied often retries as fast as it can. Each client therefore gets a few lines per period; further
+//! denials are counted and summarized at the end of the period. This way no client can fill the disk or hide the
+//! denials of other clients.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -20,11 +20,12 @@ use parking_lot::Mutex;
 use crate::host_tally::HostTally;
 use crate::logging::{AUDIT, shown};
 
-/// How long a period is.
+/// The length of a rate-limiting period.
 const PERIOD: Duration = Duration::from_secs(10);
-/// Lines that a client has in a period: enough to show which rights a new application lacks.
+/// Lines per client and period: enough to show which permissions a new application lacks.
 const LINES_MAX: u64 = 20;
-/// Clients that have lines of their own in a period. With the lines of each, this bounds the log to 400 lines a second.
+/// Clients that are tracked separately in a period. Together with the lines per client, this limits the log to 400
+/// lines per second.
 const CLIENTS_MAX: usize = 200;
 /// The longest line, in characters. Names of groups and principals can be very long.
 const LINE_MAX: usize = 2000;
@@ -87,12 +88,12 @@ impl Denials {
 }
 
 impl AuditLog {
-    /// Returns how often something was allowed, and denied, since the start.
+    /// Returns the number of allowed and of denied requests since startup.
     pub(crate) fn counts(&self) -> (u64, u64) {
         (self.shared.allowed.load(Ordering::Relaxed), self.shared.denied.load(Ordering::Relaxed))
     }
 
-    /// Records a connection whose peer was not let in. The reason must not contain a secret.
+    /// Records a refused connection. The reason must not contain a secret.
     pub(crate) fn on_refused(&self, peer: SocketAddr, listener: &str, reason: &str) {
         let host = peer.ip().to_canonical();
         if self.shared.refused.lock().count(host) {
@@ -114,7 +115,7 @@ impl AuditLog {
         self.shared.lines.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Ends a period after the other, until the task is dropped.
+    /// Writes a summary at the end of every period, until the task is dropped.
     pub(crate) async fn keep_summing_up(self) {
         loop {
             tokio::time::sleep(PERIOD).await;
@@ -122,7 +123,7 @@ impl AuditLog {
         }
     }
 
-    /// Ends a period: tells of the denials that had no line.
+    /// Ends a period and summarizes the events that were not logged.
     pub(crate) fn sum_up(&self) {
         let denials = std::mem::take(&mut *self.shared.period.lock());
         for line in denials.summary() {
@@ -162,8 +163,8 @@ impl Audit for AuditLog {
     }
 }
 
-/// Returns a text that cannot be taken for several lines, whatever names clients have chosen. Backslashes and quotes stay as they
-/// are: they belong to the names of certificates.
+/// Escapes a text so that client-chosen names cannot forge log lines. Backslashes and quotes are kept, because they are
+/// part of distinguished names.
 fn one_line(text: &str) -> String {
     let mut line = String::new();
     for letter in text.chars().take(LINE_MAX) {

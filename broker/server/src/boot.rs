@@ -1,4 +1,4 @@
-//! The order in which a broker starts, as a list, each step with the time it took; and the order in which it ends.
+//! The startup sequence of a broker, with the duration of each step, and its shutdown sequence.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -39,15 +39,16 @@ use crate::shell::{Clocks, Reporters, Shell, free_buffers, keep_validators};
 use crate::threads::Threads;
 use crate::tls::{Stores, for_service};
 
-/// Descriptors that are neither log files nor connections: listeners, locks, timers, the folders and small files that are
-/// open for a moment, and who asks for metrics.
+/// File descriptors reserved for everything but log files and connections: listeners, locks, timers, briefly opened
+/// directories and small files, and metrics scrapers.
 const OTHER_DESCRIPTORS: usize = 96;
-/// How long a broker that was told to stop waits for the controller's leave.
+/// How long a stopping broker waits for the controller to approve its controlled shutdown.
 const LEAVE_MAX: Duration = Duration::from_secs(10);
-/// How long a broker whose disks failed may take to end. They may hang, and others wait for its leaderships.
+/// The time limit for shutting down after a disk failure. The disks may hang, while other brokers wait to take over the
+/// leaderships.
 const GIVE_UP_MAX: Duration = Duration::from_secs(20);
 
-/// A broker that serves.
+/// A running broker.
 #[derive(Debug)]
 pub struct Running {
     shell: Arc<Shell>,
@@ -59,7 +60,7 @@ pub struct Running {
 /// Listeners with their bound sockets.
 pub(crate) type Sockets = Vec<(Arc<Served>, TcpListener)>;
 
-/// How the process's descriptors are shared out, so that neither many partitions nor many clients take the others'.
+/// How the process's file descriptors are divided, so that partitions and clients cannot starve each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Descriptors {
     files: usize,
@@ -72,13 +73,13 @@ impl Descriptors {
         let files = ottla_disk::budget_of_process(limit);
         let left = usize::try_from(limit).unwrap_or(usize::MAX).saturating_sub(files);
         let connections = left.saturating_sub(OTHER_DESCRIPTORS).max(2);
-        // Few nodes and administrators come to the controller, but they must get there.
+        // Only nodes and administrators connect to the controller, but they must always get through.
         let controllers = connections.div_ceil(8);
         Descriptors { files, clients: connections - controllers, controllers }
     }
 }
 
-/// Says how long each step of the start took.
+/// Logs the duration of each startup step.
 struct Steps {
     start: Instant,
     last: Instant,
@@ -97,14 +98,14 @@ impl Steps {
     }
 }
 
-/// Starts a broker; it serves when this returns.
+/// Starts a broker and returns once it is serving.
 ///
 /// # Errors
-/// When something is wrong with the configuration, an address is taken, or the directories cannot be used.
+/// If the configuration is invalid, an address is in use, or the log directories are unusable.
 pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let mut steps = Steps::begin();
     let clocks = Clocks::start();
-    // 1. What is asked for.
+    // 1. Read the configuration.
     let options = &host::settle(&rack::settle(options).await?).await?;
     let config = load_config(options)?;
     let stores = Stores::load(&config)?;
@@ -114,17 +115,17 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     steps.done("read the configuration");
     let descriptors = Descriptors::of(ottla_disk::raise_descriptor_limit());
     tracing::info!(files = descriptors.files, connections = descriptors.clients, "shared out the descriptors");
-    // 2. The addresses: an address that is taken is found out before anything is written.
+    // 2. Bind the addresses, so that a port conflict is detected before anything is written.
     let (sockets, http_socket) = bind_all(options, &config, addresses, metrics)?;
     steps.done("bound the listeners");
-    // 3. Health, from now on to the end: recovering logs may take longer than Kubernetes waits for a sign of life.
+    // 3. Serve health checks from now on: log recovery may take longer than a Kubernetes probe waits.
     let exposition = Arc::new(Exposition::new(Handle::current()));
     let health = Health::start(http_socket, exposition.clone())?;
-    // Certificates may change meanwhile, too.
+    // Certificates may also change during recovery.
     let (mut beside, (configs, in_force)) = (JoinSet::new(), watch::channel(Arc::new(config.clone())));
     beside.spawn(stores.clone().keep_fresh(in_force.clone()));
     let services = Arc::new(Services::start(&config, for_service).await?);
-    // 4. The directories, the metadata log, the partitions; until the broker is in service.
+    // 4. Open the log directories, the metadata log and the partitions.
     let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
     let node = open(config.clone(), Arc::clone(&threads), network, descriptors.files).await?;
@@ -142,13 +143,14 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let shown = watch::Sender::new(sockets.iter().map(|(served, _)| Arc::clone(served)).collect::<Vec<_>>());
     exposition.on_open(Arc::clone(&shell), shown.subscribe());
     steps.done("opened the node");
-    // 5. The tasks beside the connections.
+    // 5. Start the background tasks.
     beside.spawn(free_buffers(Arc::clone(&shell)));
     beside.spawn(audit.keep_summing_up());
     beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
     beside.spawn(kerberos.keep_fresh(in_force));
     beside.spawn(keep_validators(Arc::clone(&shell)));
-    // 6. Other controllers, without whom it may never be known who leads; then, once the broker is in service, everybody.
+    // 6. Accept other controllers first, because the quorum may need them to elect a leader. Accept clients once the
+    //    broker is in service.
     let mut accepting = JoinSet::new();
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
         sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
@@ -167,7 +169,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     Ok(Running { shell, accepting, beside, health })
 }
 
-/// Passes each configuration that comes into force to the parts of the shell that exist before the node does.
+/// Forwards each configuration change to the parts of the shell that are created before the node.
 async fn announce_configs(node: Arc<Node<Disk>>, configs: watch::Sender<Arc<BrokerConfig>>) {
     loop {
         let known = Arc::clone(&configs.borrow());
@@ -243,7 +245,7 @@ async fn open(
     Ok(Node::open(Setup { files: disk, config, seed, volumes, runtime, network }).await?)
 }
 
-/// The size of the volume that a directory lies on and what of it a process without privileges may take.
+/// Returns the total size of a directory's volume, and the bytes available to an unprivileged process.
 fn volume(directory: &Path) -> Option<(u64, u64)> {
     let facts = rustix::fs::statvfs(directory).ok()?;
     Some((facts.f_frsize * facts.f_blocks, facts.f_frsize * facts.f_bavail))
@@ -253,14 +255,14 @@ pub(crate) fn seed() -> Result<u64> {
     random_bytes().map(u64::from_ne_bytes)
 }
 
-/// Draws random bytes that nobody can guess.
+/// Returns cryptographically secure random bytes.
 pub(crate) fn random_bytes<const N: usize>() -> Result<[u8; N]> {
     let mut bytes = [0; N];
     rustix::rand::getrandom(&mut bytes, rustix::rand::GetRandomFlags::empty()).context("draw random bytes")?;
     Ok(bytes)
 }
 
-/// Every listener with the address to bind.
+/// Returns every listener with the address to bind.
 async fn addresses(config: &BrokerConfig, stores: &Stores) -> Result<Vec<(Arc<Served>, SocketAddr)>> {
     let mut all = Vec::new();
     for listener in &config.listeners.all {
@@ -280,10 +282,10 @@ async fn addresses(config: &BrokerConfig, stores: &Stores) -> Result<Vec<(Arc<Se
 }
 
 impl Running {
-    /// Ends the broker cleanly: no new connections, the controller's leave, everything on disk.
+    /// Shuts the broker down cleanly: stops accepting connections, performs a controlled shutdown and flushes the logs.
     ///
     /// # Errors
-    /// When something could not be written.
+    /// If the logs could not be written.
     pub async fn stop(mut self) -> Result<()> {
         let start = Instant::now();
         self.accepting.shutdown().await;
@@ -296,21 +298,21 @@ impl Running {
         Ok(())
     }
 
-    /// Returns what has a stop that is under way wait for nobody else.
+    /// Returns a function that makes a shutdown in progress stop waiting for other nodes.
     pub fn hurry(&self) -> impl Fn() + use<> {
         let shell = Arc::clone(&self.shell);
         move || shell.node.stop_without_leave()
     }
 
-    /// Waits until the broker can no longer do its work because of its disks, and returns why.
+    /// Waits until disk failures prevent the broker from working, and returns the reason.
     pub async fn fails(&self) -> String {
         self.shell.node.fails().await
     }
 
-    /// Ends a broker whose disks failed. Its leaderships go to others, and the logs on disks that work are closed.
+    /// Shuts down a broker whose disks failed. Hands its leaderships over and closes the logs on healthy disks.
     ///
     /// # Errors
-    /// Always: the reason for the end.
+    /// Always, with the reason for the shutdown.
     pub async fn give_up(self, why: &str) -> Result<()> {
         match tokio::time::timeout(GIVE_UP_MAX, self.stop()).await {
             Ok(Ok(())) => {}
@@ -320,7 +322,7 @@ impl Running {
         Err(anyhow!("stopped, because {why}"))
     }
 
-    /// Whether the broker serves.
+    /// Returns whether the broker is serving.
     pub fn is_serving(&self) -> bool {
         self.shell.node.stage() == Stage::Running
     }

@@ -1,7 +1,7 @@
-//! One connection: reads a request, has it handled, writes its answer, and only then reads the next.
+//! The request loop of one connection: reads a request, handles it, writes the response, and only then reads the next.
 //!
-//! So answers go out in the order of the requests, as Kafka promises, and a peer that sends faster than it is answered
-//! waits in its own socket.
+//! Responses therefore go out in request order, as Kafka guarantees, and a peer that sends too fast is held back by
+//! TCP.
 
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -40,7 +40,7 @@ impl Limits {
     }
 }
 
-/// Serves a connection until it ends; logs the end when it is worth a line. A session is given if it ends some time.
+/// Serves a connection until it ends, and logs an abnormal end. `session` is set if the login can expire.
 pub(crate) async fn serve(
     shell: &Shell,
     stream: &mut Stream,
@@ -55,13 +55,13 @@ pub(crate) async fn serve(
     }
 }
 
-/// Counts a connection whose peer was not let in, and records it in the audit log.
+/// Counts a refused connection and records it in the audit log.
 pub(crate) fn refused(shell: &Shell, peer: SocketAddr, listener: &str, reason: &str) {
     shell.traffic.refused.fetch_add(1, Ordering::Relaxed);
     shell.audit.on_refused(peer, listener, reason);
 }
 
-/// Serves the requests; says why the connection was closed, unless the peer simply went.
+/// Serves requests. Returns why the connection was closed, or `None` if the peer disconnected.
 async fn requests(
     shell: &Shell,
     stream: &mut Stream,
@@ -123,14 +123,14 @@ async fn requests(
     }
 }
 
-/// Says why an answer could not be sent, unless the peer simply went.
+/// Describes why a response could not be sent. Returns `None` if the peer disconnected.
 pub(crate) fn unsent(error: &std::io::Error) -> Option<String> {
     let has_gone = matches!(error.kind(), std::io::ErrorKind::BrokenPipe | std::io::ErrorKind::ConnectionReset);
     (!has_gone).then(|| format!("send an answer: {error}"))
 }
 
-/// Completes when the throttle time is over, counted from this call (KIP-219). Gives `None` if the connection has been idle for too
-/// long by then: a throttle time can be days, and the peer may have gone.
+/// Completes when the throttle time, counted from this call, is over (KIP-219). Returns `None` if the idle timeout
+/// expires first: a throttle time can be days, and the peer may be gone by then.
 fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()>> {
     let mute = Duration::from_millis(u64::from(mute_ms));
     let end = (!mute.is_zero()).then(|| tokio::time::Instant::now() + mute.min(idle_max));
@@ -142,8 +142,8 @@ fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()
     }
 }
 
-/// Handles a request; a panic in it ends this connection and not the process. (In builds that abort on panic there is
-/// nothing to catch: there a broken invariant stops the broker.)
+/// Handles a request. A panic closes this connection instead of ending the process, except in builds that abort on
+/// panic.
 fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Soon<Answer<OpenFile>>, String> {
     catch_unwind(AssertUnwindSafe(|| shell.apis.handle(shell.clocks.now(), peer, frame))).map_err(|_panic| {
         shell.traffic.panics.fetch_add(1, Ordering::Relaxed);
@@ -153,8 +153,8 @@ fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Soon<Answer<OpenF
     })
 }
 
-/// Waits for an answer that comes later; `None` when the peer goes first, or nothing has happened on the connection for as
-/// long as one may be idle, which in Kafka ends it too. The request is then given up.
+/// Waits for a deferred response. Abandons the request and returns `None` if the peer disconnects or, as in Kafka, the
+/// idle timeout expires.
 async fn wait(stream: &Stream, answer: BoxFuture<Answer<OpenFile>>, idle_max: Duration) -> Option<Answer<OpenFile>> {
     tokio::select! {
         biased;
@@ -164,12 +164,12 @@ async fn wait(stream: &Stream, answer: BoxFuture<Answer<OpenFile>>, idle_max: Du
     }
 }
 
-/// How soon it is noticed that a peer has gone that had sent its next request already.
+/// The polling interval for detecting the disconnect of a peer that has already sent its next request.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
-/// Completes when the peer has gone.
+/// Completes when the peer disconnects.
 ///
-/// The socket's readiness alone would not do: after a frame was read exactly, it still tells of the bytes that were read.
+/// Readiness alone is not enough: after reading exactly one frame, the socket is still marked as readable.
 async fn hang_up(stream: &Stream) {
     if stream.has_read_ahead() {
         // Requests that were read ahead get the same time as those that are still in the socket.
@@ -177,7 +177,7 @@ async fn hang_up(stream: &Stream) {
     }
     let stream = stream.socket();
     while let Ok(1..) = stream.peek(&mut [0]).await {
-        // Its next request hides the end of the stream; the state of the socket tells of it.
+        // The next request hides the end of the stream, so check the state of the socket instead.
         tokio::time::sleep(LOOK_AGAIN).await;
         if stream.ready(Interest::READABLE).await.map_or(true, |ready| ready.is_read_closed()) {
             return;
@@ -185,7 +185,7 @@ async fn hang_up(stream: &Stream) {
     }
 }
 
-/// Says why no further request comes, unless the peer simply went.
+/// Describes why no further request can be read. Returns `None` if the peer disconnected or was idle.
 pub(crate) fn why(ended: &Ended, limits: Limits, form: &str) -> Option<String> {
     match ended {
         Ended::Closed | Ended::Idle => None,

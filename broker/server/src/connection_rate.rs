@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 const WINDOW: Duration = Duration::from_secs(1);
 
-/// The limits that apply to a listener, in connections a second.
+/// The limits that apply to a listener, in connections per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RateLimits {
     pub(crate) all: Option<u32>,

@@ -1,4 +1,4 @@
-//! Counts the connections of a group of listeners, and decides who may connect, who waits and who has to make room.
+//! Counts the connections of a group of listeners, and decides which are admitted, delayed or evicted.
 //!
 //! A connection is *pending* until its peer is authenticated. At a limit, the oldest pending connection makes room for a new one,
 //! so peers without credentials cannot lock clients out by holding connections. An authenticated client makes room only for an
@@ -29,7 +29,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The connections of a group of listeners.
 #[derive(Debug)]
 pub(crate) struct Crowd {
-    /// How many connections the process has descriptors for, whatever `max.connections` says.
+    /// The number of connections that the process has file descriptors for, regardless of `max.connections`.
     descriptors: usize,
     counts: Mutex<Counts>,
     /// Signals that there may be room now.
@@ -40,7 +40,7 @@ pub(crate) struct Crowd {
 /// The limits for a new connection. They are read for each arrival, because they change while the broker runs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Admission {
-    /// Whether clients make room for it, as they do on the listener between brokers.
+    /// Whether client connections are evicted to admit it, as on the inter-broker listener.
     pub(crate) is_protected: bool,
     pub(crate) all_max: usize,
     pub(crate) of_listener_max: usize,
@@ -50,9 +50,9 @@ pub(crate) struct Admission {
 /// The state that a connection's task shares with the crowd.
 #[derive(Debug, Default)]
 pub(crate) struct Activity {
-    /// How many requests the broker had handled when the last one came over this connection.
+    /// The broker's request count when this connection sent its last request.
     pub(crate) last_request: AtomicU64,
-    /// Signals that the connection has to make room, or that its listener was removed.
+    /// Signals that the connection was evicted, or that its listener was removed.
     pub(crate) evicted: Notify,
 }
 
@@ -134,7 +134,7 @@ impl Crowd {
         Some(Counted { crowd: Arc::clone(self), number, activity })
     }
 
-    /// Tells all connections of a listener to close.
+    /// Closes all connections of a listener.
     pub(crate) fn dismiss(&self, listener: &str) {
         for open in self.counts.lock().open.values().filter(|open| open.listener == listener) {
             open.activity.evicted.notify_one();
@@ -147,7 +147,8 @@ impl Crowd {
 }
 
 impl Counted {
-    /// Ends the connection's pending state. A broker beyond the limit now evicts the client that was silent for longest.
+    /// Ends the connection's pending state. If it belongs to a broker and exceeds the limit, evicts the least recently
+    /// active client.
     pub(crate) fn on_authenticated(&self) {
         let counts = &mut *self.crowd.counts.lock();
         let Some(open) = counts.open.get(&self.number) else { return };
@@ -243,7 +244,7 @@ mod tests {
 
     const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
-    /// So many of all, and so many of one listener.
+    /// Returns an admission with an overall limit and a limit per listener.
     fn up_to(all_max: usize, of_listener_max: usize) -> Admission {
         Admission { is_protected: false, all_max, of_listener_max, of_address_max: usize::MAX }
     }

@@ -1,4 +1,4 @@
-//! Opens and closes the listeners that are not advertised, as the configuration in force says.
+//! Opens and closes the listeners that are not advertised, following the current configuration.
 //!
 //! A listener that cannot be opened is logged and tried again; open listeners and the start of the broker do not wait for it. Deliberately
 //! not here: the advertised listeners and the controller's, which `boot` opens for the life of the process.
@@ -58,7 +58,8 @@ impl DynamicListeners {
         DynamicListeners { shell, stores, crowd, shown, open: Vec::new(), faults: BTreeMap::new() }
     }
 
-    /// Takes the sockets that were bound as the node's file says. A listener that was removed at run time accepts nobody.
+    /// Takes over the sockets that were bound for the static configuration. Closes those of listeners that were removed
+    /// dynamically.
     pub(crate) fn take_over(mut self, file: &BrokerConfig, sockets: Sockets) -> DynamicListeners {
         let config = self.shell.node.config();
         for (served, socket) in sockets {
@@ -71,14 +72,14 @@ impl DynamicListeners {
         self
     }
 
-    /// Applies each configuration that comes into force, until the task is dropped.
+    /// Applies each configuration change, until the task is dropped.
     pub(crate) async fn follow(mut self) {
         loop {
             let config = self.shell.node.config();
             // Closing comes first, because a new listener may take the port of a removed one.
             self.close_removed(&config).await;
             let shell = Arc::clone(&self.shell);
-            // A name or a store may hang, and must not keep a listener open that is removed meanwhile.
+            // A DNS lookup or a key store may hang, which must not delay closing a listener that is removed meanwhile.
             tokio::select! {
                 _ = shell.node.next_config(&config) => continue,
                 () = self.open_added(&config) => {}
@@ -146,7 +147,7 @@ impl DynamicListeners {
 /// Binds the socket of a listener that is added at run time. Blocks while a name is looked up.
 ///
 /// # Errors
-/// When the address is unknown, taken, or not this machine's.
+/// If the address cannot be resolved, is in use, or is not local.
 pub(crate) fn bind_added(config: &BrokerConfig, endpoint: &Endpoint) -> Result<TcpListener> {
     let network = &config.network;
     bind(&endpoint.name, resolve(endpoint)?, LISTENERS_SETTING, network.listen_backlog, Buffers::of(network))

@@ -1,4 +1,4 @@
-//! `ottla-broker format`: prepares the directories of a new node, by the flags of Kafka's storage tool.
+//! `ottla-broker format`: prepares the directories of a new node, with the same flags as Kafka's storage tool.
 
 use std::path::Path;
 
@@ -12,10 +12,10 @@ use crate::boot::{random_bytes, seed};
 use crate::options::Format;
 use crate::shell::Clocks;
 
-/// Formats; answers the lines to print.
+/// Formats the directories and returns the lines to print.
 ///
 /// # Errors
-/// When the flags contradict each other or the configuration, a directory is formatted already, or the disk refuses.
+/// If the flags contradict each other or the configuration, a directory is already formatted, or a write fails.
 pub fn run(options: &Format) -> Result<Vec<String>> {
     let path = &options.config;
     let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
@@ -70,7 +70,7 @@ pub fn run(options: &Format) -> Result<Vec<String>> {
 
 const METADATA_VERSION: &str = "metadata.version";
 
-/// What a directory is, in the words of Kafka's storage tool.
+/// Returns the kind of a directory, in the words of Kafka's storage tool.
 fn kind_of(config: &BrokerConfig, voters: &InitialVoters, path: &Path) -> &'static str {
     if path != Path::new(&config.quorum.metadata_log_dir) {
         return "data directory";
@@ -120,10 +120,10 @@ fn voter(text: &str) -> Result<InitialVoter> {
     })
 }
 
-/// A new cluster id, as `kafka-storage.sh random-uuid` prints one.
+/// Returns a new cluster id, like `kafka-storage.sh random-uuid`.
 ///
 /// # Errors
-/// When the system gives no random numbers.
+/// If the operating system provides no random numbers.
 pub fn random_uuid() -> Result<String> {
     loop {
         let (high, low) = (seed()?, seed()?);

@@ -1,12 +1,12 @@
-//! Reads Kafka's frames off a connection: four bytes of length, then so many bytes.
+//! Reads Kafka's frames from a connection: a four-byte length, followed by that many bytes.
 //!
-//! Given a stream; gives one whole frame at a time, in a buffer that the frame's record bytes never leave before they are
-//! written to their file. What the bytes mean is the node's matter, what is answered is `connection`'s.
+//! Yields one complete frame at a time, in a buffer from which record bytes are written straight to their file.
+//! Deliberately not here: decoding (`ottla_api`) and responding (`connection`).
 //!
-//! A connection on which small frames come (heartbeats, fetches, single records) reads length and frame with one system
-//! call into a small buffer of its own. One on which large frames come reads the four bytes first and then exactly the
-//! frame into a large buffer borrowed from a [`Pool`], so that no record byte is moved, and an idle connection holds
-//! little.
+//! While a connection receives small frames (heartbeats, fetches, single records), one system call reads both length
+//! and frame into the connection's own small buffer. While it receives large frames, it reads the length first and then
+//! exactly the frame into a buffer borrowed from a [`Pool`]. This way record bytes are not copied, and idle connections
+//! use little memory.
 
 use std::io;
 use std::pin::Pin;
@@ -18,47 +18,48 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, Sleep};
 
-/// Frames up to here are read together with their length. A connection keeps this much while it is idle.
+/// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
-/// A large buffer is first made this large at the most; it grows only by bytes that have really come, so a length that
-/// is claimed and not sent takes no memory.
+/// The maximum initial capacity of a large buffer. It grows only with the bytes received, so a false length costs no
+/// more memory.
 const FIRST_BYTES_MAX: usize = 1 << 20;
-/// How long a frame may take from its first byte to its last (a peer that sends a byte a second holds a buffer).
+/// The time limit from the first byte of a frame to its last. Otherwise a trickling peer could hold a buffer
+/// indefinitely.
 const FRAME_TIME_MAX: Duration = Duration::from_secs(30);
 
-/// A large frame pays for so much before it is read, and then each time for as much again as has come: a peer that claims
-/// a length and sends nothing takes this much from the others and no more.
+/// The budget that a large frame reserves up front. Each further reservation matches the bytes received so far, so a
+/// peer that announces a length and sends nothing holds only this much.
 const FIRST_SHARE_BYTES: usize = 16 << 10;
 
-/// Large buffers for all connections, so that memory follows the frames in work and not the connections that are open.
+/// Large buffers shared by all connections, so that memory scales with the frames in flight rather than with open
+/// connections.
 #[derive(Debug)]
 pub(crate) struct Pool {
     idle: Mutex<Vec<Vec<u8>>>,
-    /// What large frames may take together, in kibibytes.
+    /// The memory budget of all large frames, in kibibytes.
     budget: Arc<Semaphore>,
-    /// Who has this one may take more than is left. Without it, frames that have half come could use the budget up and
-    /// wait for each other.
+    /// Allows one frame to exceed the budget. Without it, partly received frames could exhaust the budget and deadlock.
     overdraft: Arc<Semaphore>,
 }
 
-/// What a large frame has of the memory.
+/// A large frame's share of the memory budget.
 #[derive(Debug, Default)]
 pub(crate) struct Share {
     paid: Option<OwnedSemaphorePermit>,
     overdraft: Option<OwnedSemaphorePermit>,
 }
 
-/// What large frames may take together when `queued.max.request.bytes` does not say: many clients that send their
-/// largest frame at once wait for each other instead of taking all memory.
+/// The budget of all large frames if `queued.max.request.bytes` is not set. When many clients send large frames at
+/// once, they wait instead of exhausting the memory.
 pub(crate) const BUDGET_BYTES: u64 = 256 << 20;
 
-/// Buffers kept for reuse; with [`POOLED_BYTES_MAX`] this bounds what a burst leaves behind to 8 MiB.
+/// The number of buffers kept for reuse. With [`POOLED_BYTES_MAX`], a burst leaves at most 8 MiB behind.
 const POOLED_MAX: usize = 8;
 /// A larger buffer goes back to the allocator.
 const POOLED_BYTES_MAX: usize = 1 << 20;
 
 impl Pool {
-    /// With so much for large frames together; one frame may take more than is left.
+    /// Creates a pool with this budget for all large frames. One frame at a time may exceed it.
     pub(crate) fn new(budget_bytes: u64) -> Arc<Pool> {
         let permits = usize::try_from(budget_bytes / 1024).unwrap_or(usize::MAX).min(Semaphore::MAX_PERMITS);
         Arc::new(Pool {
@@ -68,7 +69,7 @@ impl Pool {
         })
     }
 
-    /// Waits for more of the memory. One frame at a time gets it however little is left.
+    /// Waits until `bytes` more can be reserved, or until this frame gets the overdraft.
     async fn admit(&self, share: &mut Share, bytes: usize) {
         if share.overdraft.is_some() {
             return;
@@ -100,13 +101,13 @@ impl Pool {
         }
     }
 
-    /// Frees what is kept; called when nothing has happened for a while.
+    /// Frees the pooled buffers. Called when the broker is idle.
     pub(crate) fn shrink(&self) {
         self.idle.lock().clear();
     }
 }
 
-/// A whole frame without its length. Give it back with [`Frames::done`].
+/// A complete frame without its length prefix. Release it with [`Frames::done`].
 #[derive(Debug)]
 pub(crate) enum Frame {
     /// In the connection's own buffer.
@@ -115,23 +116,23 @@ pub(crate) enum Frame {
     Large { buffer: Vec<u8>, _share: Share },
 }
 
-/// Why no further frame comes.
+/// Why no further frame can be read.
 #[derive(Debug)]
 pub(crate) enum Ended {
-    /// The peer closed between two frames.
+    /// The peer closed the connection between two frames.
     Closed,
-    /// The peer closed, or the connection broke, within a frame.
+    /// The peer closed the connection within a frame, or the connection broke.
     Broken(io::Error),
-    /// Nothing came for `connections.max.idle.ms`.
+    /// Nothing was received for `connections.max.idle.ms`.
     Idle,
-    /// A frame was begun and not finished in time.
+    /// A frame was started but not completed in time.
     Slow { length: usize, received: usize },
-    /// The length is negative or above the limit; with the first four bytes, which tell what the peer is.
+    /// The length is negative or above the limit. The four bytes may identify another protocol.
     Length([u8; 4]),
 }
 
 impl Ended {
-    /// What the four bytes say about a peer that does not speak Kafka's protocol.
+    /// Guesses from its first four bytes which protocol a peer speaks instead of Kafka's.
     pub(crate) fn foreign(first: [u8; 4]) -> Option<&'static str> {
         match &first {
             b"GET " | b"POST" | b"HEAD" | b"PUT " | b"DELE" | b"OPTI" | b"PATC" | b"CONN" | b"PRI " => Some("HTTP"),
@@ -148,7 +149,7 @@ pub(crate) struct Frames {
     small: Vec<u8>,
     /// Bytes of `small` that were handed out already.
     consumed: usize,
-    /// Whether the last frame was small: the next one is taken to be like it.
+    /// Whether the last frame was small, which predicts the size of the next one.
     expect_small: bool,
     length_max: usize,
     idle_max: Duration,
@@ -162,7 +163,7 @@ impl Frames {
         Frames { small: Vec::new(), consumed: 0, expect_small: true, length_max, idle_max, pool, alarm }
     }
 
-    /// The bytes of a frame.
+    /// Returns the bytes of a frame.
     pub(crate) fn bytes<'a>(&'a self, frame: &'a Frame) -> &'a [u8] {
         match frame {
             Frame::Small { start, end } => &self.small[*start..*end],
@@ -170,7 +171,7 @@ impl Frames {
         }
     }
 
-    /// Takes a frame's buffer back.
+    /// Releases a frame's buffer.
     pub(crate) fn done(&mut self, frame: Frame) {
         match frame {
             Frame::Small { end, .. } => {
@@ -184,12 +185,12 @@ impl Frames {
         }
     }
 
-    /// Whether nothing was received behind the last frame, which was taken back.
+    /// Returns whether no bytes are buffered beyond the last released frame.
     pub(crate) fn is_empty(&self) -> bool {
         self.consumed == self.small.len()
     }
 
-    /// Waits for the next frame and reads it whole.
+    /// Waits for the next frame and reads all of it.
     pub(crate) async fn next<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<Frame, Ended> {
         self.small.drain(..self.consumed);
         self.consumed = 0;
@@ -197,7 +198,8 @@ impl Frames {
         let mut waiting_since = Instant::now();
         let mut begun = !self.small.is_empty();
         while self.small.len() < 4 {
-            // A large frame's bytes must not land here: then only its length is read.
+            // If a large frame is expected, read only its length, so that its bytes need not be copied out of this
+            // buffer.
             let room = if self.expect_small { SMALL_BYTES - self.small.len() } else { 4 - self.small.len() };
             let wait_max = if begun { FRAME_TIME_MAX } else { self.idle_max };
             let read = read_some(stream, &mut self.small, room, &mut self.alarm, waiting_since, wait_max).await;
@@ -251,7 +253,8 @@ impl Frames {
     ) -> Result<Frame, Ended> {
         let (mut since, mut share, mut paid) = (since, Share::default(), 0);
         let mut buffer = self.pool.take(length);
-        // Nothing here in the steady state; at most SMALL_BYTES after a connection changed from small frames to large.
+        // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames to
+        // large.
         buffer.extend_from_slice(&self.small[4..]);
         self.small.clear();
         while buffer.len() < length {
@@ -261,7 +264,7 @@ impl Frames {
                 let admitted = tokio::time::timeout(FRAME_TIME_MAX, self.pool.admit(&mut share, more)).await;
                 admitted.map_err(|_elapsed| Ended::Slow { length, received: buffer.len() })?;
                 paid += more;
-                // Not the peer was slow meanwhile.
+                // Time spent waiting for memory does not count against the peer.
                 since += waiting_since.elapsed();
             }
             if buffer.len() == buffer.capacity() {
@@ -284,9 +287,11 @@ fn refuse_short(read: io::Result<usize>, length: usize, received: usize) -> Resu
     }
 }
 
-/// Reads up to `room` bytes behind what the buffer holds and never past its capacity; `TimedOut` once `wait_max` has passed since `since`.
+/// Appends up to `room` bytes to the buffer without growing it. Fails with `TimedOut` once `wait_max` has passed since
+/// `since`.
 ///
-/// The alarm is only ever set later: setting a timer for each read would cost more than the read of a small frame.
+/// The alarm is reset only if it would fire late or has fired early: setting a timer for each read would cost more than
+/// reading a small frame.
 async fn read_some<S: AsyncRead + Unpin>(
     stream: &mut S,
     buffer: &mut Vec<u8>,

@@ -1,4 +1,4 @@
-//! The host of a listener that is known only where the broker runs: read from a file that may be filled in later.
+//! Reads a listener's advertised host from a file that may be filled in after the broker starts.
 
 use std::net::Ipv6Addr;
 use std::time::Duration;
@@ -8,15 +8,17 @@ use anyhow::Result;
 use crate::options::Serve;
 use crate::{rack, settings};
 
-/// The setting with the hosts that clients are told.
+/// The key that holds the advertised hosts.
 const KEY: &str = "advertised.listeners";
-/// Whoever fills in the file does it within this time, or is away. Then another host is better than no broker.
+/// How long to wait for the file. After that its writer is presumably down, and a fallback host is better than no
+/// broker.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Returns the options with the hosts that `--host-file` names, for those of the listeners that `advertised.listeners` gives no host.
+/// Returns the options with the hosts from `--host-file` filled into the entries of `advertised.listeners` that have no
+/// host.
 ///
 /// # Errors
-/// When a file cannot be read.
+/// If a file cannot be read.
 pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
     let mut options = options.clone();
     if options.host_files.is_empty() {

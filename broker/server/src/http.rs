@@ -1,9 +1,9 @@
-//! Health, readiness and Prometheus metrics over HTTP: three paths, all read-only, none of which takes an argument.
+//! Serves health, readiness and Prometheus metrics over HTTP: three read-only paths without parameters.
 //!
-//! They are served by a thread of their own with a runtime of its own, from before the first log is opened until the last
-//! is closed: neither a long recovery nor a stalled disk nor busy workers may look like a dead process, which Kubernetes
-//! would kill and begin again. That thread waits for nothing: the node is asked on others, since it holds its locks while
-//! it writes, and within a time; what is answered then is what was known last.
+//! A dedicated thread with its own runtime serves them, from before the first log is opened until the last is closed. A
+//! long recovery, a stalled disk or busy workers must not look like a dead process, which Kubernetes would restart.
+//! That thread never blocks: because the node holds its locks during writes, it is queried on other threads with a
+//! timeout, after which probes get the last known state.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -22,38 +22,38 @@ use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, oneshot};
 
-/// Scrapers are few; more connections than this wait in the listener's queue.
+/// There are few scrapers. Further connections wait in the listen backlog.
 const CONNECTIONS_MAX: usize = 16;
-/// A peer that does not finish its request's head is given up.
+/// The time limit for receiving the headers of a request.
 const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
 /// How long a probe waits for the node; Kubernetes waits a second by default.
 const LOOK_MAX: Duration = Duration::from_millis(300);
-/// A node that did not answer for so long is not called ready any more. It stays alive: a new process would find the same
-/// disk.
+/// A node that has not responded for this long is reported as not ready. It stays alive, because a restart would not
+/// fix its disk.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 /// How long a scrape waits for the node; Prometheus waits ten seconds by default.
 const METRICS_MAX: Duration = Duration::from_secs(3);
 
-/// What the paths answer. Both questions may wait for the node's locks.
+/// The source of the responses. Both methods may block on the node's locks.
 pub(crate) trait Answers: Send + Sync + 'static {
-    /// How the process is.
+    /// Returns the state of the process.
     fn standing(&self) -> Standing;
-    /// The metrics in Prometheus' text format.
+    /// Returns the metrics in Prometheus' text format.
     fn metrics(&self) -> String;
 }
 
-/// How the process is.
+/// The state of the process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
     /// Clients are served.
     Ready,
-    /// They are not yet, or no more; with what it does instead.
+    /// Clients are not served, because the process is starting or stopping. Holds its current activity.
     Busy(&'static str),
-    /// It cannot go on and had better be begun again; with the reason.
+    /// The process cannot continue and should be restarted. Holds the reason.
     Failed(String),
 }
 
-/// The thread that answers, from its start until [`Health::stop`] or the drop.
+/// The thread that serves HTTP, until [`Health::stop`] is called or the value is dropped.
 #[derive(Debug)]
 pub(crate) struct Health {
     end: oneshot::Sender<()>,
@@ -61,15 +61,15 @@ pub(crate) struct Health {
 }
 
 impl Health {
-    /// Begins to answer on a socket.
+    /// Starts serving on a socket.
     ///
     /// # Errors
-    /// When there is no further thread.
+    /// If the thread cannot be started.
     pub(crate) fn start(socket: TcpListener, answers: Arc<dyn Answers>) -> Result<Health> {
         let socket = socket.into_std().context("hand the socket for health to its thread")?;
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
-            // One asks how the node is, one for the metrics.
+            // One thread queries the node's state, the other its metrics.
             .max_blocking_threads(2)
             .thread_keep_alive(Duration::from_secs(2))
             .build()
@@ -81,22 +81,22 @@ impl Health {
                 match TcpListener::from_std(socket) {
                     Ok(listener) => tokio::select! {
                         () = serve(listener, desk) => {}
-                        // Told to end, or left by a start that failed.
+                        // Stopped, or dropped because startup failed.
                         _ = ended => {}
                     },
                     Err(error) => tracing::error!("serve health and metrics: {error}"),
                 }
             });
-            // Who still waits for the node is not waited for.
+            // Do not wait for queries that are still blocked on the node.
             runtime.shutdown_background();
         };
         let thread = std::thread::Builder::new().name("health".to_owned()).spawn(serve);
         Ok(Health { end, thread: thread.context("start the thread for health")? })
     }
 
-    /// Ends it; its address is free afterwards.
+    /// Stops the thread and releases its address.
     pub(crate) fn stop(self) {
-        // Fails when it has ended by itself, which is as well.
+        // Sending fails if the thread has already ended, which is fine.
         let _ = self.end.send(());
         if self.thread.join().is_err() {
             tracing::error!("the thread for health broke an invariant");
@@ -104,7 +104,7 @@ impl Health {
     }
 }
 
-/// Asks the node, never twice at a time, and remembers.
+/// Runs at most one query of each kind against the node at a time, and caches the last state.
 struct Desk {
     answers: Arc<dyn Answers>,
     last: Mutex<(Instant, Standing)>,
@@ -119,7 +119,7 @@ impl Desk {
         Desk { answers, last, looking: one(), measuring: one() }
     }
 
-    /// How the node is, or was when it last said so, and how long ago that is.
+    /// Returns the node's last known state and its age.
     async fn standing(self: &Arc<Self>) -> (Standing, Duration) {
         let desk = Arc::clone(self);
         let look = async {
@@ -133,7 +133,7 @@ impl Desk {
                 tracing::error!("ask the node how it is: {error}");
             }
         };
-        // Late or not, what is known is answered.
+        // After a timeout, respond with the cached state.
         let _ = tokio::time::timeout(LOOK_MAX, look).await;
         let (at, standing) = self.last.lock().clone();
         (standing, at.elapsed())
@@ -210,7 +210,7 @@ async fn respond<B>(request: &Request<B>, desk: &Arc<Desk>) -> Response<Full<Byt
     }
 }
 
-/// Whether the process is alive enough not to be begun again.
+/// Succeeds unless the process should be restarted.
 fn health(standing: Standing) -> Result<(), String> {
     match standing {
         Standing::Ready | Standing::Busy(_) => Ok(()),
@@ -218,7 +218,7 @@ fn health(standing: Standing) -> Result<(), String> {
     }
 }
 
-/// Whether clients are served.
+/// Succeeds if clients are being served.
 fn readiness(standing: Standing, age: Duration) -> Result<(), String> {
     match standing {
         Standing::Ready if age <= SILENCE_MAX => Ok(()),
@@ -253,7 +253,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers what it is told to, and nothing before.
+    /// Blocks until the test supplies an answer.
     struct Told<T>(Mutex<Receiver<T>>, &'static str);
 
     impl Answers for Told<Standing> {
@@ -274,7 +274,7 @@ mod tests {
         }
     }
 
-    /// Health with these answers, its address, and where to tell them.
+    /// Starts a server. Returns it, its address, and the sender that supplies its answers.
     fn health<T>() -> (Health, SocketAddr, Sender<T>)
     where
         Told<T>: Answers,
@@ -287,7 +287,7 @@ mod tests {
         (Health::start(socket, Arc::new(Told(Mutex::new(told), "ottla_up 1\n"))).unwrap(), address, tell)
     }
 
-    /// Asks from a thread without a runtime.
+    /// Sends a request from a thread without a runtime.
     fn ask(address: SocketAddr, head: &str) -> String {
         let mut stream = std::net::TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
@@ -336,7 +336,7 @@ mod tests {
         let (health, address, tell) = health::<Standing>();
         check(address, "GET /healthz", OK, "ok\n");
         check(address, "GET /readyz", NOT, "starting\n");
-        // The first question waits still, and takes this answer.
+        // The first query is still blocked, and consumes this answer.
         tell.send(Standing::Ready).unwrap();
         tell.send(Standing::Ready).unwrap();
         check(address, "GET /readyz", OK, "ok\n");

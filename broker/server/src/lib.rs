@@ -1,13 +1,18 @@
-//! The broker process: sockets, timers, signals, metrics around a node.
+//! The broker process: the sockets, timers, signals and metrics around a node.
 //!
-//! Everything that a broker decides is in `ottla_node` and below; here is what needs an operating system. Deliberately
-//! not here: real files (`ottla_disk`).
+//! All decisions are made in `ottla_api` and the crates below it; this crate has the parts that need an operating
+//! system. Deliberately not here: real files (`ottla_disk`).
 //!
-//! Reading order: [`program`] the whole process, [`options`] and [`settings`] what is asked for, [`boot`] the order of the start, `shell` what tasks
-//! share, [`threads`] and `reserve` where they run; `listener`, `security`, `login`, `connection`, `frames`, `send` the way of a request
-//! over a `stream` and its `socket`, within the limits of `crowd`, `connection_rate` and `login_memory`;
-//! `preflight` and `dynamic_listeners` changes at run time; [`peers`] the way to other nodes; [`tls`] the certificates of both; `http` and `metrics` what is seen from
-//! outside; [`logging`], `audit` with its `host_tally`, and [`format`] beside them.
+//! Reading order:
+//!
+//! - The process: [`program`], [`options`], [`settings`], [`boot`], [`format`].
+//! - Shared state and threads: `shell`, [`threads`], `reserve`.
+//! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `send`, over a `stream` and its
+//!   `socket`.
+//! - Limits on connections: `crowd`, `connection_rate`, `login_memory`.
+//! - Dynamic configuration: `preflight`, `dynamic_listeners`.
+//! - Connections to other nodes, and certificates: [`peers`], [`tls`].
+//! - Observability: `http`, `metrics`, [`logging`], `audit`.
 
 mod audit;
 pub mod boot;

@@ -1,4 +1,4 @@
-//! Listening sockets: binds them, and accepts while the broker serves, within limits on connections.
+//! Binds the listening sockets and accepts connections within the configured limits.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
@@ -27,11 +27,11 @@ const THROTTLED_MAX: usize = 256;
 /// A listener of this process.
 #[derive(Debug)]
 pub(crate) struct Served {
-    /// What requests are told of it.
+    /// The name and role that request handlers see.
     pub(crate) listener: Arc<Listener>,
-    /// What its connections go through.
+    /// How its connections are secured.
     pub(crate) security: Security,
-    /// How many of them are open.
+    /// The number of open connections.
     pub(crate) connections: AtomicI64,
     /// Set when the listener is removed from the configuration. Its connections then close.
     pub(crate) is_removed: AtomicBool,
@@ -50,8 +50,8 @@ impl Served {
     }
 }
 
-/// Returns whether this is the listener between brokers and clients have another one. As in Kafka, it is then protected: too
-/// many clients must not cut a broker off from its cluster.
+/// Returns whether this is the inter-broker listener and clients have another one. As in Kafka, it is then protected:
+/// too many clients must not cut a broker off from its cluster.
 fn is_protected(config: &BrokerConfig, listener: &str) -> bool {
     config.listeners.inter_broker == listener && 1 < config.listeners.advertised_broker.len()
 }
@@ -83,8 +83,9 @@ fn admission(config: &BrokerConfig, listener: &str, address: Option<IpAddr>) -> 
     }
 }
 
-/// How many connections an address may have: `max.connections.per.ip`, or what `max.connections.per.ip.overrides` says of
-/// it. A host is an address or `localhost`; other names are not looked up, for every arrival would wait for that.
+/// Returns the connection limit of an address: its entry in `max.connections.per.ip.overrides`, or else
+/// `max.connections.per.ip`. An override names an address or `localhost`; other names are not resolved, because that
+/// would delay every new connection.
 fn of_address_max(network: &NetworkConfig, address: IpAddr) -> usize {
     let address = address.to_canonical();
     let own = network.connections_per_ip_overrides.iter().find(|(host, _)| is_host(host, address));
@@ -95,7 +96,7 @@ fn is_host(host: &str, address: IpAddr) -> bool {
     host.parse::<IpAddr>().is_ok_and(|host| host == address) || (host == "localhost" && address.is_loopback())
 }
 
-/// `socket.send.buffer.bytes` and `socket.receive.buffer.bytes`: connections inherit them from the socket that accepts.
+/// `socket.send.buffer.bytes` and `socket.receive.buffer.bytes`. Connections inherit them from the listening socket.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Buffers {
     pub(crate) send: Option<u32>,
@@ -119,10 +120,10 @@ pub(crate) fn resolve(Endpoint { name, host, port }: &Endpoint) -> Result<Socket
     found.next().with_context(|| format!("{host} of listener {name} has no address"))
 }
 
-/// Binds a listener's socket. The port can be taken again at once after a stop.
+/// Binds a listener's socket. The port can be reused immediately after a shutdown.
 ///
 /// # Errors
-/// When the address is taken or not ours; the message names the `setting` that changes it.
+/// If the address is in use or not local. The message names the `setting` that changes it.
 pub(crate) fn bind(
     name: &str,
     address: SocketAddr,
@@ -151,8 +152,8 @@ pub(crate) fn bind(
     })
 }
 
-/// Accepts connections until the task is dropped. The controller's listener has a crowd of its own, as in Kafka: the way
-/// to the controller must not be closed by too many clients.
+/// Accepts connections until the task is dropped. As in Kafka, the controller's listener has its own `crowd`, so that
+/// clients cannot block access to the controller.
 pub(crate) async fn accept(
     shell: Arc<Shell>,
     socket: TcpListener,
@@ -167,11 +168,11 @@ pub(crate) async fn accept(
         crowd.room(name, || admission(&shell.node.config(), name, None)).await;
         match socket.accept().await {
             Ok((stream, address)) => {
-                // The configuration may have changed while nobody came.
+                // The configuration may have changed while waiting for a connection.
                 let rates = rate_limits(&shell.node.config(), name);
                 let rates = match charge_address(&shell, name, address.ip()) {
                     None => rates,
-                    // A quota replaces the limit for all addresses.
+                    // An address's quota overrides the default limit per address.
                     Some(Ok(())) => RateLimits { of_address: None, ..rates },
                     Some(Err(throttle)) => {
                         refused(&shell, address, name, "its address exceeds its connection_creation_rate quota");
@@ -188,12 +189,12 @@ pub(crate) async fn accept(
                     refused(&shell, address, name, "its address has reached max.connections.per.ip");
                     continue;
                 };
-                // It is no older than the last request of the others.
+                // A new connection counts as recently active.
                 counted.activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
                 tokio::spawn(connection(Arc::clone(&shell), stream, address, Arc::clone(&served), limits, counted));
             }
             Err(error) => {
-                // Out of descriptors, most likely: others must end first.
+                // Most likely out of file descriptors: wait for other connections to close.
                 tracing::warn!(listener = %name, "accept a connection: {error}");
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
@@ -208,8 +209,8 @@ fn charge_address(shell: &Shell, listener: &str, address: IpAddr) -> Option<Resu
     is_for_clients(&node.config(), listener).then(charge)?
 }
 
-/// Closes a connection after its throttle time, so that its client does not come back at once (KIP-612). Without a free slot it is
-/// closed now.
+/// Closes a connection after its throttle time, so that its client does not reconnect at once (KIP-612). Closes it
+/// immediately if no slot is free.
 fn close_after(stream: TcpStream, throttle: Duration, slots: &Arc<Semaphore>) {
     if let Ok(slot) = Arc::clone(slots).try_acquire_owned() {
         tokio::spawn(async move {

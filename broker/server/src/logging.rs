@@ -1,7 +1,7 @@
-//! Log lines: to standard error, as text or JSON, with levels that change while the broker runs.
+//! Logs to standard error, as text or JSON, with levels that can change at run time.
 //!
-//! Kafka's BROKER_LOGGER configs name Java loggers; ours are the targets of our own modules, and `root` is all of them.
-//! Foreign text goes into a line through [`shown`], which escapes and cuts it.
+//! Kafka's BROKER_LOGGER configs name Java loggers; here they name the targets of our modules, and `root` stands for
+//! all of them. Untrusted text is escaped and truncated before it is logged.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,15 +17,15 @@ use tracing_subscriber::{Layer, Registry, reload};
 
 use crate::options::LogFormat;
 
-/// Our loggers by name and target, and Kafka's own name for the audit log; any other name is refused, as Kafka refuses a logger
-/// that does not exist.
+/// The names of our loggers, and Kafka's name for the audit log. Other names are rejected, as Kafka rejects unknown
+/// loggers.
 const LOGGERS: &[&str] = &["ottla_server", "ottla_api", "ottla_node", "ottla_disk", AUDIT];
-/// The logger of who may do what: denied requests at INFO, allowed ones at DEBUG.
+/// The logger for authorization: denied requests at INFO, allowed ones at DEBUG.
 pub(crate) const AUDIT: &str = "kafka.authorizer.logger";
-/// Kafka's name for the loggers above all others.
+/// Kafka's name for the root logger.
 pub(crate) const ROOT: &str = "root";
 
-/// The levels in force, and the way to change them.
+/// The current log levels, with a handle to change them.
 #[derive(Clone)]
 pub struct Levels {
     state: Arc<Mutex<BTreeMap<String, LevelFilter>>>,
@@ -42,7 +42,7 @@ impl fmt::Debug for Levels {
 /// Starts logging.
 ///
 /// # Errors
-/// When the levels cannot be read or logging was started before.
+/// If the levels cannot be parsed, or logging has already been started.
 pub fn start(levels: &str, format: LogFormat) -> Result<Levels> {
     let targets: Targets = levels.parse().with_context(|| format!("read the log levels `{levels}`"))?;
     let initial = targets.default_level().unwrap_or(LevelFilter::ERROR);

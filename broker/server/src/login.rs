@@ -1,6 +1,6 @@
-//! Logins by SASL: reads a client's requests until it is logged in, within limits that keep strangers from being a burden.
+//! Runs a SASL login: reads a client's requests until it is authenticated, within limits on time and size.
 //!
-//! What is answered, and who is let in, is decided by `ottla_api::sasl`.
+//! `ottla_api::sasl` decides on the responses and the outcome.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -20,12 +20,12 @@ use crate::send::send;
 use crate::shell::{OpenFile, Shell};
 use crate::stream::Stream;
 
-/// Longest time for a login: an unfinished one counts against the limits on connections.
+/// The time limit for a login. An unfinished login counts against the connection limits.
 const LOGIN_MAX: Duration = Duration::from_secs(10);
-/// How long a client that is refused may take to read why.
+/// How long a rejected client may take to read the error.
 const FAREWELL_MAX: Duration = Duration::from_secs(1);
 
-/// A client that is to log in, or to renew its session.
+/// A client that is logging in or re-authenticating.
 pub(crate) struct Client<'a> {
     pub(crate) shell: &'a Shell,
     pub(crate) stream: &'a mut Stream,
@@ -37,22 +37,22 @@ pub(crate) struct Client<'a> {
 /// How a login ends.
 enum Outcome {
     In(Session),
-    /// The client went away, or is sent away for this reason.
+    /// The client disconnected, or is disconnected for this reason.
     Gone(Option<String>),
-    /// The client is told by this answer, after a delay.
+    /// The login failed. The client gets this response after a delay.
     Refused(Option<Reply<OpenFile>>, String),
 }
 
-/// Lets the client of a new connection log in. Returns `None` if the client goes away first.
+/// Authenticates the client of a new connection. Returns `None` if the client disconnects first.
 ///
 /// # Errors
-/// Why the client is refused.
+/// The reason why the client is rejected.
 pub(crate) async fn log_in(shell: &Shell, stream: &mut Stream, peer: &Peer) -> Result<Option<Session>, String> {
     let config = shell.node.config();
     let receive_bytes_max = config.sasl.get(&peer.listener.name).map_or(0, |sasl| sasl.receive_bytes_max);
     let frame_bytes_max = receive_bytes_max.min(config.network.request_bytes_max) as usize;
     drop(config);
-    // The deadline of the login comes first.
+    // The login's own deadline expires before this idle timeout.
     let limits = Limits { frame_bytes_max, idle_max: 2 * LOGIN_MAX };
     let mut frames = Frames::new(Arc::clone(&shell.login_pool), frame_bytes_max, limits.idle_max);
     let mut client = Client { shell, stream, frames: &mut frames, limits, peer };
@@ -64,11 +64,11 @@ pub(crate) async fn log_in(shell: &Shell, stream: &mut Stream, peer: &Peer) -> R
 }
 
 impl Client<'_> {
-    /// Checks that the client's session has not ended before its request is handled. Returns `None` if the request was the
-    /// beginning of a renewal, which is over then.
+    /// Checks that the client's session is still valid before its request is handled. If the request starts a
+    /// re-authentication, completes it and returns `None`.
     ///
     /// # Errors
-    /// When the connection is to be closed; without a reason if the client went away.
+    /// If the connection must be closed. Holds the reason, unless the client disconnected.
     pub(crate) async fn keep(&mut self, session: &mut Session, frame: Frame) -> Result<Option<Frame>, Option<String>> {
         let now = self.shell.clocks.now().instant;
         if let Some(login) = session.renewal(now, self.frames.bytes(&frame)) {
@@ -87,7 +87,7 @@ impl Client<'_> {
         Ok(Some(frame))
     }
 
-    /// Takes a login to its end. The first frame is given if it has been read already, which it has for a renewal.
+    /// Runs a login to completion. `first` is the frame that started a re-authentication.
     async fn finish(&mut self, login: PendingLogin, first: Option<Frame>) -> Result<Session, Option<String>> {
         let shell = self.shell;
         let outcome = tokio::time::timeout(LOGIN_MAX, self.exchange(login, first)).await;
@@ -103,7 +103,7 @@ impl Client<'_> {
                 let delay = shell.node.config().network.failed_authentication_delay;
                 tokio::time::sleep(delay).await;
                 if let Some(answer) = answer {
-                    // It does not matter if the client has gone already.
+                    // The client may have disconnected already.
                     let _ = tokio::time::timeout(FAREWELL_MAX, send(self.stream, &shell.disks, answer)).await;
                 }
                 Err(Some(why))
@@ -141,7 +141,7 @@ impl Client<'_> {
                 Step::Refused(answer, why) => return Outcome::Refused(answer, why),
             };
             self.frames.done(frame);
-            // What was sent before the login is over must not be handled as if it came after.
+            // A request sent before the login completed must not be handled as authenticated.
             if !is_renewal && has_sent_more(self.stream, self.frames) {
                 return Outcome::Gone(Some("the client sent its next request before it was logged in".to_owned()));
             }
@@ -168,7 +168,7 @@ async fn validate(shell: &Shell, peer: &Peer, credentials: &Unvalidated) -> Resu
     Ok(Validated { user, expires, token: shell.services.needs_tokens().then_some(token) })
 }
 
-/// Hands a frame to the login. A panic ends this connection and not the process.
+/// Passes a frame to the login. A panic closes this connection instead of ending the process.
 fn take_on(shell: &Shell, peer: &Peer, login: &mut PendingLogin, frame: &[u8]) -> Result<Step<OpenFile>> {
     let (now, random) = (shell.clocks.now(), random_bytes()?);
     let step = catch_unwind(AssertUnwindSafe(|| shell.apis.log_in(now, peer, login, frame, random)));

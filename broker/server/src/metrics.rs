@@ -1,10 +1,10 @@
-//! Prometheus' text of a node's measures, under the names that Strimzi's dashboards and alerts query (the spelling that
-//! its JMX rules make).
+//! Renders a node's metrics in Prometheus' text format, under the names that Strimzi's JMX rules produce and its
+//! dashboards and alerts query.
 //!
-//! What is measured is the node's matter (`ottla_node::measure`); counts of sockets are the shell's. Java's own numbers
-//! (heap, garbage, threads of its pools) have no meaning here and are not invented; the process' memory is told instead.
-//! Neither is the traffic between voters (`kafka_server_raftchannelmetrics_*`, `…_raftmetrics_fetch_records_rate`) while a
-//! quorum has one voter: a dashboard without data says so, a constant 0 would look like a quorum that has stopped.
+//! The node does the measuring (`ottla_node::measure`), and the shell counts connections. JVM metrics (heap, garbage
+//! collection, thread pools) have no equivalent and are not faked; the process's memory is reported instead. The
+//! traffic between voters (`kafka_server_raftchannelmetrics_*`, `…_raftmetrics_fetch_records_rate`) is not reported
+//! either: a dashboard then shows "no data", whereas a constant 0 would look like a stalled quorum.
 
 mod cleaner;
 mod groups;
@@ -27,9 +27,9 @@ use crate::http::{Answers, Standing};
 use crate::listener::Served;
 use crate::shell::Shell;
 
-/// What the HTTP paths answer: of the process from its first moment on, of the node once it is open.
+/// The data behind the HTTP paths: about the process from its start, and about the node once it is open.
 pub(crate) struct Exposition {
-    /// The runtime that serves connections; who asks is on another.
+    /// The runtime that serves connections. HTTP requests run on another one.
     runtime: Handle,
     open: OnceLock<Open>,
 }
@@ -37,11 +37,11 @@ pub(crate) struct Exposition {
 struct Open {
     shell: Arc<Shell>,
     listeners: watch::Receiver<Vec<Arc<Served>>>,
-    /// Rates are those between two readings.
+    /// The previous reading. Rates are computed between two readings.
     last: Mutex<Reading>,
 }
 
-/// What rates are computed from.
+/// The counters from which rates are computed.
 #[derive(Clone, Debug)]
 struct Reading {
     at: Instant,
@@ -67,12 +67,12 @@ impl Reading {
 }
 
 impl Exposition {
-    /// Tells of a process whose connections this runtime will serve.
+    /// Creates the exposition of a process whose connections `runtime` will serve.
     pub(crate) fn new(runtime: Handle) -> Exposition {
         Exposition { runtime, open: OnceLock::new() }
     }
 
-    /// The node is open, and will be reached by these listeners.
+    /// Starts reporting on the node and its listeners.
     pub(crate) fn on_open(&self, shell: Arc<Shell>, listeners: watch::Receiver<Vec<Arc<Served>>>) {
         let last = Mutex::new(Reading::take(&self.runtime, &shell.node.measure().quorum));
         let open = self.open.set(Open { shell, listeners, last });
@@ -135,7 +135,8 @@ impl Open {
     fn sockets(&self, page: &mut Page, measures: &Measures) {
         let traffic = &self.shell.traffic;
         page.family("kafka_server_socket_server_metrics_connection_count", "gauge", "Open connections.");
-        // One of Kafka's threads serves one listener; any of ours serves all, and the label's 0 stands for them.
+        // In Kafka each network thread serves one listener. Our threads serve all listeners, and are reported together
+        // as processor 0.
         for served in self.listeners.borrow().iter() {
             let labels = [("listener", served.listener.name.as_str()), ("networkProcessor", "0")];
             page.sample(&labels, served.connections.load(Ordering::Relaxed));
@@ -394,13 +395,13 @@ fn quorum(page: &mut Page, measures: &Measures, node_id: i32) {
     page.single("ottla_metadata_log_bytes", gauge, "Bytes of the metadata log.", quorum.log_bytes);
 }
 
-/// What is told as a rate or a share of time: since the page was read last.
+/// Renders the rates and time ratios, measured since the previous scrape.
 fn rates(page: &mut Page, last: &Reading, now: &Reading) {
     let gauge = "gauge";
     let seconds = (now.at - last.at).as_secs_f64().max(1e-3);
     let threads = now.busy.iter().zip(&last.busy).map(|(now, last)| now.saturating_sub(*last).as_secs_f64());
     let idle: Vec<f64> = threads.map(|busy| (1.0 - busy / seconds).clamp(0.0, 1.0)).collect();
-    // Connections are read, requests handled and answers written by the same threads.
+    // The same threads read requests, handle them and write responses.
     page.family(
         "kafka_network_socketserver_networkprocessoravgidle_percent",
         gauge,
@@ -431,7 +432,7 @@ fn rates(page: &mut Page, last: &Reading, now: &Reading) {
     );
 }
 
-/// The process' own numbers, from Linux' files about it.
+/// Renders the metrics of the process, from `/proc`.
 fn process(page: &mut Page) {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let kibibytes = |key: &str| {
@@ -460,7 +461,7 @@ fn process(page: &mut Page) {
     }
 }
 
-/// User and system time; Linux counts it in hundredths of a second.
+/// Returns the user and system CPU time. Linux counts it in hundredths of a second.
 fn processor_seconds() -> Option<f64> {
     let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();

@@ -1,4 +1,4 @@
-//! The command line of `ottla-broker`. What the options lead to is in `settings` and `format`.
+//! The command line of `ottla-broker`. `settings` and `format` interpret the options.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -28,10 +28,10 @@ SIGTERM and SIGINT end it cleanly. A second one has it hand over nothing: for cl
     args_conflicts_with_subcommands = true
 )]
 pub struct Options {
-    /// Something else than serving.
+    /// A command to run instead of the broker.
     #[command(subcommand)]
     pub command: Option<Command>,
-    /// How to serve.
+    /// The options for running the broker.
     #[command(flatten)]
     pub serve: Serve,
 }
@@ -42,57 +42,57 @@ pub struct Serve {
     /// Read settings from this file (Kafka's server.properties).
     #[arg(long, value_name = "FILE", conflicts_with = "dev")]
     pub config: Option<PathBuf>,
-    /// One node for development: broker and controller in one, nothing to prepare.
+    /// Run a single node for development: broker and controller in one, with no setup.
     #[arg(long)]
     pub dev: bool,
-    /// With --dev: the directory of all data.
+    /// With --dev: the data directory.
     #[arg(long, value_name = "DIRECTORY", default_value = "./ottla-data", conflicts_with = "config")]
     pub data_dir: PathBuf,
-    /// With --dev: where clients connect.
+    /// With --dev: the address for clients.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9092", conflicts_with = "config")]
     pub listen: SocketAddr,
-    /// With --dev: where brokers and controllers connect.
+    /// With --dev: the address for brokers and controllers.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9093", conflicts_with = "config")]
     pub controller_listen: SocketAddr,
-    /// Health (/healthz), readiness (/readyz) and Prometheus metrics (/metrics), read-only. Without this option
-    /// ottla.metrics.listener of the settings says where, and without that it is 127.0.0.1:9404.
+    /// The address for health (/healthz), readiness (/readyz) and Prometheus metrics (/metrics), all read-only.
+    /// Defaults to the setting ottla.metrics.listener, or else to 127.0.0.1:9404.
     #[arg(long, value_name = "ADDRESS")]
     pub metrics: Option<SocketAddr>,
-    /// Read broker.rack from this file, and wait until it names one. Kubernetes writes labels of a pod to files, and some of them only
-    /// once the pod has a machine.
+    /// Read broker.rack from this file, waiting until it is not empty. Kubernetes writes a pod's labels to files, some
+    /// of them only after the pod is scheduled.
     #[arg(long, value_name = "FILE")]
     pub rack_file: Option<PathBuf>,
-    /// Read the host that clients of a listener are told from a file, where advertised.listeners names none, and wait until there is one.
-    /// Kubernetes writes annotations of a pod to files. May be given for several listeners.
+    /// Read a listener's advertised host from a file if advertised.listeners names none, waiting until the file is not
+    /// empty. Kubernetes writes a pod's annotations to files. May be repeated.
     #[arg(long = "host-file", value_name = "LISTENER=FILE", value_parser = key_and_value)]
     pub host_files: Vec<(String, String)>,
-    /// With --host-file: the host to take if the file names none for half a minute.
+    /// With --host-file: the host to use if the file is still empty after 30 seconds.
     #[arg(long, value_name = "HOST")]
     pub host_default: Option<String>,
-    /// End when the standard input ends: the broker then lives no longer than the program that started it and its other nodes.
+    /// Stop when standard input is closed, so that the broker does not outlive the program that started it.
     #[arg(long)]
     pub stop_with_stdin: bool,
-    /// A further setting, `key=value`; may be given several times and wins over the file and over what --dev sets.
+    /// Set `key=value`, overriding the file and the defaults of --dev. May be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_and_value)]
     pub overrides: Vec<(String, String)>,
     /// What to log: a level (error, warn, info, debug, trace), or levels by module.
     #[arg(long, value_name = "LEVELS", default_value = "info", env = "OTTLA_LOG")]
     pub log: String,
-    /// How log lines look. Without this option ottla.log.format of the settings says it, and without that it is text.
+    /// The log format. Defaults to the setting ottla.log.format, or else to text.
     #[arg(long, value_name = "FORMAT", env = "OTTLA_LOG_FORMAT")]
     pub log_format: Option<LogFormat>,
 }
 
-/// How log lines look.
+/// The format of log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// One object a line, for machines.
+    /// One JSON object per line.
     Json,
 }
 
-/// What the binary does apart from serving.
+/// The commands other than running the broker.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Prepare the log directories of a new node, as Kafka's storage tool does.
@@ -101,7 +101,7 @@ pub enum Command {
     RandomUuid,
 }
 
-/// Options of `format`, named as those of `kafka-storage.sh format`.
+/// The options of `format`, named like those of `kafka-storage.sh format`.
 #[derive(Debug, Args)]
 pub struct Format {
     /// The settings of the node (server.properties).
@@ -110,25 +110,25 @@ pub struct Format {
     /// The id of the cluster, 22 characters of base64.
     #[arg(long, short = 't', value_name = "ID")]
     pub cluster_id: String,
-    /// This controller is the only voter of a new cluster.
+    /// Make this controller the only voter of a new cluster.
     #[arg(long, short = 's', conflicts_with_all = ["initial_controllers", "no_initial_controllers"])]
     pub standalone: bool,
     /// The voters of a new cluster: `id@host:port:directory-id`, separated by commas.
     #[arg(long, short = 'I', value_name = "VOTERS", conflicts_with = "no_initial_controllers")]
     pub initial_controllers: Option<String>,
-    /// The voters are not known yet: this controller is added to a quorum that runs.
+    /// Leave the voters unset, because this controller will join a running quorum.
     #[arg(long, short = 'N')]
     pub no_initial_controllers: bool,
-    /// Leave directories that are formatted already as they are.
+    /// Skip directories that are already formatted.
     #[arg(long, short = 'g')]
     pub ignore_formatted: bool,
-    /// The metadata.version to begin with, as a release: `4.4` or `4.4-IV2`.
+    /// The initial metadata.version, as a release: `4.4` or `4.4-IV2`.
     #[arg(long, short = 'r', value_name = "RELEASE")]
     pub release_version: Option<String>,
-    /// A feature's level to begin with, `name=level`; may be given several times.
+    /// The initial level of a feature, as `name=level`. May be repeated.
     #[arg(long, short = 'f', value_name = "NAME=LEVEL", value_parser = key_and_value)]
     pub feature: Vec<(String, String)>,
-    /// A first user that can log in by SCRAM, such as `SCRAM-SHA-512=[name=alice,password=secret]`; may be given several times.
+    /// Create a SCRAM user, such as `SCRAM-SHA-512=[name=alice,password=secret]`. May be repeated.
     #[arg(long, short = 'S', value_name = "USER")]
     pub add_scram: Vec<String>,
 }

@@ -1,4 +1,5 @@
-//! Connections to other nodes, in plaintext or over TLS, where asked for with a login by SASL: implements the node's [`Network`].
+//! Implements the node's [`Network`]: connections to other nodes, in plaintext or over TLS, with a SASL login where
+//! configured.
 //!
 //! The name of the other node's listener selects the security protocol, the certificates and the account from this node's
 //! configuration.
@@ -26,23 +27,23 @@ use crate::socket::{ReadAhead, Reading, Socket};
 use crate::stream::Stream;
 use crate::tls::{Stores, explain};
 
-/// The longest accepted answer. The largest answers are those to fetches: they contain at least one whole batch, and
+/// The size limit for a response. Fetch responses are the largest: they contain at least one whole batch, and
 /// `socket.request.max.bytes` (100 MiB by default) limits the batches that clients can produce.
 const ANSWER_BYTES_MAX: usize = 512 << 20;
-/// Initial size of the buffer for an answer. It grows with the bytes received, not with the announced length.
+/// The initial size of a response buffer. It grows with the bytes received, not with the announced length.
 const FIRST_BYTES_MAX: usize = 64 << 10;
 
 /// Connects to other nodes over TCP.
 #[derive(Clone, Debug)]
 pub struct TcpNetwork {
-    /// The configuration in force: a new connection logs in with the current account.
+    /// The current configuration, so that a new connection logs in with the current account.
     config: watch::Receiver<Arc<BrokerConfig>>,
     stores: Stores,
 }
 
 impl TcpNetwork {
-    /// Uses the protocols of `listener.security.protocol.map`, and for each listener the certificates of this node's listener
-    /// with the same name.
+    /// Creates a network that takes protocols from `listener.security.protocol.map`, and certificates from this node's
+    /// listener of the same name.
     pub fn new(config: watch::Receiver<Arc<BrokerConfig>>, stores: Stores) -> TcpNetwork {
         TcpNetwork { config, stores }
     }
@@ -63,7 +64,7 @@ impl TcpNetwork {
     pub(crate) async fn open(&self, to: &Address) -> Result<Stream> {
         let tls = self.protocol(&to.listener)?.uses_tls().then(|| self.tls(&to.listener)).transpose()?;
         let socket = TcpStream::connect((to.host.as_str(), to.port)).await?;
-        // Each request waits for the answer to the previous one, so delaying small ones gains nothing.
+        // Each request waits for the previous response, so delaying small packets gains nothing.
         socket.set_nodelay(true)?;
         let Some(tls) = tls else { return Ok(Stream::Plain(socket.into())) };
         let host = ServerName::try_from(to.host.clone()).context("the host is neither a name nor an address")?;
@@ -190,7 +191,7 @@ mod tests {
         TcpNetwork::new(watch::channel(Arc::new(config)).1, Stores::default())
     }
 
-    /// Asks a peer that says this, whatever it is asked, and then goes.
+    /// Sends a request to a peer that responds with these bytes and disconnects.
     async fn ask(answer: &'static [u8]) -> Result<Vec<u8>, String> {
         let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = socket.local_addr().unwrap().port();

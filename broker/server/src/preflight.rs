@@ -19,13 +19,13 @@ use crate::tls::Stores;
 
 /// How long a request waits for its trial. It is below the 30 seconds that clients wait by default, so that they learn the reason.
 const TRIAL_MAX: Duration = Duration::from_secs(20);
-/// No listener is added beyond this number. Each takes one of the descriptors that the process keeps spare.
+/// Listeners cannot be added beyond this number. Each takes one of the process's spare file descriptors.
 const LISTENERS_MAX: usize = 32;
 
 /// The trials of one node.
 pub(crate) struct Trials {
     stores: Stores,
-    /// One trial runs at a time, so that a disk that hangs holds one thread, and trials do not compete for a port.
+    /// One trial runs at a time, so that a hanging disk blocks only one thread and trials do not compete for a port.
     turn: Arc<Semaphore>,
 }
 

@@ -1,5 +1,5 @@
-//! The program: reads its options, starts the runtime, and waits for a sign to end. `ottla-broker` is this and nothing else; other programs
-//! may have it under a name of their own.
+//! The program `ottla-broker`: reads its options, starts the runtime and waits for a signal to stop. Other programs can
+//! embed it under their own name.
 
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
@@ -16,10 +16,10 @@ use crate::options::{self, Options, Serve};
 use crate::threads::{BLOCKING_MAX, workers};
 use crate::{format, logging, settings};
 
-/// How long brokers that all end may try to hand partitions over to each other.
+/// How long a broker tries to hand over its partitions when the whole cluster is stopping.
 const HAND_OVER_MAX: Duration = Duration::from_millis(500);
 
-/// Does what the options say, to its end.
+/// Runs the program to completion.
 pub fn run(options: &Options) -> ExitCode {
     hide_new_files();
     let done = match &options.command {
@@ -43,17 +43,17 @@ fn print(lines: &[String]) {
     }
 }
 
-/// Where there is a log already, it says it too; a person at a terminal reads this.
+/// Prints an error for the user at the terminal.
 #[expect(clippy::print_stderr, reason = "a command's complaint")]
 fn complain(error: &anyhow::Error) {
     eprintln!("ottla-broker: {error:#}");
 }
 
-/// Lets all threads share a few heaps.
+/// Limits the number of malloc arenas, so that all threads share a few heaps.
 ///
-/// glibc would give each thread one of its own, and every heap keeps what the largest request took that was ever handled on
-/// it. It looks for this variable before `main`, so the program begins anew, which takes a millisecond. Where that fails it
-/// goes on as it is, and only needs more memory.
+/// By default glibc gives each thread its own arena, and every arena retains the memory of the largest request ever
+/// handled on it. glibc reads the variable before `main`, so the program re-executes itself, which takes a millisecond.
+/// If that fails, it continues and merely uses more memory.
 fn share_heaps() {
     const HEAPS: &str = "MALLOC_ARENA_MAX";
     if std::env::var_os(HEAPS).is_none()
@@ -80,7 +80,7 @@ fn disable_core_dumps() -> Result<()> {
 fn serve(options: &Serve) -> Result<()> {
     share_heaps();
     disable_core_dumps()?;
-    // What is wrong with the settings is said in any format; how everything else is said, they may say.
+    // The settings may choose the log format, so errors in them are reported before logging starts.
     let levels = logging::start(&options.log, settings::log_format(options)?)?;
     let processors = std::thread::available_parallelism().map_or(2, |count| count.get());
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -116,19 +116,20 @@ fn serve(options: &Serve) -> Result<()> {
                 stopped = &mut stopping => return stopped,
                 _ = terminate.recv() => {}
                 _ = interrupt.recv() => {}
-                // Whoever started this broker started the others, too, and they all end now.
+                // The parent process also started the other nodes, so they are all stopping now.
                 () = tokio::time::sleep(HAND_OVER_MAX), if is_orphan => is_orphan = false,
             }
             tracing::info!("nobody else is waited for any more");
             hurry();
         }
     });
-    // A start that was abandoned may be reading logs still; nobody waits for it.
+    // An abandoned startup may still be reading logs. Do not wait for it.
     runtime.shutdown_background();
     ended
 }
 
-/// Returns when the input has ended, if the broker is to end with it: whoever started it is gone then, however that happened.
+/// Completes when standard input is closed, which means that the parent process is gone. Never completes unless
+/// `is_awaited`.
 async fn input_ends(is_awaited: bool) {
     let (tell, ended) = oneshot::channel();
     let watch = move || {
@@ -142,7 +143,7 @@ async fn input_ends(is_awaited: bool) {
     }
 }
 
-/// Ends in the middle of a start. Logs that are being recovered are as after a crash, and the next start recovers them.
+/// Abandons the startup. Logs under recovery are left as after a crash, and the next start recovers them.
 fn abandon(signal: &str) -> Result<()> {
     tracing::info!("told to stop by {signal} before the start was over");
     Ok(())

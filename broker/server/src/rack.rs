@@ -1,4 +1,4 @@
-//! The rack of a broker that is known only where it runs: read from a file that may be filled in later.
+//! Reads the broker's rack from a file that may be filled in after the broker starts.
 
 use std::path::Path;
 use std::time::Duration;
@@ -7,14 +7,14 @@ use anyhow::{Context, Result};
 
 use crate::options::Serve;
 
-/// How often the file is read while it names no rack.
+/// The polling interval while the file is empty.
 const INTERVAL: Duration = Duration::from_millis(100);
 
-/// Returns the options with the rack that `--rack-file` names as `broker.rack`, once it names one. A broker must not register
-/// without it: replicas would be placed as if it were in no rack.
+/// Waits for `--rack-file` and returns the options with its content as `broker.rack`. A broker must not register before
+/// that, or replicas would be placed as if it had no rack.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// If the file cannot be read.
 pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
     let mut options = options.clone();
     if let Some(file) = &options.rack_file {
@@ -25,10 +25,10 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
     Ok(options)
 }
 
-/// Reads a file as soon as there is something in it, and says meanwhile what is awaited.
+/// Waits until a file is not empty and returns its content. Logs once that it is waiting for `what`.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// If the file cannot be read.
 pub(crate) async fn read(file: &Path, what: &str) -> Result<String> {
     let mut is_told = false;
     loop {

@@ -1,36 +1,36 @@
-//! Threads that serve connections only while others hang at disks.
+//! Spare threads that serve connections only while other threads are blocked on disks.
 //!
-//! Connections are served fastest by as many threads as there are processors: on two processors, four threads produce a
-//! quarter less than two, because they take the work from each other. But each thread that hangs at a disk needs another in
-//! its place. tokio cannot add threads later, so its runtime has some more from the start, and a task that blocks keeps
-//! each of these off the work until it is called.
+//! Connections are served fastest by one thread per processor: on two processors, four threads achieve a quarter less
+//! produce throughput than two, because they steal work from each other. But each thread that is blocked on a disk
+//! needs a replacement. tokio cannot add threads later, so the runtime starts with spare ones, and a blocking task
+//! parks each of them until it is needed.
 
 use std::sync::Arc;
 
 use parking_lot::{Condvar, Mutex};
 use tokio::runtime::Handle;
 
-/// The number of threads in reserve. As many threads as there are processors may hang at one disk; then one of these serves the
+/// The number of spare threads. One thread per processor may block on the same disk; then one spare thread serves the
 /// other disks, and one serves requests that need no disk.
 pub(crate) const RESERVE: usize = 2;
 
-/// After so many looks in a row at which fewer threads hang, the threads that are no longer needed rest again.
+/// Spare threads are parked again after this many consecutive checks at which they were not needed.
 const CALM_LOOKS: u32 = 100;
 
-/// The threads in reserve, from the side of the one who calls them.
+/// The handle that wakes and parks the spare threads.
 #[derive(Debug)]
 pub(crate) struct Reserve {
     rest: Arc<Rest>,
-    /// How many there are.
+    /// The number of spare threads.
     size: usize,
-    /// How many serve connections, or soon will.
+    /// How many of them are serving connections, or about to.
     serving: usize,
-    /// How many rested at the last look.
+    /// How many of them were parked at the last check.
     resting: usize,
     calm_looks: u32,
 }
 
-/// Where the threads wait.
+/// Where the spare threads are parked.
 #[derive(Debug, Default)]
 struct Rest {
     who: Mutex<Who>,
@@ -39,13 +39,13 @@ struct Rest {
 
 #[derive(Debug, Default)]
 struct Who {
-    /// How many are to end their rest, or not to begin it.
+    /// The number of wake-ups that no thread has consumed yet.
     called: usize,
     resting: usize,
 }
 
 impl Rest {
-    /// Keeps the thread until it is called.
+    /// Blocks the thread until it is woken.
     fn wait(&self) {
         let mut who = self.who.lock();
         who.resting += 1;
@@ -61,7 +61,7 @@ impl Rest {
 }
 
 impl Reserve {
-    /// Those of this runtime. All of them serve at first.
+    /// Creates the reserve of a runtime. All spare threads start out serving.
     pub(crate) fn new(runtime: &Handle) -> Reserve {
         let size = if RESERVE < runtime.metrics().num_workers() { RESERVE } else { 0 };
         let rest = Arc::<Rest>::default();
@@ -73,8 +73,8 @@ impl Reserve {
         Reserve { rest, size, serving: size, resting: 0, calm_looks: CALM_LOOKS }
     }
 
-    /// Lets one thread in reserve serve for each that hangs; call this at each look at the threads. Returns whether one went to
-    /// rest since the last look: it may have been the one that attended the sockets.
+    /// Keeps one spare thread serving for each blocked thread; call this at every check. Returns whether a thread was
+    /// parked since the last check, because it may have been the one that polled the sockets.
     pub(crate) fn replace(&mut self, hanging: usize, runtime: &Handle) -> bool {
         let wanted = hanging.min(self.size);
         if self.serving < wanted {
@@ -86,8 +86,8 @@ impl Reserve {
             for _ in wanted..self.serving {
                 let rest = Arc::clone(&self.rest);
                 runtime.spawn(async move {
-                    // A thread of tokio keeps the task that it would run next, and those that made way for others, where no
-                    // other thread finds them. Before it blocks in this way, it gives them back.
+                    // A tokio worker keeps its next task and its yielded tasks where other workers cannot steal them.
+                    // `block_in_place` makes it release them.
                     tokio::task::block_in_place(|| ());
                     rest.wait();
                 });
@@ -98,13 +98,13 @@ impl Reserve {
         before < self.resting
     }
 
-    /// Whether all rested at the last look.
+    /// Returns whether all spare threads were parked at the last check.
     pub(crate) fn rests(&self) -> bool {
         self.resting == self.size
     }
 }
 
-/// Ends all rest when a runtime that ends drops it, for it waits for its threads.
+/// Wakes all parked threads when the runtime drops it at shutdown, because the runtime waits for its threads.
 struct End {
     rest: Arc<Rest>,
     size: usize,
@@ -164,7 +164,7 @@ mod tests {
                     }
                     std::thread::yield_now();
                 }
-                // While they rest, everybody is served.
+                // All clients are served while the spare threads are parked.
                 let before = rounds.each_ref().map(|round| round.load(Ordering::Relaxed));
                 let is_served = |(round, before): (&AtomicUsize, &usize)| before + 2 <= round.load(Ordering::Relaxed);
                 while !rounds.iter().zip(&before).all(is_served) {

@@ -1,8 +1,8 @@
-//! How the connections of a listener are secured. Every listener has a [`Security`], and every connection that it accepts
-//! goes through [`Security::admit`] before its first request, which says whom its requests are authorized as.
+//! Secures the connections of a listener. Every accepted connection goes through [`Security::admit`] before its first
+//! request, which determines its principal.
 //!
-//! Two layers: TLS or plaintext, and above it a login by SASL where the listener asks for one. A login consists of Kafka requests
-//! (`login`).
+//! There are two layers: TLS or plaintext, and on top of it a SASL login if the listener requires one. A login consists
+//! of Kafka requests (`login`).
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::socket::Socket;
 use crate::stream::Stream;
 use crate::tls::{InForce, Stores, Tls, distinguished_name, explain, is_departure, node_ids};
 
-/// Longest time for a TLS handshake: an unfinished one counts against the limits on connections.
+/// The time limit for a TLS handshake. An unfinished handshake counts against the connection limits.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 
 /// How the connections of a listener are secured.
@@ -41,19 +41,19 @@ pub(crate) struct Security {
 /// A connection that may send requests.
 #[derive(Debug)]
 pub(crate) struct Admitted {
-    /// What requests are read from.
+    /// The stream that requests are read from.
     pub(crate) stream: Stream,
-    /// Whom they are authorized as.
+    /// The identity that requests are authorized as.
     pub(crate) peer: Peer,
-    /// The client's login, if that has to be renewed some time.
+    /// The client's login, if it can expire.
     pub(crate) session: Option<Session>,
 }
 
 impl Security {
-    /// What a listener's configuration asks for.
+    /// Returns the security that a listener is configured with.
     ///
     /// # Errors
-    /// When there are no certificates for it.
+    /// If the listener uses TLS and has no usable certificate.
     pub(crate) fn of(listener: &Listener, stores: &Stores) -> Result<Security> {
         let (name, has_logins) = (&listener.endpoint.name, listener.protocol.uses_sasl());
         if !listener.protocol.uses_tls() {
@@ -69,7 +69,7 @@ impl Security {
     /// Authenticates the peer of a new connection. Returns `None` if the peer closes it first.
     ///
     /// # Errors
-    /// Why the peer is refused.
+    /// The reason why the peer is rejected.
     pub(crate) async fn admit(
         &self,
         shell: &Shell,
@@ -100,7 +100,8 @@ impl Security {
         }
     }
 
-    /// Encrypts a connection where that is asked for. Returns with it the principal of the client's certificate.
+    /// Performs the TLS handshake, if the listener uses TLS. Returns the stream and the principal of the client's
+    /// certificate.
     pub(crate) async fn secure(&self, stream: Socket) -> Result<Option<(Stream, Principal)>, String> {
         match &self.tls {
             None => Ok(Some((Stream::Plain(stream), Principal::anonymous()))),
@@ -110,7 +111,7 @@ impl Security {
     }
 }
 
-/// Refuses a client that has the name of a node. The authorizer knows only names, and nodes are super users.
+/// Rejects a client that has the principal of a node. The authorizer sees only names, and nodes are super users.
 fn check_unreserved(shell: &Shell, peer: &Peer) -> Result<(), String> {
     let config = shell.node.config();
     if !peer.listener.is_between_nodes(&config) && config.ottla.reserved_principals.contains(&peer.principal) {
@@ -128,7 +129,7 @@ async fn shake_hands(stream: Socket, tls: &InForce, has_logins: bool) -> Result<
         Ok(Err(error)) => return Err(explain(&error)),
         Err(_elapsed) => return Err("the TLS handshake did not end within 10 seconds".to_owned()),
     };
-    // Who logs in is known by that, whatever the name in the certificate.
+    // With SASL, the login determines the principal, regardless of the certificate.
     let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).filter(|_| !has_logins);
     let principal = certificate.map_or(Ok(Principal::anonymous()), |certificate| owner(certificate, tls))?;
     Ok(Some((Stream::Tls(Box::new(TlsStream::Server(stream))), principal)))

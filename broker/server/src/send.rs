@@ -1,11 +1,11 @@
-//! Writes a reply to its socket: bytes of ours, and spans of files in between.
+//! Writes a response to its socket: encoded bytes, interleaved with spans of files.
 //!
-//! A large span goes out by `sendfile`, so that its bytes never enter the process; a small one is read and written
-//! together with what surrounds it, since one call more costs more than the copy. Bytes that are not in memory are first
-//! fetched by a thread of their disk, so a connection's thread never waits for one. A file that ends before its span does
-//! (it was truncated meanwhile) ends the connection: its length has been promised already.
+//! Large spans go out by `sendfile`, so that their bytes never enter the process. Small spans are read and written
+//! together with the surrounding bytes, because an extra system call costs more than the copy. Bytes that are not in
+//! the page cache are first read on a thread of their disk, so a connection's thread never blocks on one. If a file was
+//! truncated and ends within a span, the connection is closed, because the response's length has already been sent.
 //!
-//! Over TLS everything has to be encrypted here: bytes and spans are put together in pieces of a bounded size.
+//! Over TLS everything must be encrypted in the process, so bytes and spans are assembled into chunks of bounded size.
 
 use std::io;
 use std::os::fd::AsFd;
@@ -22,17 +22,15 @@ use tokio_rustls::TlsStream;
 use crate::socket::Socket;
 use crate::stream::Stream;
 
-/// Replies whose spans are no longer than this in sum are sent from memory. Measured on loopback: below, the further
-/// system call of `sendfile` costs more than reading the bytes.
+/// Responses whose spans total at most this many bytes are sent from memory. Measured on loopback: below this size, the
+/// extra system call of `sendfile` costs more than reading the bytes.
 const COPIED_BYTES_MAX: u64 = 32 * 1024;
-/// So much is fetched from a disk at a time before it is sent: enough for a disk to be fast, and little beside the memory
-/// that keeps it until then.
+/// How much is read from a disk at a time before it is sent: enough for good throughput, but little memory.
 const FETCHED_BYTES: usize = 1 << 20;
-/// How long a peer may take nothing before it is given up: it holds a reply.
+/// How long a peer may read nothing before it is disconnected. Its response holds memory meanwhile.
 const STALL_MAX: Duration = Duration::from_secs(60);
 
-/// So much is put together before it is encrypted and sent: four records of TLS, which is as much as rustls keeps for a peer
-/// that is slow.
+/// The size of a chunk to encrypt and send: four TLS records, which is as much as rustls buffers for a slow peer.
 const ENCRYPTED_BYTES: usize = 64 << 10;
 
 /// Sends a whole reply.
@@ -64,7 +62,7 @@ async fn send_encrypted<D: Descriptor>(
     in_time(stream.flush()).await
 }
 
-/// Adds bytes to a piece, and sends it each time it is full.
+/// Appends bytes to a chunk, and sends the chunk whenever it is full.
 async fn add_bytes(stream: &mut TlsStream<Socket>, piece: &mut Vec<u8>, mut bytes: &[u8]) -> io::Result<()> {
     while !bytes.is_empty() {
         make_room(stream, piece).await?;
@@ -75,7 +73,7 @@ async fn add_bytes(stream: &mut TlsStream<Socket>, piece: &mut Vec<u8>, mut byte
     Ok(())
 }
 
-/// Adds a span to a piece, and sends it each time it is full.
+/// Appends a span to a chunk, and sends the chunk whenever it is full.
 async fn add_span<D: Descriptor>(
     stream: &mut TlsStream<Socket>,
     disks: &Disks,
@@ -147,7 +145,7 @@ async fn gather<D: Descriptor>(disks: &Disks, reply: &Reply<D>) -> io::Result<Ve
     Ok(whole)
 }
 
-/// Reads bytes of a span behind what the buffer has.
+/// Appends part of a span to the buffer.
 async fn read_onto<D: Descriptor>(
     buffer: &mut Vec<u8>,
     disks: &Disks,
@@ -164,7 +162,7 @@ async fn read_onto<D: Descriptor>(
     Ok(())
 }
 
-/// Reads bytes on a thread of their disk. They are in memory then, also for who sends them from the file.
+/// Reads bytes on a thread of their disk. This also loads them into the page cache for `sendfile`.
 async fn fetch<D: Descriptor>(disks: &Disks, splice: &Splice<D>, position: u64, length: usize) -> io::Result<Vec<u8>> {
     let descriptor = splice.descriptor.clone();
     let reading = disks.later(splice.disk, Work::Serve, move || {
@@ -175,8 +173,8 @@ async fn fetch<D: Descriptor>(disks: &Disks, splice: &Splice<D>, position: u64, 
     if read < length { Err(short(splice)) } else { Ok(bytes) }
 }
 
-/// Whether a stretch of a file can be sent without waiting for the disk. Looks at its ends: what lies between was written or
-/// read with them.
+/// Returns whether a range of a file is in the page cache. Checks only its ends, assuming that the bytes between them
+/// were written or read at the same time.
 fn is_cached<D: Descriptor>(splice: &Splice<D>, position: u64, length: usize) -> io::Result<bool> {
     for place in [position, position + length as u64 - 1] {
         if splice.descriptor.read_cached(place, &mut [0]).map_err(io::Error::other)?.is_none() {
@@ -227,7 +225,7 @@ async fn send_file<D: Descriptor + AsFd>(stream: &TcpStream, disks: &Disks, spli
     Ok(())
 }
 
-/// Repeats a write that would block once the peer has taken something.
+/// Performs a write, and retries it when the socket becomes writable if it would block.
 async fn writing(stream: &TcpStream, mut write: impl FnMut() -> io::Result<usize>) -> io::Result<usize> {
     loop {
         match stream.try_io(Interest::WRITABLE, &mut write) {
@@ -240,7 +238,7 @@ async fn writing(stream: &TcpStream, mut write: impl FnMut() -> io::Result<usize
     }
 }
 
-/// Waits for a peer to take something, but not for ever.
+/// Waits for a write to make progress, for at most [`STALL_MAX`].
 async fn in_time<T>(taking: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     tokio::time::timeout(STALL_MAX, taking).await.unwrap_or_else(|_elapsed| {
         Err(io::Error::new(io::ErrorKind::TimedOut, "the peer took nothing of its reply for a minute"))

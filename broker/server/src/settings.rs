@@ -1,4 +1,4 @@
-//! From options to the configuration of a node: a file, or what `--dev` stands for.
+//! Turns the options into a node's configuration: a file, or the defaults of `--dev`.
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -12,16 +12,16 @@ use crate::options::{LogFormat, Serve};
 
 const METRICS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9404);
 
-/// What sets the address of health and metrics, as messages name it.
+/// How messages refer to the setting for the address of health and metrics.
 pub const METRICS_SETTING: &str = "the option --metrics or the configuration key ottla.metrics.listener";
 
-/// The key with the addresses of listeners, as messages name it.
+/// How messages refer to the setting for the addresses of listeners.
 pub(crate) const LISTENERS_SETTING: &str = "the configuration key listeners";
 
-/// The settings that the options ask for, as text.
+/// Returns the unparsed settings that the options specify.
 ///
 /// # Errors
-/// When the file cannot be read, or a placeholder in it cannot be resolved.
+/// If the file cannot be read, or a placeholder in it cannot be resolved.
 pub(crate) fn properties(options: &Serve) -> Result<Properties> {
     let mut properties = match &options.config {
         Some(path) => {
@@ -37,21 +37,21 @@ pub(crate) fn properties(options: &Serve) -> Result<Properties> {
     crate::providers::resolve(&properties)
 }
 
-/// The configuration that the options ask for; what is accepted with a warning is returned as lines to log.
+/// Returns the configuration that the options specify, and the warnings to log.
 ///
 /// # Errors
-/// When the file cannot be read, or something in it is wrong; all of what is wrong is named.
+/// If the file cannot be read or is invalid. The message lists all problems.
 pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
     let mut properties = properties(options)?;
     advertise_by_name(&mut properties);
     let (config, warnings) = BrokerConfig::load(&properties).map_err(|errors| anyhow!("{errors}"))?;
-    // Of what `--dev` itself sets nobody needs to be warned.
+    // Do not warn about the defaults of `--dev`.
     let is_asked = |key: &str| !options.dev || options.overrides.iter().any(|(name, _)| name == key);
     let asked = warnings.iter().filter(|warning| is_asked(&warning.key));
     Ok((config, asked.map(ToString::to_string).collect()))
 }
 
-/// How log lines look: as the option says, or `ottla.log.format`.
+/// Returns the log format: the option if given, or else `ottla.log.format`.
 ///
 /// # Errors
 /// As [`load`].
@@ -65,11 +65,11 @@ pub fn log_format(options: &Serve) -> Result<LogFormat> {
     })
 }
 
-/// Where health and metrics are served: as the option says, or `ottla.metrics.listener`, or where Strimzi's pods have
-/// them, on this machine only.
+/// Returns the address for health and metrics: the option if given, or else `ottla.metrics.listener`, or else Strimzi's
+/// port on the loopback interface.
 ///
 /// # Errors
-/// When the host has no address.
+/// If the host cannot be resolved.
 pub async fn metrics_address(options: &Serve, config: &BrokerConfig) -> Result<SocketAddr> {
     if let Some(address) = options.metrics {
         return Ok(address);
@@ -80,7 +80,7 @@ pub async fn metrics_address(options: &Serve, config: &BrokerConfig) -> Result<S
     found.next().with_context(|| format!("{host} of ottla.metrics.listener has no address"))
 }
 
-/// What sets the address of a listener, as messages name it.
+/// Returns how messages refer to the setting for a listener's address.
 pub fn listener_setting(options: &Serve, role: ListenerRole) -> &'static str {
     let is_overridden = options.overrides.iter().any(|(key, _)| key == "listeners");
     match role {
@@ -90,7 +90,7 @@ pub fn listener_setting(options: &Serve, role: ListenerRole) -> &'static str {
     }
 }
 
-/// One node that is everything, for a developer's machine.
+/// Returns the settings of a single combined node for development.
 fn development(options: &Serve) -> Properties {
     let mut properties = Properties::new();
     let (listen, controller) = (options.listen, options.controller_listen);
@@ -106,7 +106,7 @@ fn development(options: &Serve) -> Properties {
         ("transaction.state.log.min.isr", "1".to_owned()),
         ("share.coordinator.state.topic.replication.factor", "1".to_owned()),
         ("share.coordinator.state.topic.min.isr", "1".to_owned()),
-        // Faster than Kafka's, so that a restart is served in a second and not in nine.
+        // Shorter than Kafka's defaults, so that a restarted broker serves after one second instead of nine.
         ("broker.heartbeat.interval.ms", "500".to_owned()),
         ("broker.session.timeout.ms", "3000".to_owned()),
     ] {
@@ -115,7 +115,7 @@ fn development(options: &Serve) -> Properties {
     properties
 }
 
-/// A listener on all addresses that is not told otherwise is advertised by the machine's name, as Kafka does it.
+/// Advertises listeners without a host under the machine's name, as Kafka does, unless `advertised.listeners` is set.
 fn advertise_by_name(properties: &mut Properties) {
     let told =
         |properties: &Properties| properties.get("advertised.listeners").is_some_and(|told| !told.trim().is_empty());

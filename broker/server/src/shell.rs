@@ -1,4 +1,5 @@
-//! What every task of the server shares: the node and its APIs, the clocks, the buffers, and what only sockets can count.
+//! The state that all tasks of the server share: the node and its APIs, the clocks, the buffers and the connection
+//! counters.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -35,13 +36,13 @@ impl Clocks {
         Now { instant, wall: Timestamp(wall.as_millis() as i64) }
     }
 
-    /// The runtime's name of a point of the node's clock.
+    /// Converts an instant of the node's clock to the runtime's clock.
     pub(crate) fn point(&self, at: Instant) -> Option<tokio::time::Instant> {
         self.start.checked_add(Duration::from_nanos(at.nanos)).map(tokio::time::Instant::from_std)
     }
 }
 
-/// What every task shares.
+/// The state that all tasks share.
 #[derive(Debug)]
 pub(crate) struct Shell {
     pub(crate) apis: Arc<Apis<Disk>>,
@@ -49,7 +50,7 @@ pub(crate) struct Shell {
     pub(crate) disks: Disks,
     pub(crate) clocks: Clocks,
     pub(crate) pool: Arc<Pool>,
-    /// Buffers for clients that have not logged in yet. Nobody waits for these: `login_memory` bounds them.
+    /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
     pub(crate) login_pool: Arc<Pool>,
     pub(crate) traffic: Traffic,
     pub(crate) audit: AuditLog,
@@ -65,14 +66,14 @@ impl Reports for Reporters {
     }
 }
 
-/// Counts that only the sockets know.
+/// Counters about connections, which the node does not see.
 #[derive(Debug, Default)]
 pub(crate) struct Traffic {
-    /// Connections closed for what came over them.
+    /// Connections that were refused, or closed because of an error.
     pub(crate) refused: AtomicU64,
-    /// Logins by SASL, renewals of sessions among them.
+    /// Successful SASL logins, including re-authentications.
     pub(crate) logins: AtomicU64,
-    /// Logins by SASL that were refused.
+    /// Failed SASL logins.
     pub(crate) failed_logins: AtomicU64,
     /// Connections closed because their session had ended.
     pub(crate) expired: AtomicU64,
@@ -97,10 +98,10 @@ impl Shell {
     }
 }
 
-/// How often it is looked whether buffers can be freed.
+/// The interval between checks for buffers to free.
 const SHRINK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Frees the buffers of a broker that nobody asks anything, until the task is dropped.
+/// Frees the pooled buffers whenever the broker is idle, until the task is dropped.
 pub(crate) async fn free_buffers(shell: Arc<Shell>) {
     let mut ticks = tokio::time::interval(SHRINK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -116,10 +117,10 @@ pub(crate) async fn free_buffers(shell: Arc<Shell>) {
     }
 }
 
-/// How soon a provider is called again whose keys a new listener lacks.
+/// The retry interval for fetching the provider's keys for a new listener.
 const PREPARE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Keeps the validators of access tokens as the configuration in force says, until the task is dropped.
+/// Keeps the validators of access tokens in line with the current configuration, until the task is dropped.
 pub(crate) async fn keep_validators(shell: Arc<Shell>) {
     loop {
         let config = shell.node.config();

@@ -1,4 +1,4 @@
-//! A disk that hangs stops its own partitions and nothing else, however few threads there are.
+//! Tests that a hanging disk stalls only its own partitions, however few threads there are.
 
 use std::io::IoSlice;
 use std::ops::Range;
@@ -29,7 +29,7 @@ use parking_lot::{Condvar, Mutex};
 use crate::shell::Clocks;
 use crate::threads::Threads;
 
-/// What hangs.
+/// The operations that hang.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Hangs {
     #[default]
@@ -196,11 +196,11 @@ struct Broker {
     peer: Peer,
 }
 
-/// Far longer than any answer takes that needs no disk that hangs.
+/// Far longer than any request takes that avoids the hanging disk.
 const SOON: Duration = Duration::from_secs(60);
 
 impl Broker {
-    /// A broker with two log directories. The second can hang.
+    /// Starts a broker with two log directories, of which the second can hang.
     async fn start(folder: &Path) -> Broker {
         let (healthy, slow) = (folder.join("healthy"), folder.join("slow"));
         let text = format!(
@@ -223,7 +223,7 @@ impl Broker {
         Broker { apis: Apis::new(node, Hooks::default()), disk, threads, peer }
     }
 
-    /// Sends a request; whether it is answered shows when the task is waited for.
+    /// Sends a request. The task's result is whether it got a response.
     fn send<'a, M: Message<'a>>(&self, request: &M, version: i16) -> tokio::task::JoinHandle<bool> {
         let frame = request_frame(request, version, 5, Some("test")).unwrap().into_bytes();
         let (apis, peer, now) = (Arc::clone(&self.apis), self.peer.clone(), self.threads.now());
@@ -257,7 +257,7 @@ impl Broker {
         assert!(self.is_answered(&request, 7).await, "create {name}");
     }
 
-    /// Two topics, the first on the healthy disk, the second on the one that can hang.
+    /// Creates two topics: the first on the healthy disk, the second on the one that can hang.
     async fn two_topics(&self, configs: &[(&'static str, &'static str)]) -> [&'static str; 2] {
         let topics = ["flights", "quakes"];
         for topic in topics {
@@ -267,7 +267,7 @@ impl Broker {
         self.places(topics)
     }
 
-    /// The topics by their directory: on the healthy disk, and on the one that can hang.
+    /// Sorts the topics by directory: first the healthy disk, then the one that can hang.
     fn places(&self, topics: [&'static str; 2]) -> [&'static str; 2] {
         let is_slow = |topic: &str| self.disk.slow.join(format!("{topic}-0")).exists();
         let [one, other] = topics;

@@ -14,7 +14,7 @@ use tokio_rustls::TlsStream;
 
 use crate::socket::{ReadAhead, Reading, Socket};
 
-/// How long to wait for a peer that reads nothing, to tell it that the connection ends.
+/// How long to wait for `close_notify` to be sent to a peer that does not read.
 const FAREWELL_MAX: Duration = Duration::from_secs(1);
 
 /// A connection.
@@ -59,7 +59,7 @@ impl Stream {
     /// Closes the connection. Over TLS this sends `close_notify` first, which tells the peer that nothing was cut off.
     pub(crate) async fn close(self) {
         if let Stream::Tls(mut stream) = self {
-            // It does not matter if the peer has gone already.
+            // The peer may have disconnected already.
             let _ = tokio::time::timeout(FAREWELL_MAX, stream.shutdown()).await;
         }
     }

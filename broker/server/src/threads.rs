@@ -1,13 +1,13 @@
-//! The threads of the process, as the node sees them: those that serve connections, and those that may wait for disks.
+//! The node's view of the process's threads: workers that serve connections, and threads that may block on disks.
 //!
-//! Almost every write and read ends in memory, so connections' threads do them themselves. But only all except one of
-//! these threads may be at disks at a time, and all except two at the same disk; what comes on top is handed to threads of
-//! the disk. So beside one disk that hangs the others are as fast as before, and however many hang, one thread goes on
-//! serving everything that needs no disk.
+//! Almost all reads and writes hit the page cache, so workers perform them inline. But at most all but one of the
+//! workers may do disk I/O at a time, and at most all but two on the same disk; further work is handed to the disk's
+//! own threads. One hanging disk therefore does not slow the others, and however many hang, one worker still serves
+//! everything that needs no disk.
 //!
-//! In tokio the thread that hears of sockets then serves what it heard of. If it hangs at a disk meanwhile, nobody hears of
-//! sockets, for the idle threads sleep elsewhere. So [`Threads::watch`] looks for threads that hang, and calls others from
-//! the [`Reserve`].
+//! In tokio, the worker that polls the sockets also runs the tasks that become ready. If it then blocks on a disk,
+//! nobody polls the sockets, because idle workers are parked elsewhere. So [`Threads::watch`] detects blocked workers
+//! and wakes replacements from the [`Reserve`].
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -24,51 +24,52 @@ use tokio::runtime::Handle;
 use crate::reserve::{RESERVE, Reserve};
 use crate::shell::Clocks;
 
-/// How many threads serve the requests that were handed over to one disk. More would only wait for that disk, too.
+/// The number of threads for requests that were handed over to one disk. More would only wait for the same disk.
 const SERVING_MAX: usize = 4;
 
-/// How many threads compact logs of one disk, if `log.cleaner.threads` asks for as many. Further passes take turns on them.
+/// The maximum number of threads that compact logs on one disk, whatever `log.cleaner.threads` says. Further passes
+/// take turns.
 const COMPACTING_MAX: usize = 8;
 
-/// How many threads may wait for disks in sum. Only as many are started as there is work for.
+/// The maximum number of threads that block on disks. They are started on demand.
 pub const BLOCKING_MAX: usize = 256;
 
-/// How often the watcher looks for threads that hang. Sockets may go unattended for up to twice this time when the thread that
-/// attended them waits for a disk; a shorter time costs more wake-ups while there are few requests.
+/// How often the watcher checks for blocked workers. Sockets may go unpolled for up to twice this time when their
+/// worker blocks on a disk; a shorter interval costs more wake-ups under light load.
 const WATCH_INTERVAL: Duration = Duration::from_millis(10);
 
-/// How often a thread must come back from a disk between two looks. One that waits for more than half of the time can be
-/// replaced without taking a processor from anybody.
+/// How many disk operations a worker must complete between two checks not to count as blocked. A worker that waits more
+/// than half of the time can be replaced without competing for a processor.
 const RETURNS_MIN: u64 = 2;
 
-/// How many threads a runtime needs that serves connections on so many processors, those in reserve included.
+/// Returns the number of workers for this many processors, including the spare ones.
 pub fn workers(processors: usize) -> usize {
-    /// More than a few only help where requests are many and processors too.
+    /// More workers help only with very many requests on very many processors.
     const PROCESSORS_MAX: usize = 8;
     processors.min(PROCESSORS_MAX) + RESERVE
 }
 
-/// tokio's threads.
+/// The threads of the tokio runtime.
 #[derive(Debug)]
 pub(crate) struct Threads {
     handle: Handle,
     clocks: Clocks,
-    /// Connections' threads that are at any disk now.
+    /// The number of workers that are doing disk I/O.
     at_disks: AtomicUsize,
     at_disks_max: usize,
     at_one_disk_max: usize,
     disks: Vec<DiskThreads>,
-    /// Sees to it that sockets are attended.
+    /// The thread that ensures that sockets are polled.
     watcher: OnceLock<Thread>,
     is_watcher_resting: AtomicBool,
 }
 
-/// The threads at one disk.
+/// The threads that use one disk.
 #[derive(Debug)]
 struct DiskThreads {
-    /// Connections' threads that are there now.
+    /// The number of workers that are doing I/O on this disk.
     present: AtomicUsize,
-    /// How often one of them has come back.
+    /// The number of operations that workers have completed on it.
     returns: AtomicU64,
     lanes: [Arc<Lane>; Work::ALL.len()],
 }
@@ -93,10 +94,10 @@ impl std::fmt::Debug for LaneState {
 }
 
 impl Threads {
-    /// The threads of the current runtime, for the metadata log and so many log directories.
+    /// Wraps the current runtime, for the metadata log and this many log directories.
     ///
     /// # Errors
-    /// When there is no further thread.
+    /// If the watcher thread cannot be started.
     pub(crate) fn new(clocks: Clocks, directories: usize) -> Result<Arc<Threads>> {
         let handle = Handle::current();
         let at_disks_max = handle.metrics().num_workers().saturating_sub(1);
@@ -133,7 +134,7 @@ impl Threads {
         Ok(threads)
     }
 
-    /// Has others serve while threads hang at disks. Rests while none is at a disk.
+    /// Wakes spare workers while others are blocked on disks. Parks while no worker is doing disk I/O.
     fn watch(threads: &Weak<Threads>, mut reserve: Reserve) {
         let mut returns = Vec::new();
         loop {
@@ -141,14 +142,14 @@ impl Threads {
             let Some(this) = threads.upgrade() else { return };
             let hanging = this.hanging(&mut returns);
             if reserve.replace(hanging, &this.handle) || 0 < hanging {
-                // A new task wakes an idle thread, which then finds the sockets unattended and stays with them.
+                // A new task wakes an idle worker, which then takes over polling the sockets.
                 this.handle.spawn(async {});
             }
             if 0 < this.at_disks.load(Ordering::SeqCst) || !reserve.rests() {
                 continue;
             }
             this.is_watcher_resting.store(true, Ordering::SeqCst);
-            // Whoever came to a disk before it saw this has woken nobody.
+            // Check again: a worker that started disk I/O before the flag was set has not woken the watcher.
             let must_rest = this.at_disks.load(Ordering::SeqCst) == 0;
             drop(this);
             if must_rest {
@@ -157,8 +158,8 @@ impl Threads {
         }
     }
 
-    /// How many connections' threads are at disks from which they come back seldom: since the last look, less than
-    /// [`RETURNS_MIN`] times for each of them.
+    /// Returns the number of workers on slow disks: those that completed fewer than [`RETURNS_MIN`] operations per
+    /// worker since the last check.
     fn hanging(&self, returns: &mut Vec<u64>) -> usize {
         returns.resize(self.disks.len(), 0);
         let hanging = |(disk, before): (&DiskThreads, &mut u64)| {
@@ -174,7 +175,7 @@ impl Threads {
         &self.disks[usize::from(disk.0).min(self.disks.len() - 1)]
     }
 
-    /// Takes one of the places at disks, unless there are `max` already.
+    /// Takes a slot, unless `max` slots are already taken.
     fn enter(places: &AtomicUsize, max: usize) -> bool {
         let is_free = places.fetch_add(1, Ordering::SeqCst) < max;
         if !is_free {
@@ -194,7 +195,7 @@ impl Threads {
 }
 
 impl Drop for Threads {
-    /// The watcher has nothing left to watch, and ends.
+    /// Wakes the watcher, so that it exits.
     fn drop(&mut self) {
         if let Some(watcher) = self.watcher.get() {
             watcher.unpark();
@@ -203,7 +204,7 @@ impl Drop for Threads {
 }
 
 impl Lane {
-    /// Adds a job; answers whether a thread must be started for it.
+    /// Adds a job. Returns whether a thread must be started for it.
     fn push(&self, job: Job) -> bool {
         let mut state = self.state.lock();
         state.jobs.push_back(job);
@@ -212,7 +213,7 @@ impl Lane {
         must_start
     }
 
-    /// Does jobs until there are none.
+    /// Runs jobs until the queue is empty.
     fn work(&self) {
         loop {
             let job = {
@@ -224,7 +225,7 @@ impl Lane {
                 job
             };
             let Some(job) = job else { return };
-            // Whoever waits for the result of a job that panics sees it dropped; the next jobs are done all the same.
+            // If a job panics, its caller sees the result dropped. The remaining jobs still run.
             if std::panic::catch_unwind(std::panic::AssertUnwindSafe(job)).is_err() {
                 tracing::error!("work on a disk broke an invariant");
             }
@@ -239,7 +240,7 @@ impl Runtime for Threads {
 
     fn sleep_until(&self, at: Instant) -> BoxFuture<()> {
         let at = self.clocks.point(at);
-        // The timer is made when it is first asked, so a request that does not wait has none.
+        // The timer is created on the first poll, so a request that does not wait has none.
         Box::pin(async move {
             match at {
                 Some(at) => tokio::time::sleep_until(at).await,
@@ -322,7 +323,7 @@ mod tests {
         assert!(told.iter().take(100).eq(0..100));
     }
 
-    /// Whoever sends a byte gets it back; who sends 0 first has a disk waited for.
+    /// Echoes every byte. A 0 first blocks on a disk.
     async fn echo(mut stream: TcpStream, disks: Disks, hangs: Arc<Mutex<Receiver<()>>>) {
         while let Ok(byte) = stream.read_u8().await {
             if byte == 0 {
@@ -345,7 +346,7 @@ mod tests {
                 tokio::spawn(echo(stream, disks.clone(), Arc::clone(&hangs)));
             }
         });
-        // From a thread without a runtime, as clients are.
+        // Connect from a thread without a runtime, like a real client.
         let connect = || {
             let stream = std::net::TcpStream::connect(address).unwrap();
             stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();

@@ -17,7 +17,7 @@ use super::listeners;
 
 /// The KDC uses a new key at once, so logins fail until the new keytab is read.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
-/// Enough for ten thousand keys. A wrong path must not fill the memory.
+/// Enough for ten thousand keys. A wrong path must not exhaust the memory.
 const KEYTAB_BYTES_MAX: u64 = 1 << 20;
 
 /// The keytabs of all listeners. They share a replay cache, because they may share a principal.

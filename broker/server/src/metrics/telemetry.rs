@@ -24,7 +24,7 @@ pub(super) fn tell(page: &mut Page, telemetry: &Telemetry, now: Instant) {
         page.single(name, "counter", help, count);
     }
 
-    // The samples of a family must stand together.
+    // The samples of a family must be adjacent.
     let mut samples: Vec<_> = clients.iter().flat_map(|series| series.iter()).collect();
     samples.sort_by_key(|(name, ..)| *name);
     let mut family = "";

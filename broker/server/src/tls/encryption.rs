@@ -1,6 +1,7 @@
 //! Password-based encryption of keys and stores: PBES2 (RFC 8018), and the older schemes and the checksum of PKCS#12 (RFC 7292).
 //!
-//! Triple DES and RC2 are weak, but Java 8 and OpenSSL 1 wrote their stores with them. They only decrypt files of the administrator.
+//! Triple DES and RC2 are weak, but Java 8 and OpenSSL 1 wrote their stores with them. They are only used to decrypt
+//! the administrator's files.
 
 use std::num::NonZeroU32;
 
@@ -24,7 +25,7 @@ const SHA1_RC2_40: &str = "1.2.840.113549.1.12.1.6";
 type TripleDes = cbc::Decryptor<des::TdesEde3>;
 type Rc2 = cbc::Decryptor<rc2::Rc2>;
 
-/// What the key derivation of PKCS#12 derives bytes for.
+/// The purpose byte of the PKCS#12 key derivation.
 #[derive(Clone, Copy)]
 enum Purpose {
     Key = 1,
@@ -140,7 +141,7 @@ impl<'a> Salt<'a> {
         Ok(Salt { bytes, iterations })
     }
 
-    /// The key derivation of RFC 7292, appendix B.2.
+    /// Derives bytes as specified in RFC 7292, appendix B.2.
     fn derive(&self, hash: &'static digest::Algorithm, password: &str, purpose: Purpose, length: usize) -> Vec<u8> {
         let block = hash.block_len();
         let fill =
@@ -152,7 +153,7 @@ impl<'a> Salt<'a> {
             let first = digest::digest(hash, &input);
             let sum = (1..self.iterations.get()).fold(first, |sum, _| digest::digest(hash, sum.as_ref()));
             derived.extend_from_slice(sum.as_ref());
-            // Each block of salt and password, taken as a big number, grows by the sum and one.
+            // Add the digest plus one to each block of salt and password, treated as a big integer.
             let addend = fill(sum.as_ref());
             for number in input[block..].chunks_mut(block) {
                 let mut carry = 1;

@@ -9,7 +9,7 @@ use rustls::pki_types::CertificateDer;
 use super::der::{Der, SEQUENCE};
 use super::store::{Identity, WRONG_KEY_PASSWORD, WRONG_STORE_PASSWORD, only_key};
 
-/// The first bytes of a store, including the version that all Java since 1.2 writes.
+/// The first bytes of a store, including the format version that Java has written since 1.2.
 pub(super) const MAGIC: [u8; 8] = [0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2];
 /// The format puts this text into the checksum, after the password.
 const CHECKSUM_TEXT: &[u8] = b"Mighty Aphrodite";
@@ -52,7 +52,8 @@ pub(super) fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Conten
 }
 
 impl Contents<'_> {
-    /// Returns the private key with its chain. A key is stored as a salt, the key XOR a chain of sums, and a sum of the key.
+    /// Returns the private key with its chain. A key is stored as a salt, the key XORed with a chain of digests, and a
+    /// digest of the key.
     pub(super) fn identity(self, password: &str) -> Result<Identity> {
         let (info, chain) = only_key(self.keys)?;
         let mut info = Der(info).take(SEQUENCE)?;
@@ -82,7 +83,7 @@ impl<'a> Reader<'a> {
         Ok(self.take(width)?.iter().fold(0, |number, byte| number << 8 | usize::from(*byte)))
     }
 
-    /// Reads bytes that follow their length.
+    /// Reads length-prefixed bytes.
     fn sized(&mut self, width: usize) -> Result<&'a [u8]> {
         let length = self.number(width)?;
         self.take(length)

@@ -1,7 +1,7 @@
 //! The TLS of one listener: builds the configurations of rustls from its stores, and rebuilds them when the stores change.
 //!
-//! Each handshake takes the configuration of its moment as a whole, so it never combines a new certificate with an old trust
-//! store. Sessions are not resumed, so every connection has its certificate verified against the current trust store.
+//! Each handshake uses one immutable snapshot, so it never combines a new certificate with an old trust store. Sessions
+//! are not resumed, so every connection has its certificate verified against the current trust store.
 
 use std::sync::Arc;
 
@@ -41,7 +41,7 @@ pub(crate) struct InForce {
     made_of: MadeOf,
     /// For accepted connections; `None` without a key store.
     pub(crate) server: Option<Arc<ServerConfig>>,
-    /// For connections to other nodes; `None` if there are none by this listener.
+    /// For connections to other nodes; `None` if this listener is not used for them.
     pub(crate) client: Option<Arc<ClientConfig>>,
     /// Maps the name in a client's certificate to its principal.
     pub(crate) principals: PrincipalRules,
@@ -71,7 +71,7 @@ impl Tls {
     /// Reads the stores of a listener.
     ///
     /// # Errors
-    /// When a store cannot be read, or the stores do not fit together.
+    /// If a store cannot be read, or the stores do not match.
     pub(crate) fn load(listener: &str, tls: &TlsConfig) -> Result<Tls> {
         let in_force = InForce::new(MadeOf::read(tls)?)?;
         in_force.announce(listener, "the listener uses");
@@ -89,7 +89,7 @@ impl Tls {
         let listener = &self.listener;
         let (changed, refusal) = match self.changed(tls) {
             Ok(changed) => (changed, None),
-            // Whatever is wrong with the key store: an authority that was removed must go.
+            // Even if the key store is unusable, a CA that was removed must no longer be trusted.
             Err(error) => (self.with_present_identity(tls).unwrap_or_default(), Some(format!("{error:#}"))),
         };
         if let Some(changed) = changed {
@@ -106,7 +106,7 @@ impl Tls {
     /// Checks that [`Tls::refresh`] would apply these settings.
     ///
     /// # Errors
-    /// Why it would keep the previous ones.
+    /// The reason why it would keep the previous ones.
     pub(crate) fn check(&self, tls: &TlsConfig) -> Result<()> {
         self.changed(tls).map(drop)
     }
@@ -135,7 +135,8 @@ impl Tls {
         Ok(Some(after))
     }
 
-    /// The changed trust store and settings with the key store that is in force; nothing if that changes nothing.
+    /// Combines the changed trust store and settings with the current key store. Returns `None` if that changes
+    /// nothing.
     fn with_present_identity(&self, tls: &TlsConfig) -> Result<Option<InForce>> {
         let before = self.in_force();
         let truststore = tls.truststore.as_ref().map(store::bytes).transpose()?;
@@ -286,7 +287,7 @@ fn server(
     let builder = match tls.client_auth {
         ClientAuth::None => builder.with_no_client_auth(),
         asked => {
-            // The configuration was checked for this. If it is missing nevertheless, nobody may connect.
+            // The configuration was validated to have a trust store. If it is missing anyway, fail closed.
             let authorities = authorities.context("clients are asked for certificates, and there is no trust store")?;
             let verifier = WebPkiClientVerifier::builder_with_provider(authorities, Arc::clone(provider));
             let verifier =
@@ -340,7 +341,7 @@ fn unfit(error: &rustls::Error, tls: &TlsConfig) -> anyhow::Error {
     }
 }
 
-/// Checks that two brokers with these stores would accept each other, as Kafka does at the start.
+/// Checks that two brokers with these stores would accept each other, as Kafka does at startup.
 fn check_trust(identity: &Identity, authorities: &Arc<RootCertStore>, tls: &TlsConfig) -> Result<()> {
     let (own, issuers) = identity.chain.split_first().context("a key store has a certificate")?;
     let (now, provider) = (UnixTime::now(), aws_lc_rs::default_provider());
@@ -353,8 +354,8 @@ fn check_trust(identity: &Identity, authorities: &Arc<RootCertStore>, tls: &TlsC
     Ok(())
 }
 
-/// Checks that a new certificate is valid if the old one is, and has the subject and all alternative names of the old one, unless the configuration allows
-/// changes: ACLs refer to the subject, and clients verify the names.
+/// Checks that a new certificate can replace the old one. It must be valid if the old one is. Unless the configuration
+/// allows changes, it must also keep the subject, which ACLs refer to, and all alternative names, which clients verify.
 fn check_succession(old: &CertificateDer<'_>, new: &CertificateDer<'_>, tls: &TlsConfig) -> Result<()> {
     let ((_, old), (_, new)) = (X509Certificate::from_der(old)?, X509Certificate::from_der(new)?);
     let validity = new.validity();

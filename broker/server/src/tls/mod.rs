@@ -1,11 +1,12 @@
 //! Certificates and trust of the listeners that use TLS, reloaded when their files change.
 //!
-//! Given the configuration; gives each handshake the current certificates, both for accepted connections and for connections to
-//! other nodes. Deliberately not here: the rules of the configuration (`ottla_config`), accepting a connection (`security`) and
+//! Provides each handshake with the current certificates, both for accepted connections and for connections to other
+//! nodes. Deliberately not here: validating the configuration (`ottla_config`), accepting a connection (`security`) and
 //! connecting to other nodes (`peers`).
 //!
-//! Reading order: [`Stores`] holds all listeners, `listener` is one of them, `store` reads a store in the format of `pem`, `pkcs12` or `jks`
-//! (with `der` and `encryption`), `name` writes a distinguished name as Kafka does, `explain` turns errors of TLS into advice.
+//! Reading order: [`Stores`] holds all listeners, and `listener` is one of them. `store` reads a store in the format of
+//! `pem`, `pkcs12` or `jks`, using `der` and `encryption`. `name` formats a distinguished name as Kafka does, and
+//! `explain` turns TLS errors into advice.
 
 mod der;
 mod encryption;
@@ -49,7 +50,7 @@ impl Stores {
     /// Reads the stores of all listeners.
     ///
     /// # Errors
-    /// When a store cannot be read or used. The message names the problems of all listeners.
+    /// If a store cannot be read or used. The message lists the problems of all listeners.
     pub fn load(config: &BrokerConfig) -> Result<Stores> {
         let (mut found, mut refusals) = (BTreeMap::new(), Vec::new());
         for (name, tls) in &config.tls {
@@ -70,7 +71,7 @@ impl Stores {
     /// Reads the stores of a listener that is added at run time.
     ///
     /// # Errors
-    /// When a store cannot be read or used.
+    /// If a store cannot be read or used.
     pub(crate) fn add(&self, listener: &str, tls: &TlsConfig) -> Result<()> {
         let loaded = Arc::new(Tls::load(listener, tls)?);
         self.0.lock().insert(listener.to_owned(), loaded);
@@ -82,10 +83,10 @@ impl Stores {
         self.0.lock().remove(listener);
     }
 
-    /// Checks that the TLS settings that differ from those in force could be applied. Reads files.
+    /// Checks that the TLS settings that differ from the current ones could be applied. Blocks on reading files.
     ///
     /// # Errors
-    /// Why a listener could not use its settings.
+    /// The reason why a listener could not use its settings.
     pub(crate) fn check(&self, current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String> {
         for (name, tls) in changed.tls.iter().filter(|(name, tls)| current.tls.get(*name) != Some(tls)) {
             let checked = self.of(name).map_or_else(|| Tls::check_new(tls), |loaded| loaded.check(tls));
@@ -108,7 +109,7 @@ impl Stores {
             if config.tls.is_empty() {
                 continue;
             }
-            // Files may lie on a disk that hangs.
+            // The files may be on a hanging disk.
             let looking = tokio::task::spawn_blocking(move || stores.refresh(&config));
             if let Err(error) = looking.await {
                 tracing::error!("checking for changed certificates broke an invariant: {error}");

@@ -10,10 +10,10 @@ use x509_parser::prelude::FromDer;
 
 use crate::stream::Stream;
 
-/// Returns the node ids among the alternative names of the certificate that the peer has shown, if any.
+/// Returns the node ids among the alternative names of the peer's certificate, if it presented one.
 ///
 /// # Errors
-/// If the names cannot be read. Treating them as absent could free the peer from its id.
+/// If the names cannot be read. Treating them as absent would let the peer act as any node.
 pub(crate) fn node_ids(stream: &Stream) -> Result<Arc<[NodeId]>, String> {
     let Stream::Tls(stream) = stream else { return Ok(Arc::default()) };
     let Some([certificate, ..]) = stream.get_ref().1.peer_certificates() else { return Ok(Arc::default()) };

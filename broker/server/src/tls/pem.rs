@@ -34,7 +34,7 @@ pub(super) fn is_pem(bytes: &[u8]) -> bool {
     bytes.windows(BEGIN.len()).any(|window| window == BEGIN)
 }
 
-/// The sections of a PEM text. One that is cut off is an error, and not missed.
+/// Parses the sections of a PEM text. A truncated section is an error rather than being skipped.
 fn sections(text: &[u8]) -> Result<Vec<pem::Pem>> {
     let sections = pem::parse_many(text).context("it is not a valid PEM file")?;
     let begun = text.windows(BEGIN.len()).filter(|window| *window == BEGIN).count();

@@ -1,4 +1,4 @@
-//! Reads PKCS#12 stores (RFC 7292) that a password protects, as keytool and OpenSSL write them.
+//! Reads password-protected PKCS#12 stores (RFC 7292), as keytool and OpenSSL write them.
 
 use anyhow::{Context, Result, bail, ensure};
 use rustls::pki_types::CertificateDer;
@@ -29,7 +29,7 @@ pub(super) struct Contents {
 #[derive(Default)]
 struct Bag {
     der: Vec<u8>,
-    /// The same for a key and its certificate.
+    /// Links a key to its certificate.
     key_id: Option<Vec<u8>>,
     is_encrypted: bool,
     is_trusted: bool,
@@ -90,7 +90,8 @@ impl Contents {
         Identity::new(if key.is_encrypted { encryption::decrypt_key(&key.der, password)? } else { key.der }, chain)
     }
 
-    /// Returns the certificates that are marked as trusted. OpenSSL marks none, so in a store without keys and marks all count.
+    /// Returns the certificates that are marked as trusted. OpenSSL marks none, so all are trusted in a store without
+    /// keys or marks.
     pub(super) fn trusted(self) -> Vec<CertificateDer<'static>> {
         let is_plain_list = self.keys.is_empty() && !self.certificates.iter().any(|bag| bag.is_trusted);
         self.certificates.into_iter().filter(|bag| bag.is_trusted || is_plain_list).map(|bag| bag.der.into()).collect()

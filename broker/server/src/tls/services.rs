@@ -11,7 +11,7 @@ use rustls::{ClientConfig, RootCertStore};
 use super::listener::AnyHost;
 use super::store;
 
-/// The machine's authorities, or Mozilla's where it has none, as in our image.
+/// The system's root CAs, or Mozilla's if it has none, as in our image.
 static PUBLIC: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
     let mut authorities = RootCertStore::empty();
     authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
@@ -24,7 +24,7 @@ static PUBLIC: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
 /// Builds the TLS settings for a service.
 ///
 /// # Errors
-/// When its trust store cannot be used.
+/// If its trust store cannot be used.
 pub(crate) fn for_service(config: &HttpConfig) -> Result<ClientConfig> {
     let authorities = config.truststore.as_ref().map_or_else(|| Ok(Arc::clone(&PUBLIC)), read);
     let authorities = authorities.with_context(|| store::name("truststore", &config.truststore))?;
@@ -38,7 +38,7 @@ pub(crate) fn for_service(config: &HttpConfig) -> Result<ClientConfig> {
     Ok(builder.with_no_client_auth())
 }
 
-/// Unlike a listener's trust store, this one may hold the service's own self-signed certificate.
+/// Reads a service's trust store. Unlike a listener's, it may hold the service's own self-signed certificate.
 fn read(truststore: &Store) -> Result<Arc<RootCertStore>> {
     let mut authorities = RootCertStore::empty();
     for certificate in store::trusted(truststore, &store::bytes(truststore)?)? {

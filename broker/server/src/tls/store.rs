@@ -67,7 +67,7 @@ impl Identity {
         }
     }
 
-    /// Takes a decrypted key in DER form and its certificates.
+    /// Creates an identity from a decrypted key in DER form and its certificates.
     pub(super) fn new(key: Vec<u8>, chain: Vec<CertificateDer<'static>>) -> Result<Identity> {
         ensure!(!chain.is_empty(), "it has no certificate for its private key");
         let key = PrivateKeyDer::try_from(key)
@@ -93,7 +93,7 @@ pub(super) fn trusted(store: &Store, bytes: &[u8]) -> Result<Vec<CertificateDer<
     Ok(trusted)
 }
 
-/// Checks that trusted certificates are those of authorities.
+/// Builds a root store, checking that every trusted certificate is a CA.
 pub(super) fn authorities(trusted: Vec<CertificateDer<'static>>) -> Result<RootCertStore> {
     let mut authorities = RootCertStore::empty();
     for (place, certificate) in (1..).zip(trusted) {
@@ -129,8 +129,8 @@ fn format<'a>(kind: &str, store: &'a Store, bytes: &[u8]) -> Result<Format<'a>> 
     }
 }
 
-/// Whoever is trusted here can sign for others, and rustls does not ask whether they may. As Java does, certificates of version 1
-/// pass, which cannot say it.
+/// Checks that a certificate is a CA. rustls does not, and would let any trusted certificate sign others. Version 1
+/// certificates have no such flag and are accepted, as in Java.
 fn check_authority(certificate: &CertificateDer<'_>, place: usize) -> Result<()> {
     let read = || format!("its certificate {place} cannot be read");
     let (_, certificate) = X509Certificate::from_der(certificate).with_context(read)?;

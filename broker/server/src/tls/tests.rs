@@ -1,5 +1,5 @@
-//! Nodes with certificates of all kinds meet over real sockets: who is let in, who is refused and why, and what happens when
-//! certificates change. The certificates and nodes are also for the tests of other modules.
+//! Connects nodes with various certificates over real sockets, to test who is accepted, who is rejected and why, and
+//! what happens when certificates change. Other modules' tests reuse the certificates and nodes.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
@@ -32,12 +32,12 @@ impl Authority {
         self.0.pem()
     }
 
-    /// A key store for an owner at a host.
+    /// Returns a key store for an owner on a host.
     pub(crate) fn keystore(&self, owner: &str, host: &str) -> String {
         self.keystore_until(owner, host, 4096)
     }
 
-    /// One that is valid until the end of a year.
+    /// Returns a key store that is valid until the end of a year.
     fn keystore_until(&self, owner: &str, host: &str, year: i32) -> String {
         let mut params = CertificateParams::new([host.to_owned()]).unwrap();
         params.distinguished_name = rcgen::DistinguishedName::new();
@@ -88,7 +88,7 @@ impl Node {
         Security::of(listener, &self.stores).unwrap()
     }
 
-    /// Accepts connections, tells of each who came or why nobody was let in, and sends frames back as they are.
+    /// Accepts connections, reports the principal or the rejection of each, and echoes frames.
     async fn serve(&self) -> (u16, mpsc::UnboundedReceiver<Result<String, String>>) {
         let (security, socket) = (Arc::new(self.security()), TcpListener::bind("127.0.0.1:0").await.unwrap());
         let port = socket.local_addr().unwrap().port();
@@ -127,14 +127,14 @@ async fn echo(mut stream: Stream) {
     stream.close().await;
 }
 
-/// Whether a connection carries a frame there and back.
+/// Checks that a frame makes a round trip over a connection.
 async fn carries(link: Box<dyn Link>) -> Result<Box<dyn Link>, Lost> {
     let (answer, link) = link.exchange(b"\0\0\0\x05hello".to_vec()).await?;
     assert_eq!(answer, b"hello");
     Ok(link)
 }
 
-/// Both ends of a connection over TLS.
+/// Returns both ends of a TLS connection.
 pub(crate) async fn pair() -> (Stream, Stream) {
     let authority = Authority::new("a");
     let node = Node::new(&authority.keystore("node", "localhost"), &authority.truststore(), "");
@@ -261,7 +261,7 @@ async fn new_certificates_are_for_new_connections() {
     assert!(old.connect("localhost", port).await.is_err(), "it does not know the new authority");
     carries(link).await.unwrap();
 
-    // What cannot be used leaves in force what there was.
+    // An unusable key store leaves the previous one in use.
     let (other, renamed) = (after.keystore("other", "localhost"), after.keystore("node", "elsewhere"));
     for wrong in ["", "-----BEGIN CERTIFICATE-----\nhalf", &after.truststore(), &other, &renamed] {
         std::fs::write(server.file("keystore.pem"), wrong).unwrap();
@@ -275,7 +275,7 @@ async fn new_certificates_are_for_new_connections() {
     server.stores.refresh(&server.config);
     carries(new.connect("localhost", port).await.unwrap()).await.unwrap();
 
-    // Even so an authority that is removed is trusted no longer.
+    // A removed CA is still distrusted.
     std::fs::write(server.file("truststore.pem"), before.truststore()).unwrap();
     server.stores.refresh(&server.config);
     let refused = match new.connect("localhost", port).await {
@@ -409,7 +409,7 @@ fn texts_in_the_configuration_do_as_well_as_files() {
     let (good, trust) = (ours.keystore("node", "localhost"), ours.truststore());
     let (key, certificate) = good.split_at(good.find("-----BEGIN CERTIFICATE").unwrap());
     let mut properties = Properties::parse(NODE).unwrap();
-    // Lines that a backslash continues come joined.
+    // Lines continued with a backslash arrive joined.
     let joined = |text: &str| text.replace('\n', " ");
     properties.set("listener.name.controller.ssl.keystore.key", joined(key));
     properties.set("listener.name.controller.ssl.keystore.certificate.chain", joined(certificate));

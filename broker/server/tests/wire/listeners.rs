@@ -1,4 +1,4 @@
-//! Listeners that are added and removed while a broker's process runs, and what becomes of them at its next start.
+//! Tests adding and removing listeners while a broker runs, and their state after a restart.
 
 use ottla_wire::{SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest};
 
@@ -8,7 +8,7 @@ const MAP: &str = "listener.security.protocol.map";
 const PROTOCOLS: &str = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OLD:PLAINTEXT,NEW:SASL_PLAINTEXT,TLS:SSL";
 const JAAS: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=pencil;";
 
-/// Sets keys of the broker. Returns the message if that is refused.
+/// Alters the broker's configuration. Returns the error message if that is rejected.
 async fn set(stream: &mut TcpStream, settings: &[(&str, &str)]) -> Result<(), String> {
     let configs = settings.iter().map(|(name, value)| AlterableConfig {
         name: (*name).into(),

@@ -1,4 +1,4 @@
-//! Logins over real sockets: what strangers can do, and for how long.
+//! Tests logins over real sockets, and the limits on unauthenticated peers.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ async fn guarded(folder: &Path, more: &[&str]) -> Broker {
     broker(folder, &settings.collect::<Vec<_>>()).await
 }
 
-/// Chooses PLAIN.
+/// Connects and selects PLAIN.
 async fn begin(broker: &Broker) -> TcpStream {
     let mut stream = TcpStream::connect(broker.address).await.unwrap();
     ask(&mut stream, &SaslHandshakeRequest { mechanism: "PLAIN".into() }, 1, 1).await;

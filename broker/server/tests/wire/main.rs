@@ -1,9 +1,10 @@
-//! The broker's process over real sockets: frames of every wrong kind, answers in order, and that nobody else is harmed.
+//! Tests the broker over real sockets: malformed frames, the order of responses, startup, logging and metrics.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by it")]
 
 mod listeners;
 mod logins;
+mod pages;
 mod policy;
 mod quotas;
 mod telemetry;
@@ -59,7 +60,8 @@ async fn broker(folder: &Path, more: &[&str]) -> Broker {
     Broker { running, address, controller, http }
 }
 
-/// Sends bytes and answers what comes back until the connection ends, or nothing more comes for a while.
+/// Sends bytes. Returns what is received until the connection closes or half a second has passed, and whether it
+/// closed.
 async fn exchange(address: SocketAddr, bytes: &[u8]) -> (Vec<u8>, bool) {
     let mut stream = TcpStream::connect(address).await.unwrap();
     // The broker may close before it has read everything.
@@ -119,7 +121,7 @@ async fn wrong_frames_end_their_connection_and_harm_nobody() {
         let (received, ended) = exchange(broker.address, &bytes).await;
         assert!(ended && received.is_empty(), "{what}: {received:?}");
     }
-    // A frame that is cut off waits for its rest; its connection is the only one that does.
+    // A truncated frame leaves only its own connection waiting.
     let (received, ended) = exchange(broker.address, &[0, 0, 0, 50, 0, 3]).await;
     assert!(!ended && received.is_empty());
     ask(&mut bystander, &MetadataRequest::default(), 12, 3).await;
@@ -168,7 +170,7 @@ async fn versions_are_told_to_whoever_asks_in_whatever_version() {
             assert_eq!(produce, (address == broker.address).then_some((0, 13)), "version {version}");
             assert_eq!(told.error_code, 0);
         }
-        // As in Kafka, only the broker checks whom the client meant.
+        // As in Kafka, only the broker listener checks which cluster and node the client meant to reach.
         let misdirected = if address == broker.address { ErrorCode::RebootstrapRequired } else { ErrorCode::None };
         let cases: [(&str, &str, Option<&str>, i32, ErrorCode); 5] = [
             ("", "1", None, -1, ErrorCode::InvalidRequest),
@@ -233,7 +235,7 @@ async fn a_listener_whose_security_is_not_supported_is_not_opened() {
     assert!(format!("{refused:#}").contains("has GSSAPI enabled (the default of"), "{refused:#}");
 }
 
-/// Asks from a thread without a runtime.
+/// Sends an HTTP request from a thread without a runtime.
 fn get(address: SocketAddr, path: &str) -> String {
     use std::io::{Read, Write};
     let mut stream = std::net::TcpStream::connect(address).unwrap();
@@ -247,7 +249,7 @@ fn get(address: SocketAddr, path: &str) -> String {
 #[test]
 fn a_start_that_still_opens_its_logs_is_alive_and_not_ready() {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
-    // Logs are opened on the one thread that may wait for disks, which is taken until the test gives it back.
+    // Logs are opened on the only blocking thread, which the test occupies until it releases it.
     let runtime = builder.worker_threads(1).max_blocking_threads(1).enable_all().build().unwrap();
     let (give_back, taken) = std::sync::mpsc::channel::<()>();
     runtime.spawn_blocking(move || taken.recv());
@@ -278,14 +280,14 @@ fn a_start_that_still_opens_its_logs_is_alive_and_not_ready() {
 async fn busy_workers_keep_no_probe_waiting() {
     let folder = tempfile::tempdir().unwrap();
     let broker = broker(folder.path(), &[]).await;
-    // The one thread of the runtime that serves connections is here, and waits for the answers.
+    // This test blocks the runtime's only thread while it waits for the responses.
     for path in ["/healthz", "/readyz", "/metrics"] {
         assert!(get(broker.http, path).starts_with("HTTP/1.1 200"), "{path}");
     }
     broker.running.stop().await.unwrap();
 }
 
-/// A broker in a process of its own, which ends with the test.
+/// A broker process that is killed when the test ends.
 struct Process(std::process::Child);
 
 impl Drop for Process {
@@ -315,7 +317,7 @@ async fn set_level(stream: &mut TcpStream, logger: &str, level: Option<&str>) {
     assert!(answer.responses.iter().all(|response| response.error_code == 0), "{answer:?}");
 }
 
-/// A broker as a process of its own, which writes its log into a file.
+/// A broker process that logs to a file.
 struct Logging {
     _process: Process,
     listen: SocketAddr,
@@ -324,7 +326,7 @@ struct Logging {
 }
 
 impl Logging {
-    /// Starts it, and returns it with a connection.
+    /// Starts the process, and returns it with a connection.
     async fn start(folder: &Path, more: &[&str]) -> (Logging, TcpStream) {
         let [listen, controller, http] = free_ports().map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
         let log = folder.join("log");
@@ -347,7 +349,7 @@ impl Logging {
         std::fs::read_to_string(&self.log).unwrap()
     }
 
-    /// Waits until the log has this text.
+    /// Waits until the log contains this text.
     async fn wait_for(&self, text: &str) {
         let deadline = deadline();
         while !self.lines().contains(text) {
@@ -385,7 +387,7 @@ async fn who_is_denied_something_is_told_in_the_audit_log_and_counted() {
 async fn a_level_that_is_changed_makes_lines_appear_and_cease() {
     let folder = tempfile::tempdir().unwrap();
     let (broker, mut client) = Logging::start(folder.path(), &[]).await;
-    // What is no HTTP is worth a line of level DEBUG, which names the peer.
+    // A malformed HTTP request is logged at DEBUG, with the peer's address.
     let wrong = async || {
         let mut stream = TcpStream::connect(broker.http).await.unwrap();
         stream.write_all(b"\0\r\n\r\n").await.unwrap();
@@ -399,7 +401,7 @@ async fn a_level_that_is_changed_makes_lines_appear_and_cease() {
     broker.wait_for(&during).await;
     set_level(&mut client, "ottla_server", None).await;
     let after = wrong().await;
-    // A line of level INFO, written after whatever there was to write of the others.
+    // Provoke a line at INFO, so that all earlier lines have been written once it appears.
     let (_, ended) = exchange(broker.listen, &[0xff; 8]).await;
     assert!(ended);
     broker.wait_for("is announced").await;
@@ -471,7 +473,7 @@ async fn readiness_and_the_dashboards_names_are_told() {
     ] {
         assert!(metrics.contains(name), "{name} is missing");
     }
-    // A quorum of one voter has no traffic, and a constant 0 would look like one that has stopped.
+    // These are not measured, and a constant 0 would look like a stalled quorum.
     for name in ["kafka_server_raftmetrics_fetch_records_rate", "kafka_server_raftchannelmetrics"] {
         assert!(!metrics.contains(name), "{name} cannot be measured");
     }

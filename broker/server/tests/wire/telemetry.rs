@@ -1,4 +1,4 @@
-//! What clients push appears on the metrics page.
+//! Tests that pushed client metrics appear on the metrics page.
 
 use ottla_wire::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse, PushTelemetryRequest, PushTelemetryResponse,

@@ -1,4 +1,4 @@
-//! Stores as OpenSSL and keytool write them: a listener loads what was put in, and says what is wrong otherwise.
+//! Tests with stores written by OpenSSL and keytool: a listener loads their contents, or explains what is wrong.
 
 use std::process::Command;
 
@@ -51,7 +51,7 @@ impl Folder {
         Ok((Stores::load(&config)?, config))
     }
 
-    /// The report of a listener that has loaded the PEM files, by OpenSSL's fingerprints.
+    /// Returns the fingerprints that a listener should report for the PEM files, computed by OpenSSL.
     fn expected(&self) -> Vec<(String, String)> {
         let entry = |(key, file): (&str, &str)| {
             let line = self.run(&format!("openssl x509 -in {file} -noout -fingerprint -sha256"));
@@ -65,10 +65,10 @@ impl Folder {
         assert!(refusal.contains(expected) && !refusal.contains("secret-"), "{expected}: {refusal}");
     }
 
-    /// Checks that a key store gives the whole chain, and that neither a damaged byte nor a missing end panics.
+    /// Checks that a key store yields the whole chain, and that neither corruption nor truncation causes a panic.
     fn check_keystore(&self, file: &str, key_password: &str) {
         let bytes = std::fs::read(self.0.path().join(file)).unwrap();
-        // Without a password no checksum keeps damage from the parser.
+        // Without a password the checksum is not verified, so corrupted bytes reach the parser.
         let store = Store::Binary { path: String::new(), password: None };
         let read = |bytes: &[u8]| Identity::read(&store, bytes, Some(&Secret::new(key_password)));
         assert_eq!(read(&bytes).unwrap().chain.len(), 2);
