@@ -85,8 +85,8 @@ pub(crate) enum CallError {
 }
 
 impl Call {
-    /// Keycloak answers a revoked token with status 400, as it does a wrong client id of ours. Only OAuth's error code
-    /// (RFC 6749, section 5.2) tells the two apart.
+    /// Returns whether a response rejects the client's credentials. Keycloak answers a revoked token with status 400,
+    /// as it does if our own client id is wrong. Only OAuth's error code (RFC 6749, section 5.2) tells the two apart.
     fn is_refused(&self, status: StatusCode, body: &[u8]) -> bool {
         let is_invalid_grant =
             || serde_json::from_slice::<Value>(body).is_ok_and(|body| body["error"] == "invalid_grant");
@@ -107,11 +107,12 @@ impl Connector {
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(config.connect_timeout));
         let connector = HttpsConnector::from((tcp, (self.tls)(config)?));
-        // Servers commonly close idle connections after five seconds, and a POST that meets the close cannot be repeated.
+        // Servers commonly close idle connections after five seconds, and a POST that races with the close cannot be
+        // retried.
         Ok(Client::builder(TokioExecutor::new()).pool_idle_timeout(Duration::from_secs(4)).build(connector))
     }
 
-    /// Counts a call, and logs when an endpoint begins or ceases to fail.
+    /// Counts a call, and logs when an endpoint starts or stops failing.
     pub(crate) fn record(&self, setting: &str, error: Option<String>) {
         let mut table = self.health.lock();
         let health = table.entry((self.listener.clone(), setting.to_owned())).or_default();
@@ -157,7 +158,7 @@ impl Http {
         }
     }
 
-    /// Reads a secret of the node's own that an endpoint asks for.
+    /// Reads a secret with which the node authenticates to an endpoint.
     pub(crate) async fn secret(&self, url: &ServiceUrl, source: &SecretSource) -> Result<String, CallError> {
         let text = match source.clone() {
             SecretSource::Text(text) => Ok(text.reveal().to_owned()),
@@ -170,8 +171,8 @@ impl Http {
         text.map(|text| text.trim().to_owned()).map_err(|error| self.fail(url, &error))
     }
 
-    /// Waits in line for a call. The wait is given up only while the endpoint fails: otherwise a client could cause an error by a flood
-    /// of requests, and an error may allow a request.
+    /// Waits for a free call slot. Gives up only while the endpoint is failing: otherwise a client could provoke an
+    /// error by flooding, and an error may allow a request.
     async fn turn(&self, url: &ServiceUrl) -> Result<SemaphorePermit<'_>, CallError> {
         let mut waiting = std::pin::pin!(self.calls.acquire());
         loop {

@@ -35,7 +35,7 @@ type Grants = Option<Arc<[Grant]>>;
 #[derive(Debug)]
 struct Grant {
     kind: ResourceType,
-    /// A name, or a prefix with `*` after it.
+    /// A name, or a prefix followed by `*`.
     pattern: String,
     /// All operations if `None`.
     operations: Option<Vec<Operation>>,
@@ -143,7 +143,7 @@ impl Policy for Keycloak {
 }
 
 impl Grant {
-    /// Returns `None` for a permission on another cluster, or on something else than Kafka, such as the "Default Resource".
+    /// Parses a permission. Returns `None` if it is for another cluster or not for Kafka, like the "Default Resource".
     fn read(permission: &Value, cluster: &str) -> Option<Grant> {
         let mut resource = None;
         for part in permission["rsname"].as_str()?.split(',') {
@@ -162,7 +162,7 @@ impl Grant {
         resource.map(|(kind, pattern)| Grant { kind, pattern, operations })
     }
 
-    /// No operation implies another one here, as in Strimzi.
+    /// Returns whether the grant covers an action. As in Strimzi, no operation implies another.
     fn allows(&self, action: &Action) -> bool {
         self.kind == action.kind
             && action.name.as_ref().is_none_or(|name| matches(&self.pattern, name))
@@ -174,7 +174,7 @@ fn matches(pattern: &str, name: &str) -> bool {
     pattern.strip_suffix('*').map_or(pattern == name, |prefix| name.starts_with(prefix))
 }
 
-/// Finds `AlterConfigs` by that name or by `ALTER_CONFIGS`, in any case.
+/// Looks up a name such as `AlterConfigs` or `ALTER_CONFIGS`, ignoring case.
 fn named<C: Code>(name: &str) -> Option<C> {
     let name = name.replace('_', "");
     C::ALL.iter().copied().find(|word| format!("{word:?}").eq_ignore_ascii_case(&name))

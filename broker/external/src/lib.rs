@@ -4,7 +4,7 @@
 //! Everything fails closed, and no thread waits for a service. Deliberately not here: SASL's messages (`sasl`), which rights a
 //! request needs (`api`), and trust stores (`server`).
 //!
-//! Reading order: `http` one call, [`oauth`] from a token to a user, `opa` and `keycloak` the policies.
+//! Reading order: `http` makes one call, [`oauth`] turns a token into a user, `opa` and `keycloak` are the policies.
 
 mod http;
 mod keycloak;
@@ -46,7 +46,7 @@ pub struct Services {
 struct Prepared {
     config: OAuthConfig,
     validator: Validator,
-    /// Its downloads of keys, which end with it.
+    /// The tasks that download its keys. They end when the validator is dropped.
     _tasks: JoinSet<()>,
 }
 
@@ -54,7 +54,7 @@ impl Services {
     /// Prepares the configured services.
     ///
     /// # Errors
-    /// If a trust store or policy cannot be read, or signing keys that the node must have at its start cannot be downloaded.
+    /// If a trust store or policy cannot be read, or signing keys that are required at startup cannot be downloaded.
     pub async fn start(config: &BrokerConfig, tls: TlsSetup) -> Result<Services> {
         let mut services = Services::default();
         services.reconfigure(config, tls).await?;
@@ -71,7 +71,8 @@ impl Services {
         Ok(services)
     }
 
-    /// Makes the validators of access tokens match a configuration. Those whose settings are unchanged keep their keys.
+    /// Updates the validators of access tokens to match a configuration. Validators with unchanged settings keep their
+    /// keys.
     ///
     /// # Errors
     /// The first reason why a validator could not be prepared. Its listener accepts no tokens until a later call succeeds.
@@ -120,7 +121,7 @@ impl Services {
     /// Validates the credentials of a login: a token with an optional user name, or PLAIN's user name and password.
     ///
     /// # Errors
-    /// If the credentials are not valid, or that cannot be established.
+    /// If the credentials are invalid or cannot be checked.
     pub async fn authenticate(
         &self,
         listener: &str,

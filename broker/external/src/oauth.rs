@@ -1,4 +1,4 @@
-//! From an access token to a user: the token is proven genuine by its signature or by introspection, then its claims are checked.
+//! Turns an access token into a user: verifies the token by its signature or by introspection, then checks its claims.
 
 mod claims;
 pub mod jwt;
@@ -22,7 +22,7 @@ use crate::http::{Call, CallError, Connector, Http, bearer, form};
 
 /// Marks a PLAIN password as a token, as in Strimzi.
 const TOKEN_PREFIX: &str = "$accessToken:";
-/// A login has ten seconds. A provider that hangs must be noticed, and blamed, before they are over.
+/// A login may take ten seconds. A hanging provider must time out before that, so that the error names it.
 const RESPONSE_MAX: Duration = Duration::from_secs(8);
 
 /// The owner of a valid token.
@@ -122,7 +122,7 @@ impl Validator {
         Ok(Identity { user, expires, token: Secret::new(token) })
     }
 
-    /// Validates PLAIN's credentials: a user and a token, or a client id and a secret that the provider issues a token for.
+    /// Validates PLAIN credentials: a user and a token, or a client id and a secret that are exchanged for a token.
     pub(crate) async fn by_password(
         &self,
         user: &str,

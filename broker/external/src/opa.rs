@@ -28,7 +28,7 @@ enum Engine {
     Embedded(Arc<crate::rego::Rego>),
 }
 
-/// A hash of a question. Clients choose the names in it, which can be 32 KiB long.
+/// The hash of a query. Clients choose the names in a query, which can be 32 KiB long.
 type Key = [u8; 32];
 
 /// Decisions in two generations. When the recent one is full, it replaces the older one.
@@ -65,7 +65,7 @@ impl Opa {
             Engine::Embedded(rego) => rego.revision(),
         };
         let Caller { principal, address, listener, api, .. } = caller;
-        // `Debug` quotes the strings, so different questions have different texts.
+        // `Debug` quotes the strings, so different queries have different texts.
         let text =
             format!("{:?}", (revision, principal.kind(), principal.name(), address.ip(), listener, api.0, action));
         digest(&SHA256, text.as_bytes()).as_ref().try_into().expect("SHA-256 has 32 bytes")

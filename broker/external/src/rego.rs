@@ -13,7 +13,7 @@ use crate::http::Connector;
 
 const SETTING: &str = "opa.authorizer.url";
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
-/// Concurrent evaluations. They run on the threads that disks need too.
+/// The limit on concurrent evaluations. They share their threads with disk I/O.
 const EVALUATIONS_MAX: usize = 4;
 
 pub(crate) struct Rego {

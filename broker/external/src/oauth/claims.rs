@@ -1,4 +1,4 @@
-//! The conditions on the claims of a genuine token.
+//! Checks the claims of a verified token.
 
 use ottla_config::broker::oauth::ClaimRules;
 use ottla_vocabulary::Timestamp;
@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::Rejection;
 
-/// The least tolerance for `nbf`. Providers set it to the moment of issue, so a clock that is slightly behind would reject every
-/// fresh token.
+/// The minimum tolerance for `nbf`. Providers set it to the time of issue, so a clock that is slightly behind would
+/// reject every fresh token.
 const EARLY_MS: i64 = 30_000;
 
 /// Checks the claims, and returns when a session must end. The first of `type_claims` that is present holds the token's type.

@@ -111,7 +111,7 @@ impl Key {
         Some(Key { id: text("kid"), algorithm: text("alg"), material })
     }
 
-    /// A token without a key id may be signed by any key.
+    /// Returns whether a token refers to this key. A token without a key id may be signed by any key.
     fn is_named_by(&self, token: &Jwt<'_>) -> bool {
         token.key_id.is_none() || token.key_id == self.id
     }

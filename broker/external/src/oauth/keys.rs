@@ -1,7 +1,7 @@
 //! Keeps a provider's signing keys fresh.
 //!
-//! One task downloads them: regularly, and early when a token names an unknown key. That login waits for the download, so a
-//! rotation of keys rejects nobody. Forged key ids cause at most one download in each minimum pause.
+//! One task downloads them periodically, and early when a token names an unknown key. That login waits for the
+//! download, so a key rotation rejects nobody. Forged key ids cause at most one download per minimum pause.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use super::jwt::{Jwt, KeySet};
 use super::{RESPONSE_MAX, Rejection};
 use crate::http::{Call, CallError, Http, bearer};
 
-/// The least pause between downloads, whatever is configured.
+/// The lower bound of the pause between downloads, regardless of the configuration.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 
 pub(super) struct SigningKeys {
@@ -31,7 +31,7 @@ pub(super) struct SigningKeys {
 struct State {
     /// The keys, and when they were downloaded.
     keys: Option<(Arc<KeySet>, Instant)>,
-    /// The start of the last download that has ended.
+    /// When the last completed download started.
     attempted: Option<Instant>,
     /// The error of that download.
     error: Option<CallError>,
@@ -96,7 +96,7 @@ impl SigningKeys {
                 sleep(pause).await;
                 self.is_wanted.notified().await;
             };
-            // Either is a reason for the next download.
+            // Both the timeout and a request for keys trigger the next download.
             let _ = timeout(wait.max(PAUSE_MIN), wanted).await;
         }
     }

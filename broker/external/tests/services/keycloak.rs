@@ -1,4 +1,4 @@
-//! `cargo xtask long keycloak`: checks against a real Keycloak what the other tests assume of their stand-in.
+//! `cargo xtask long keycloak`: verifies against a real Keycloak what the other tests assume of their mock provider.
 
 use std::process::Command;
 

@@ -1,4 +1,5 @@
-//! The services against a provider on loopback, and beside the Java libraries whose settings they take.
+//! Tests the services against a mock provider on loopback, and compares them with the Java libraries whose settings
+//! they accept.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by it")]
 

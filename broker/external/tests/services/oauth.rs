@@ -1,4 +1,4 @@
-//! Keys that change, providers that fail, introspection, and settings that are refused.
+//! Tests key rotation, failing providers, introspection and rejected settings.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 

@@ -1,4 +1,4 @@
-//! Rulings of Open Policy Agent and Keycloak, and what holds while they are down.
+//! Tests the rulings of Open Policy Agent and Keycloak, including during an outage.
 
 use ottla_authorization::policy::{Action, Caller, Ruling};
 use ottla_authorization::{Operation, ResourceType};
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::{eventually, start};
 
-/// Returns the ruling on a user, whose token is its name, reading a topic.
+/// Returns the ruling for a user that reads a topic. The user's name doubles as its token.
 pub(crate) async fn reads(services: &Services, user: &str, topic: &str) -> Ruling {
     let (policy, token) = (services.policy().unwrap(), Secret::new(user));
     let caller = Caller {
