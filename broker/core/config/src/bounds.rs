@@ -1,4 +1,4 @@
-//! Which values of a key's kind are allowed: the check, Kafka's wording of the complaint, and how the rule is written.
+//! The allowed values of a key: the check, Kafka's error message, and Kafka's notation for the rule.
 //!
 //! The wording is part of the interface: tools print it, and scripts match on it.
 
@@ -7,39 +7,39 @@ use core::fmt;
 use crate::endpoint::{HostPort, Voter};
 use crate::value::{Value, java_double};
 
-/// A rule about values.
+/// A constraint on the values of a key.
 #[derive(Clone, Copy, Debug)]
 pub enum Bounds {
-    /// Every value of the kind.
+    /// Any value of the key's type.
     Any,
-    /// A number of at least this.
+    /// A number with this minimum.
     AtLeast(i64),
-    /// A number from the first to the second, both allowed.
+    /// A number in this inclusive range.
     Between(i64, i64),
-    /// As `Between`, the upper bound being a fraction.
+    /// Like `Between`, with a fractional upper bound.
     Fraction(i64, f64),
-    /// A number from the first to the second, or the third.
+    /// A number in the inclusive range of the first two, or equal to the third.
     BetweenOr(i64, i64, i64),
-    /// One of these texts.
+    /// One of these strings.
     OneOf(&'static [&'static str]),
-    /// One of these texts in any case.
+    /// One of these strings, ignoring case.
     OneOfAnyCase(&'static [&'static str]),
-    /// A list of distinct, non-empty entries. Reading a list drops repeated entries, so only the others are checked.
+    /// A list of distinct, non-empty entries. Parsing already drops duplicates, so they are not checked here.
     Distinct {
-        /// All entries that are allowed; empty if any is.
+        /// The allowed entries; empty if any entry is allowed.
         entries: &'static [&'static str],
         /// Whether the empty list is allowed.
         empty: bool,
         /// Whether it may be unset.
         null: bool,
     },
-    /// Text that is set.
+    /// Any string, but not null.
     NonNull,
-    /// Unset, or text of at least one character.
+    /// Null or a non-empty string.
     NonEmpty,
     /// The static voters of the quorum: `id@host:port`.
     Voters,
-    /// Places to ask for the quorum: `host:port`.
+    /// Bootstrap addresses of the quorum: `host:port`.
     BootstrapServers,
     /// `*`, or replicas as `partition:broker`.
     ThrottledReplicas,
@@ -48,10 +48,10 @@ pub enum Bounds {
 }
 
 impl Bounds {
-    /// Whether the value keeps the rule; the error is Kafka's message.
+    /// Checks a value against the constraint.
     ///
     /// # Errors
-    /// When it does not.
+    /// Kafka's message for a value that violates it.
     pub fn check(&self, name: &str, value: &Value) -> Result<(), String> {
         match self {
             Bounds::Any => Ok(()),
@@ -98,7 +98,7 @@ impl Bounds {
     }
 }
 
-/// Kafka's way to write a rule in its documentation; empty where it writes nothing.
+/// Formats the constraint as Kafka's documentation does; empty where Kafka shows nothing.
 impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -120,7 +120,7 @@ impl fmt::Display for Bounds {
     }
 }
 
-/// Kafka's message about a value that breaks a rule.
+/// Returns Kafka's message for a value that violates a rule.
 pub(crate) fn invalid(name: &str, value: &Value, rule: &str) -> String {
     format!("Invalid value {value} for configuration {name}: {rule}")
 }
@@ -197,7 +197,7 @@ fn each(name: &str, value: &Value, check: impl Fn(&str) -> Result<(), String>) -
 fn throttled_replicas(name: &str, value: &Value) -> Result<(), String> {
     let replica = |entry: &String| {
         let mut parts = entry.split(':').map(|part| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit()));
-        // Kafka lets an empty entry pass.
+        // Kafka accepts an empty entry.
         entry.is_empty() || (parts.next(), parts.next(), parts.next()) == (Some(true), Some(true), None)
     };
     match value {
@@ -229,7 +229,8 @@ fn share_start(name: &str, value: &Value) -> Result<(), String> {
     complain(name, value, &rule)
 }
 
-/// An ISO 8601 duration of days, hours, minutes and seconds that is not negative, as Java's `Duration` reads one.
+/// Returns whether a text is a non-negative ISO 8601 duration of days, hours, minutes and seconds, as Java's `Duration`
+/// parses it.
 fn is_duration(text: &str) -> bool {
     let upper = text.to_ascii_uppercase();
     let Some(rest) = upper.strip_prefix('P') else { return false };

@@ -113,7 +113,8 @@ impl PartialEq for ClaimCheck {
 impl Eq for ClaimCheck {}
 
 impl Condition {
-    /// Returns `None` if an operand has the wrong type. That fails the whole check, even below a negation.
+    /// Evaluates the condition. Returns `None` if an operand has the wrong type, which fails the whole check, even
+    /// under a negation.
     fn evaluate(&self, claims: &Value) -> Option<bool> {
         let first = |parts: &[Condition], decisive: bool| {
             let mut results = parts.iter().map(|part| part.evaluate(claims));
@@ -168,7 +169,7 @@ fn matches(value: &Value, pattern: &Regex) -> bool {
     }
 }
 
-/// Compares as Jayway does, for which a number equals its text.
+/// Compares like Jayway, where a number equals its string form.
 fn is_equal(left: &Value, right: &Value) -> bool {
     match (left, right) {
         (Value::Number(number), Value::String(text)) | (Value::String(text), Value::Number(number)) => {

@@ -1,7 +1,8 @@
-//! What DescribeConfigs answers of a topic, a broker, the brokers' dynamic default, a group, a client-metrics subscription.
+//! The DescribeConfigs entries of a topic, a broker, the cluster-wide broker default, a group and a client-metrics
+//! subscription.
 //!
-//! Gives whole descriptions in Kafka's terms; choosing the keys that were asked for, and the wire, are `api`'s. Log levels
-//! are not configurations and not here.
+//! Returns complete descriptions in Kafka's terms; `api` selects the requested keys and encodes them. Log levels are
+//! not configurations and are not handled here.
 
 use crate::broker::BrokerConfig;
 use crate::catalogue;
@@ -17,23 +18,23 @@ use crate::value::Value;
 pub struct Described {
     /// The key.
     pub name: String,
-    /// The value that holds; nothing if it is unset or secret.
+    /// The effective value; `None` if it is unset or sensitive.
     pub value: Option<String>,
-    /// Whether it changes only by a restart.
+    /// Whether changing it needs a restart.
     pub read_only: bool,
     /// Where the value comes from.
     pub source: Source,
-    /// Whether the value is kept back.
+    /// Whether the value is withheld.
     pub sensitive: bool,
-    /// Every place that gives it a value, the one that holds first.
+    /// Every source that sets it, in order of precedence.
     pub synonyms: Vec<Synonym>,
-    /// What the value is; unknown for keys that Kafka does not know.
+    /// The type of the value; `None` for keys that Kafka does not know.
     pub kind: Option<Kind>,
-    /// What the key does.
+    /// The documentation of the key.
     pub documentation: Option<&'static str>,
 }
 
-/// A topic that sets these over what the broker says.
+/// Describes a topic with these overrides.
 pub fn describe_topic(broker: &BrokerConfig, overrides: &Properties) -> Vec<Described> {
     let table = catalogue::TOPIC.iter().filter(|key| !key.internal || overrides.contains(key.name));
     let known = table.map(|key| {
@@ -52,7 +53,7 @@ pub fn describe_topic(broker: &BrokerConfig, overrides: &Properties) -> Vec<Desc
     known.chain(unknown(overrides, catalogue::topic_key, Source::Topic)).collect()
 }
 
-/// This broker.
+/// Describes this broker.
 pub fn describe_broker(broker: &BrokerConfig) -> Vec<Described> {
     let merged = &broker.merged;
     let in_table = |key: &&Key| !catalogue::is_dynamic_only(key.name) && (!key.internal || merged.contains(key.name));
@@ -67,7 +68,7 @@ pub fn describe_broker(broker: &BrokerConfig) -> Vec<Described> {
     known.chain(others.map(|(name, text)| describe_stranger(broker, name, text))).collect()
 }
 
-/// What is set dynamically for all brokers.
+/// Describes the dynamic defaults of all brokers.
 pub fn describe_cluster_default(broker: &BrokerConfig) -> Vec<Described> {
     let set = broker.layers.cluster.iter();
     set.map(|(name, text)| {
@@ -79,7 +80,7 @@ pub fn describe_cluster_default(broker: &BrokerConfig) -> Vec<Described> {
     .collect()
 }
 
-/// A group that sets these over what the broker says.
+/// Describes a group with these overrides.
 pub fn describe_group(broker: &BrokerConfig, overrides: &Properties) -> Vec<Described> {
     let is_shown = |key: &&Key| {
         let set_on_broker = key.broker_synonyms.first().is_some_and(|name| broker.merged.contains(name));
@@ -101,7 +102,7 @@ pub fn describe_group(broker: &BrokerConfig, overrides: &Properties) -> Vec<Desc
     known.chain(unknown(overrides, catalogue::group_key, Source::Group)).collect()
 }
 
-/// A client-metrics subscription that sets these.
+/// Describes a client-metrics subscription with these settings.
 pub fn describe_client_metrics(overrides: &Properties) -> Vec<Described> {
     let known = catalogue::CLIENT_METRICS.iter().map(|key| {
         let set = overridden(key, overrides);
@@ -126,7 +127,8 @@ fn described(key: &'static Key, value: &Value, synonyms: Vec<Synonym>) -> Descri
     }
 }
 
-/// A key that is set and stands in the table under another name, or not at all. What nobody knows may be a secret.
+/// Describes a broker key by the name under which it is set, which may have a prefix or be unknown. Unknown keys are
+/// treated as sensitive.
 fn describe_stranger(broker: &BrokerConfig, name: &str, text: &str) -> Described {
     let exact = catalogue::broker_key(name);
     let key = exact.or_else(|| synonyms(name, true).into_iter().find_map(catalogue::broker_key));
@@ -145,7 +147,8 @@ fn describe_stranger(broker: &BrokerConfig, name: &str, text: &str) -> Described
     }
 }
 
-/// What is set for a resource under names that the table lacks: left by another version, and shown without its value.
+/// Describes overrides whose keys are not in the table. Another version left them behind, and their values are
+/// withheld.
 fn unknown(
     overrides: &Properties,
     find: fn(&str) -> Option<&'static Key>,
@@ -168,7 +171,7 @@ fn overridden(key: &Key, overrides: &Properties) -> Option<Value> {
     overrides.get(key.name).and_then(|text| key.parse(text).ok())
 }
 
-/// A key that takes one of what the broker's key lists takes the first.
+/// Returns the first entry if a string key falls back to a broker key that is a list.
 fn first_entry(key: &Key, value: Value) -> Value {
     match value {
         Value::List(list) if key.kind == Kind::String => list.into_iter().next().map_or(Value::Null, Value::Text),

@@ -1,6 +1,6 @@
 //! The table as documentation: the pages of `docs/configuration/`, in Markdown.
 //!
-//! `cargo run -p ottla-config --example document` writes them; a test holds the files against these texts.
+//! `cargo run -p ottla-config --example document` writes them; a test checks that the files are up to date.
 
 use core::fmt::Write;
 
@@ -9,7 +9,7 @@ use crate::catalogue;
 use crate::key::{Default, Honoured, Key};
 use crate::ottla;
 
-/// Every page: the name of its file and its text.
+/// Returns the file name and text of every page.
 pub fn pages() -> Vec<(&'static str, String)> {
     vec![
         ("README.md", overview()),

@@ -1,5 +1,5 @@
-//! Which broker keys may be set dynamically, and to what: the check before a change becomes a record, and the one after a
-//! record was read, which may be another version's.
+//! Validates dynamic broker configurations: before a change becomes a record, and again when a record is read, because
+//! another version may have written it.
 
 use crate::broker::authorization;
 use crate::catalogue;
@@ -9,7 +9,7 @@ use crate::layers::{bare_key, listener_key};
 use crate::ottla;
 use crate::properties::Properties;
 
-/// Whom a dynamic broker configuration is for.
+/// The scope of a dynamic broker configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// All brokers: the broker resource without a name.
@@ -18,10 +18,10 @@ pub enum Scope {
     Broker,
 }
 
-/// Checks all that would be set dynamically for one or all brokers.
+/// Validates the complete dynamic configuration of one broker or of all brokers.
 ///
 /// # Errors
-/// The first rule that is broken, in the words in which Kafka answers it with INVALID_REQUEST.
+/// The first violated rule, with the message that Kafka sends with INVALID_REQUEST.
 pub fn validate_dynamic_configs(properties: &Properties, scope: Scope) -> Result<(), Complaint> {
     let offenders = |breaks: fn(&str) -> bool| -> Vec<&str> {
         properties.iter().map(|(name, _)| name).filter(|name| breaks(name)).collect()
@@ -43,7 +43,7 @@ pub fn validate_dynamic_configs(properties: &Properties, scope: Scope) -> Result
     Ok(())
 }
 
-/// Whether one dynamic value that was read back can be in force.
+/// Checks whether a dynamic value from the metadata log can be applied.
 pub(crate) fn check_one(name: &str, text: &str, scope: Scope) -> Result<(), String> {
     if is_fixed(name) {
         return Err("it can be changed only by a restart".to_owned());
@@ -74,15 +74,15 @@ fn needs_a_broker(name: &str) -> bool {
     }
 }
 
-/// Keys that are nobody's are kept as they are, as a plug-in's are in Kafka.
+/// Validates a value. Unknown keys are accepted unchanged, like those of plug-ins in Kafka.
 fn check_value(name: &str, text: &str) -> Result<(), Complaint> {
     catalogue::broker_key(bare_key(name)).map_or(Ok(()), |key| key.parse(text).map(drop))
 }
 
-/// Settings of one listener that may nevertheless hold for all brokers.
+/// Listener-specific keys that may nevertheless be set for all brokers.
 const LIMITS: &[&str] = &["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
-/// Settings that change at run time for one listener only, so that a mistake does not cut all of them off.
+/// Keys that can be changed dynamically only per listener, so that a mistake does not break all listeners.
 const BY_LISTENER: &[&str] = &[
     "ssl.key.password",
     "ssl.keystore.certificate.chain",

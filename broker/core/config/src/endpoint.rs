@@ -1,13 +1,13 @@
-//! Addresses as configuration writes them: `NAME://host:port`, `host:port` and `id@host:port`.
+//! The address formats of the configuration: `NAME://host:port`, `host:port` and `id@host:port`.
 
 use core::fmt;
 
 use ottla_vocabulary::NodeId;
 
-/// A place to connect to.
+/// An address to connect to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostPort {
-    /// A name or an address, an IPv6 one without brackets.
+    /// A host name or an IP address. IPv6 addresses have no brackets.
     pub host: String,
     /// The port.
     pub port: u16,
@@ -18,7 +18,7 @@ pub struct HostPort {
 pub struct Voter {
     /// Its node id.
     pub id: NodeId,
-    /// Where its controller listener is.
+    /// The address of its controller listener.
     pub address: HostPort,
 }
 
@@ -27,13 +27,13 @@ pub struct Voter {
 pub struct Endpoint {
     /// The listener's name, in upper case.
     pub name: String,
-    /// Where; empty means every address of the machine.
+    /// The host; empty for all addresses of the machine.
     pub host: String,
     /// The port; 0 lets the system choose one.
     pub port: u16,
 }
 
-/// How a listener is spoken to.
+/// The security protocol of a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SecurityProtocol {
     /// Neither encrypted nor authenticated.
@@ -47,7 +47,7 @@ pub enum SecurityProtocol {
 }
 
 impl SecurityProtocol {
-    /// All of them, in Kafka's order.
+    /// All protocols, in Kafka's order.
     pub const ALL: [SecurityProtocol; 4] = [
         SecurityProtocol::Plaintext,
         SecurityProtocol::Ssl,
@@ -55,7 +55,7 @@ impl SecurityProtocol {
         SecurityProtocol::SaslSsl,
     ];
 
-    /// Kafka's name.
+    /// Returns Kafka's name of the protocol.
     pub const fn name(self) -> &'static str {
         match self {
             SecurityProtocol::Plaintext => "PLAINTEXT",
@@ -65,29 +65,29 @@ impl SecurityProtocol {
         }
     }
 
-    /// The protocol of this name, in any case.
+    /// Looks up a protocol by name, ignoring case.
     pub fn named(name: &str) -> Option<SecurityProtocol> {
         SecurityProtocol::ALL.into_iter().find(|protocol| protocol.name().eq_ignore_ascii_case(name))
     }
 
-    /// Whether connections are encrypted.
+    /// Returns whether connections are encrypted.
     pub fn uses_tls(self) -> bool {
         matches!(self, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl)
     }
 
-    /// Whether clients log in by SASL.
+    /// Returns whether clients log in with SASL.
     pub fn uses_sasl(self) -> bool {
         matches!(self, SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
     }
 
-    /// The `security_protocol` of a registration record and of an endpoint on the wire.
+    /// Returns the `security_protocol` code used in registration records and on the wire.
     pub const fn code(self) -> i16 {
         self as i16
     }
 }
 
 impl HostPort {
-    /// Parses `host:port`, perhaps with a scheme before it and with brackets around an IPv6 address.
+    /// Parses `host:port`, with an optional scheme and optional brackets around an IPv6 address.
     pub fn parse(text: &str) -> Option<HostPort> {
         let address = match text.split_once("://") {
             Some((scheme, rest)) if is_scheme(scheme) => rest,
@@ -103,10 +103,10 @@ impl Voter {
     /// Parses `id@host:port`.
     ///
     /// # Errors
-    /// Kafka's message when the text is something else.
+    /// Kafka's message for a malformed entry.
     pub fn parse(text: &str) -> Result<Voter, String> {
         const FORM: &str = "Each entry should be in the form `{id}@{host}:{port}`.";
-        // As Java splits: empty parts at the end do not count.
+        // Like Java's `split`, ignore trailing empty parts.
         let parts: Vec<&str> = text.trim_end_matches('@').split('@').collect();
         let [id, address] = parts.as_slice() else {
             return Err(format!("Invalid configuration value for controller.quorum.voters. {FORM}"));
@@ -122,13 +122,13 @@ impl Voter {
 }
 
 impl Endpoint {
-    /// Parses `NAME://host:port`; the host may be missing and an IPv6 one stand in brackets.
+    /// Parses `NAME://host:port`. The host may be empty, or an IPv6 address in brackets.
     ///
     /// # Errors
-    /// Kafka's message when the text is something else.
+    /// Kafka's message for a malformed entry.
     pub fn parse(text: &str) -> Result<Endpoint, String> {
         let unparsable = || format!("Unable to parse {text} to a broker endpoint");
-        // Kafka's pattern is greedy: a name may itself hold "://", the last one counts.
+        // Kafka's pattern is greedy: a name may itself contain "://", so split at the last one.
         let (name, address) = text.rsplit_once("://").ok_or_else(unparsable)?;
         let (host, port) = split_port(address).ok_or_else(unparsable)?;
         let digits = port.strip_prefix('-').unwrap_or(port);
@@ -139,7 +139,7 @@ impl Endpoint {
         Ok(Endpoint { name: name.to_uppercase(), host: host.to_owned(), port })
     }
 
-    /// Host and port.
+    /// Returns the host and port.
     pub fn address(&self) -> HostPort {
         HostPort { host: self.host.clone(), port: self.port }
     }
@@ -178,7 +178,7 @@ fn is_scheme(text: &str) -> bool {
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
 }
 
-/// The host without brackets, and what follows the last colon.
+/// Splits an address at its last colon, and strips the brackets from the host.
 fn split_port(address: &str) -> Option<(&str, &str)> {
     let (host, port) = address.rsplit_once(':')?;
     let host = host.strip_prefix('[').unwrap_or(host);

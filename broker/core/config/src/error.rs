@@ -1,28 +1,28 @@
-//! What is wrong with a configuration: every complaint names the key, the value and what is allowed.
+//! Errors and warnings about a configuration. Every complaint names the key, the value and the allowed values.
 
 use core::fmt;
 
 use crate::key::{Key, Kind};
 
-/// One thing that is wrong.
+/// One error in a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Complaint {
     /// The key, or the first of those that contradict each other.
     pub key: String,
-    /// What is wrong, in Kafka's words where Kafka has some: what a client is answered.
+    /// The message that clients receive, in Kafka's wording where Kafka has one.
     pub message: String,
-    /// The value, where the message does not show it.
+    /// The value, unless the message shows it.
     pub value: Option<String>,
-    /// What would be right, where the message does not say so.
+    /// The allowed values, unless the message lists them.
     pub allowed: Option<String>,
 }
 
 impl Complaint {
-    /// About a value of a key.
+    /// Creates a complaint about the value of a key.
     pub(crate) fn about(key: &Key, text: &str, message: String) -> Complaint {
         let bounds = key.bounds.to_string();
         let allowed = match key.kind {
-            // The messages about these say what is allowed.
+            // The message for a boolean already lists the allowed values.
             Kind::Boolean => None,
             Kind::Class => Some(match crate::value::known_classes(key).join(", ").as_str() {
                 "" => "nothing; no class can be loaded, as there is no Java here".to_owned(),
@@ -37,7 +37,7 @@ impl Complaint {
         Complaint { key: key.name.to_owned(), message, value, allowed }
     }
 
-    /// About keys that contradict each other, or a rule that the table cannot express.
+    /// Creates a complaint about contradictory keys, or about a rule that the table cannot express.
     pub(crate) fn new(key: impl Into<String>, message: impl Into<String>) -> Complaint {
         Complaint { key: key.into(), message: message.into(), value: None, allowed: None }
     }
@@ -58,7 +58,7 @@ impl fmt::Display for Complaint {
 
 impl core::error::Error for Complaint {}
 
-/// Everything that is wrong with a configuration, so that one attempt shows all there is to mend.
+/// All errors in a configuration, so that they can be fixed in one go.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigErrors(pub Vec<Complaint>);
 
@@ -76,12 +76,12 @@ impl fmt::Display for ConfigErrors {
 
 impl core::error::Error for ConfigErrors {}
 
-/// Something that is accepted, and that the person who wrote it should know.
+/// A remark about a setting that is accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
     /// The key.
     pub key: String,
-    /// What to know about it.
+    /// The message.
     pub message: String,
 }
 

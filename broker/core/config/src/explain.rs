@@ -1,11 +1,11 @@
-//! Where a value comes from: the chain of places that could give it, the one that does first.
+//! Explains where a value comes from: the chain of sources that set it, in order of precedence.
 
 use crate::catalogue;
 use crate::layers::{Layers, synonyms};
 use crate::properties::Properties;
 use crate::value::Value;
 
-/// A place that values come from: the `ConfigSource` of a DescribeConfigs response.
+/// A source of values: the `ConfigSource` of a DescribeConfigs response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Source {
     /// Set for the topic.
@@ -16,7 +16,7 @@ pub enum Source {
     DynamicDefaultBroker,
     /// Set in the broker's file.
     StaticBroker,
-    /// Set nowhere.
+    /// Not set anywhere.
     Default,
     /// A log level.
     DynamicBrokerLogger,
@@ -29,16 +29,16 @@ pub enum Source {
 /// One link of the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Synonym {
-    /// The key in that place.
+    /// The name of the key in that source.
     pub name: String,
-    /// Its value there; nothing if it is secret.
+    /// Its value there; `None` if it is sensitive.
     pub value: Option<String>,
-    /// The place.
+    /// The source.
     pub source: Source,
 }
 
 impl Source {
-    /// The number on the wire.
+    /// Returns the code on the wire.
     pub const fn code(self) -> i8 {
         match self {
             Source::Topic => 1,
@@ -53,10 +53,10 @@ impl Source {
     }
 }
 
-/// The chain of a broker key, from what this broker is told dynamically to the default.
+/// Returns the chain of a broker key, from this broker's dynamic value down to the default.
 ///
-/// What stands under a nearer name of the same setting than `name` is left out, as Kafka does it: the chain of
-/// `log.roll.hours` begins behind any `log.roll.ms`.
+/// As in Kafka, the chain starts at the first entry named `name`: the chain of `log.roll.hours` omits any `log.roll.ms`
+/// before it.
 pub fn broker_chain(layers: &Layers, name: &str, sensitive: bool) -> Vec<Synonym> {
     let names = synonyms(name, true);
     let places = [
@@ -75,11 +75,11 @@ pub fn broker_chain(layers: &Layers, name: &str, sensitive: bool) -> Vec<Synonym
     links.skip_while(|link| link.name != name).collect()
 }
 
-/// The value of a key in a layer, the defaults where there is no layer.
+/// Returns the value of a key in a layer, or its default if `layer` is `None`.
 fn value_in(layer: Option<&Properties>, name: &str) -> Option<Option<String>> {
     match layer {
         Some(layer) => layer.get(name).map(|text| Some(text.to_owned())),
-        // A key that is dynamic only has no default among the broker's own.
+        // A dynamic-only key has no default among the broker's keys.
         None if catalogue::is_dynamic_only(name) => None,
         None => match catalogue::broker_key(name)?.default_value() {
             Value::Null => None,

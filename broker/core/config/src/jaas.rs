@@ -1,8 +1,9 @@
 //! Java's JAAS notation, in which `sasl.jaas.config` names a login module and its options:
 //! `org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="…";`
 //!
-//! Read more strictly than by Java, which passes over some mistakes: one module, each option once, no comments. Errors count
-//! options instead of quoting them, because a part of a password may stand where a name belongs.
+//! The parser is stricter than Java's, which ignores some mistakes: one module, each option once, no comments. Errors
+//! refer to options by number instead of quoting them, because part of a password may have ended up in the place of a
+//! name.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ pub struct LoginModule {
 const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
 
 impl LoginModule {
-    /// Reads a configuration.
+    /// Parses a JAAS configuration.
     ///
     /// # Errors
     /// If it is malformed. The message continues a sentence that begins with the key's name.
@@ -65,7 +66,7 @@ pub fn write(class: &str, options: &BTreeMap<String, String>) -> String {
 }
 
 enum Token {
-    /// Letters, digits and what names of classes have besides.
+    /// Letters, digits and the punctuation of class names.
     Word(String),
     /// Text between quotes.
     Quoted(String),
@@ -102,7 +103,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
     Ok(tokens)
 }
 
-/// Reads up to the closing quote, and returns the value and how many bytes it took.
+/// Reads up to the closing quote. Returns the value and the number of bytes consumed.
 fn quoted(text: &str, quote: char) -> Result<(String, usize), String> {
     let mut value = String::new();
     let mut characters = text.char_indices();

@@ -1,7 +1,7 @@
-//! What is known of one configuration key: a row of the table in [`crate::catalogue`].
+//! The definition of one configuration key: a row of the table in [`crate::catalogue`].
 //!
-//! Rows are written as constants by chained `const fn`s, so that a row reads like a sentence and costs no start-up work.
-//! Parsing a text by a row is in [`crate::value`], the check of its bounds in [`crate::bounds`].
+//! Rows are constants built by chained `const fn`s, so they are easy to read and cost nothing at startup.
+//! [`crate::value`] parses values, and [`crate::bounds`] checks them.
 
 use crate::bounds::Bounds;
 
@@ -10,50 +10,50 @@ use crate::bounds::Bounds;
 pub struct Key {
     /// The name in `server.properties`, in a topic's or in a group's configuration.
     pub name: &'static str,
-    /// What a value is.
+    /// The type of its values.
     pub kind: Kind,
-    /// What holds when nobody says otherwise.
+    /// The default value.
     pub default: Default,
-    /// Which values of the kind are allowed.
+    /// The allowed values.
     pub bounds: Bounds,
-    /// How much Kafka thinks an operator should care.
+    /// The importance that Kafka's documentation gives it.
     pub importance: Importance,
     /// Whether and how it changes on a running broker.
     pub update: Update,
-    /// Kafka hides it from descriptions unless it is set, and promises nothing about it.
+    /// Whether Kafka hides it from descriptions unless it is set, and gives no guarantees about it.
     pub internal: bool,
-    /// For a topic's or group's key: the broker keys that stand in for it when it is not set, nearest first.
+    /// For a topic or group key: the broker keys that it falls back to, in order of precedence.
     pub broker_synonyms: &'static [&'static str],
-    /// Which code of ours honours it.
+    /// Whether the key has an effect here, and in which component.
     pub honoured: Honoured,
-    /// What it does, in a sentence or two.
+    /// A description in a sentence or two.
     pub documentation: &'static str,
 }
 
-/// What a value is: Kafka's types of configuration values.
+/// Kafka's types of configuration values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// `true` or `false`, in any case.
+    /// `true` or `false`, ignoring case.
     Boolean,
-    /// Text without surrounding blanks.
+    /// A string, trimmed.
     String,
-    /// 32 bits.
+    /// A 32-bit integer.
     Int,
-    /// 16 bits.
+    /// A 16-bit integer.
     Short,
-    /// 64 bits.
+    /// A 64-bit integer.
     Long,
-    /// A floating-point number as Java writes it.
+    /// A floating-point number in Java's notation.
     Double,
-    /// Texts separated by commas.
+    /// A comma-separated list of strings.
     List,
     /// The name of a Java class.
     Class,
-    /// Text that is never shown.
+    /// A string that is never shown.
     Password,
 }
 
-/// The value of a key that nobody set.
+/// The default value of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Default {
     /// There is none: the key must be set.
@@ -65,7 +65,7 @@ pub enum Default {
 }
 
 impl Default {
-    /// The text, if there is one.
+    /// Returns the text of the default, if there is one.
     pub const fn text(self) -> Option<&'static str> {
         match self {
             Default::Text(text) => Some(text),
@@ -74,14 +74,14 @@ impl Default {
     }
 }
 
-/// How much Kafka thinks an operator should care about a key.
+/// The importance of a key in Kafka's documentation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Importance {
-    /// Seldom touched.
+    /// Rarely changed.
     Low,
-    /// Touched when tuning.
+    /// Changed for tuning.
     Medium,
-    /// Worth a thought on every cluster.
+    /// Worth reviewing on every cluster.
     High,
 }
 
@@ -90,20 +90,21 @@ pub enum Importance {
 pub enum Update {
     /// Only by a restart.
     ReadOnly,
-    /// By altering the one broker's configuration.
+    /// By altering one broker's configuration.
     PerBroker,
-    /// By altering the cluster's default or one broker's configuration. Topic, group and client-metrics keys are all so.
+    /// By altering the cluster's default or one broker's configuration. All topic, group and client-metrics keys have
+    /// this mode.
     ClusterWide,
 }
 
-/// Which code of ours honours a key; the truth at this commit, printed in the documentation.
+/// Whether a key has an effect here. The documentation shows this.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Honoured {
-    /// Honoured; the text names the part of the product.
+    /// The key is honoured by the named component.
     By(&'static str),
-    /// Accepted and without effect, for this lasting reason.
+    /// The key has no effect, for this permanent reason.
     NoEffect(&'static str),
-    /// Accepted and without effect until the named part is built.
+    /// The key has no effect until the named feature is implemented.
     NotYet(&'static str),
 }
 
@@ -154,12 +155,12 @@ pub(crate) const fn class(name: &'static str, default: &'static str) -> Key {
     key(name, Kind::Class, Default::Text(default))
 }
 
-/// A key of any kind that is unset by default.
+/// Defines a key of any type that is unset by default.
 pub(crate) const fn unset(name: &'static str, kind: Kind) -> Key {
     key(name, kind, Default::Null)
 }
 
-/// A key of any kind that must be set.
+/// Defines a key of any type that must be set.
 pub(crate) const fn required(name: &'static str, kind: Kind) -> Key {
     key(name, kind, Default::Required)
 }
@@ -232,14 +233,14 @@ impl Key {
         self
     }
 
-    /// Whether its values are kept out of every answer and every log.
+    /// Returns whether its values are withheld from responses and logs.
     pub fn is_sensitive(&self) -> bool {
         self.kind == Kind::Password
     }
 }
 
 impl Kind {
-    /// Kafka's name of the type, as its documentation and error messages write it.
+    /// Returns Kafka's name of the type, as used in its documentation and error messages.
     pub const fn name(self) -> &'static str {
         match self {
             Kind::Boolean => "boolean",
@@ -254,7 +255,7 @@ impl Kind {
         }
     }
 
-    /// The `ConfigType` of a DescribeConfigs response.
+    /// Returns the `ConfigType` of a DescribeConfigs response.
     pub const fn code(self) -> i8 {
         match self {
             Kind::Boolean => 1,
@@ -271,7 +272,7 @@ impl Kind {
 }
 
 impl Importance {
-    /// Kafka's word.
+    /// Returns Kafka's name of the importance.
     pub const fn name(self) -> &'static str {
         match self {
             Importance::Low => "low",
@@ -282,7 +283,7 @@ impl Importance {
 }
 
 impl Update {
-    /// Kafka's word.
+    /// Returns Kafka's name of the update mode.
     pub const fn name(self) -> &'static str {
         match self {
             Update::ReadOnly => "read-only",

@@ -1,8 +1,8 @@
-//! Where a node's configuration comes from: its file, the cluster's dynamic default, its own dynamic settings, in that
-//! order, the later over the earlier.
+//! The sources of a node's configuration, in increasing precedence: its file, the cluster's dynamic defaults and its
+//! own dynamic settings.
 //!
-//! Kafka's oddity that is kept: a dynamic value also hides the other names of the same setting below it, so a dynamic
-//! `log.retention.ms` wins over the file's `log.retention.hours`.
+//! As in Kafka, a dynamic value also hides the synonyms of its key in lower layers, so a dynamic `log.retention.ms`
+//! wins over the file's `log.retention.hours`.
 
 use crate::dynamic::{Scope, check_one};
 use crate::error::{Warning, Warnings};
@@ -20,13 +20,13 @@ pub struct Layers {
 }
 
 impl Layers {
-    /// Only a file.
+    /// Creates layers without dynamic settings.
     pub fn of_file(file: Properties) -> Layers {
         Layers { file, ..Layers::default() }
     }
 
-    /// What holds, and what of the dynamic layers was passed over: values that are wrong, and keys that are not dynamic.
-    /// Such records may come from another version; they must not stop a broker.
+    /// Returns the effective settings, and warnings about ignored dynamic entries: invalid values, and keys that are
+    /// not dynamic. Another version may have written such records, and they must not stop a broker.
     pub fn merged(&self) -> (Properties, Warnings) {
         let mut merged = self.file.clone();
         let mut warnings = Warnings::new();
@@ -46,10 +46,10 @@ impl Layers {
     }
 }
 
-/// The names under which a broker key may have been set, nearest first, the name itself among them.
+/// Returns the names under which a broker key may be set, including `name` itself, in order of precedence.
 ///
-/// With `listener_overrides` a key of one listener (`listener.name.internal.ssl.keystore.location`), perhaps of one SASL
-/// mechanism of it, also finds the key without the prefix.
+/// With `listener_overrides`, a key of one listener (`listener.name.internal.ssl.keystore.location`) or of one of its
+/// SASL mechanisms also falls back to the key without the prefix.
 pub fn synonyms(name: &str, listener_overrides: bool) -> Vec<&str> {
     if let Some(units) = UNITS.iter().find(|units| units.contains(&name)) {
         return units.to_vec();
@@ -70,19 +70,19 @@ pub fn listener_key(name: &str) -> Option<(&str, &str)> {
     (!listener.is_empty() && !key.is_empty()).then_some((listener, key))
 }
 
-/// Splits what [`listener_key`] gives for a key of one SASL mechanism, `<mechanism>.<key>`, into the mechanism's name and the key.
+/// Splits `<mechanism>.<key>`, the second part of a [`listener_key`], into the SASL mechanism and the key.
 pub fn mechanism_key(key: &str) -> Option<(&str, &str)> {
     let (mechanism, bare) = key.split_once('.')?;
     (MECHANISM_KEYS.contains(&bare) || bare.starts_with("sasl.oauthbearer.")).then_some((mechanism, bare))
 }
 
-/// Returns a key without the listener and the SASL mechanism that it is set for.
+/// Returns a key without its listener and SASL mechanism prefixes.
 pub fn bare_key(name: &str) -> &str {
     let Some((_, key)) = listener_key(name) else { return name };
     mechanism_key(key).map_or(key, |(_, bare)| bare)
 }
 
-/// Names of one setting, in units from fine to coarse: the finest that is set counts.
+/// Synonyms in different units, from fine to coarse. The finest one that is set wins.
 const UNITS: &[&[&str]] = &[
     &["log.roll.ms", "log.roll.hours"],
     &["log.roll.jitter.ms", "log.roll.jitter.hours"],

@@ -1,14 +1,14 @@
-//! Every broker and topic configuration of Kafka 4.4 in one table, and what comes from it: reading `server.properties`,
-//! typed settings for the rest of the product, checks and answers for the APIs that describe and alter configurations,
+//! Every broker and topic configuration key of Kafka 4.4 in one table, and everything derived from it: parsing
+//! `server.properties`, typed settings for the other crates, validation and descriptions for the configuration APIs,
 //! the operator's checks, and the documentation.
 //!
-//! Text in, values out. Deliberately not here: reading files and environment variables (the shell's), the records of
-//! dynamic configurations (`metadata`), and the wire form of an answer (`api`).
+//! Text in, values out. Deliberately not here: reading files and environment variables (the shell), the records of
+//! dynamic configurations (`metadata`), and encoding responses (`api`).
 //!
-//! Reading order: [`key`] is a row, [`catalogue`] the table, [`value`] and [`bounds`] what a row says of a text;
-//! [`properties`], [`providers`] and [`layers`] where texts come from; [`broker`] and [`topic`] what is built of them, [`principal_rules`] and
-//! [`jaas`], languages of their own, among them; [`explain`] and [`describe`] what is answered about them; [`document`] the pages of
-//! `docs/configuration/`.
+//! Reading order: [`key`] is a row and [`catalogue`] the table; [`value`] and [`bounds`] parse and check a value.
+//! [`properties`], [`providers`] and [`layers`] are the sources of values, from which [`broker`] and [`topic`] are
+//! built. [`principal_rules`] and [`jaas`] parse values with a syntax of their own. [`explain`] and [`describe`] serve
+//! DescribeConfigs, and [`document`] renders `docs/configuration/`.
 //!
 //! ```
 //! use ottla_config::{BrokerConfig, Properties};

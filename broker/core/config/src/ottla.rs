@@ -1,4 +1,4 @@
-//! Keys that Kafka does not have: what this product can and Kafka cannot be told. All begin with `ottla.`.
+//! Our own keys, which Kafka does not have. They all begin with `ottla.`.
 
 use std::num::NonZeroU32;
 
@@ -8,18 +8,18 @@ use crate::endpoint::HostPort;
 use crate::error::Complaint;
 use crate::properties::Properties;
 
-/// What Kafka has no key for.
+/// The settings that Kafka has no key for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OttlaConfig {
     /// `ottla.metrics.listener`: where health, readiness and Prometheus metrics are served, read-only.
     pub metrics_listener: Option<HostPort>,
-    /// `ottla.log.format`: how the process writes its own log.
+    /// `ottla.log.format`: the format of the process's own log.
     pub log_format: LogFormat,
     /// `ottla.unbound.node.principals`: the principals that may act as a node without a node id in their certificate; `None` for all.
     pub unbound_nodes: Option<Vec<Principal>>,
     /// `ottla.reserved.principals`: the principals that are admitted only on the listeners between nodes.
     pub reserved_principals: Vec<Principal>,
-    /// `ottla.max.connection.creation.rate.per.ip`: new connections a second from one address.
+    /// `ottla.max.connection.creation.rate.per.ip`: new connections per second from one address.
     pub connection_rate_per_ip_max: Option<NonZeroU32>,
 }
 
@@ -28,19 +28,19 @@ pub const RESERVED_PRINCIPALS: &str = "ottla.reserved.principals";
 /// The key of [`OttlaConfig::unbound_nodes`].
 pub const UNBOUND_NODES: &str = "ottla.unbound.node.principals";
 
-/// How the process writes its own log.
+/// The format of the process's own log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LogFormat {
-    /// Lines for people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// An object a line.
+    /// One JSON object per line.
     Json,
 }
 
 const RATE_PER_IP: &str = "ottla.max.connection.creation.rate.per.ip";
 
-/// Our own keys: name, what is allowed, default, documentation.
+/// Our own keys: name, allowed values, default, documentation.
 pub const KEYS: &[(&str, &str, &str, &str)] = &[
     (
         "ottla.log.format",
@@ -76,12 +76,12 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
     ),
 ];
 
-/// Whether this is one of our own keys.
+/// Returns whether this is one of our own keys.
 pub fn is_known(name: &str) -> bool {
     KEYS.iter().any(|(key, ..)| *key == name)
 }
 
-/// Returns whether this is one of our own keys that only a restart changes.
+/// Returns whether this is one of our own keys, and changing it needs a restart.
 pub(crate) fn is_fixed(name: &str) -> bool {
     is_known(name) && name != RATE_PER_IP
 }

@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn the_first_rule_that_matches_gives_the_name() {
-        // What Kafka's SslPrincipalMapper gives for the same rules and names.
+        // The expected names are the results of Kafka's SslPrincipalMapper.
         for (rules, name, expected) in [
             ("DEFAULT", NAME, Some(NAME)),
             ("RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/", NAME, Some("Duke")),

@@ -1,7 +1,8 @@
-//! Text of `server.properties` to keys and values and back: Java's property format, which is not quite what it looks like.
+//! Parses and writes Java's properties format, as used by `server.properties`.
 //!
-//! Given the whole text, gives an ordered map; reading the file is the shell's. Escapes, continued lines, `=`, `:` or a blank
-//! between key and value, comments with `#` or `!`, and the last of several equal keys wins, all as Java does it.
+//! Takes the whole text and returns an ordered map; the shell reads the file. Follows Java in all details: escapes,
+//! continued lines, `=`, `:` or whitespace between key and value, comments with `#` or `!`, and the last of duplicate
+//! keys wins.
 
 use core::fmt;
 use std::collections::BTreeMap;
@@ -13,7 +14,7 @@ use crate::layers::{listener_key, synonyms};
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Properties(BTreeMap<String, String>);
 
-/// A `\u` that is not followed by four hexadecimal digits, in this line (from 1).
+/// A `\u` that is not followed by four hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadEscape {
     /// The line, counted from 1.
@@ -29,7 +30,7 @@ impl fmt::Display for BadEscape {
 impl core::error::Error for BadEscape {}
 
 impl Properties {
-    /// None set.
+    /// Returns an empty set of properties.
     pub fn new() -> Properties {
         Properties::default()
     }
@@ -37,7 +38,7 @@ impl Properties {
     /// Parses a text.
     ///
     /// # Errors
-    /// When an escape is broken, which is the only way in which such a text can be wrong.
+    /// If a Unicode escape is malformed. The format has no other errors.
     pub fn parse(text: &str) -> Result<Properties, BadEscape> {
         let mut properties = Properties::new();
         for (line, entry) in logical_lines(text) {
@@ -48,12 +49,12 @@ impl Properties {
         Ok(properties)
     }
 
-    /// The value of a key.
+    /// Returns the value of a key.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.0.get(key).map(String::as_str)
     }
 
-    /// Whether a key is set.
+    /// Returns whether a key is set.
     pub fn contains(&self, key: &str) -> bool {
         self.0.contains_key(key)
     }
@@ -68,17 +69,17 @@ impl Properties {
         self.0.remove(key)
     }
 
-    /// All of them, ordered by key.
+    /// Returns all entries, ordered by key.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
-    /// How many are set.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether none is set.
+    /// Returns whether there are no entries.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -90,7 +91,7 @@ impl<K: Into<String>, V: Into<String>> FromIterator<(K, V)> for Properties {
     }
 }
 
-/// For a log or a failed test: as it was written, without what is secret or looks it.
+/// Shows the entries, hiding values that are or look sensitive.
 impl fmt::Debug for Properties {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let shown = self.iter().map(|(key, value)| (key, if is_secret(key) { "[hidden]" } else { value }));
@@ -102,12 +103,12 @@ fn is_secret(name: &str) -> bool {
     let base = listener_key(name).map_or(name, |(_, base)| base);
     match synonyms(name, true).into_iter().chain([base]).find_map(catalogue::broker_key) {
         Some(key) => key.is_sensitive(),
-        // Nobody knows what it is; these names are warning enough.
+        // The key is unknown, so go by its name.
         None => ["password", "secret", "credential", "token", "jaas"].iter().any(|word| name.contains(word)),
     }
 }
 
-/// The text that parses to the same properties, a line for each.
+/// Writes one line per entry, in a form that parses to the same properties.
 impl fmt::Display for Properties {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (key, value) in self.iter() {
@@ -117,13 +118,13 @@ impl fmt::Display for Properties {
     }
 }
 
-/// Entries with comments and blank lines gone and continued lines joined, each with the line it begins on.
+/// Returns the entries with their starting line numbers. Drops comments and blank lines, and joins continued lines.
 fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut entries: Vec<(usize, String)> = Vec::new();
     let mut continues = false;
     for (i, natural) in natural_lines(text).into_iter().enumerate() {
         let line = natural.trim_start_matches(BLANKS);
-        // A line that continues nothing but an empty line is a new one: it may be a comment.
+        // A line that continues an empty entry starts a new one, and may be a comment.
         continues &= entries.last().is_some_and(|(_, entry)| !entry.is_empty());
         if !continues && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
@@ -143,7 +144,7 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
     entries
 }
 
-/// The last entry, if nothing was written into it.
+/// Removes the last entry if it is empty.
 fn drop_empty(entries: &mut Vec<(usize, String)>) {
     if entries.last().is_some_and(|(_, entry)| entry.is_empty()) {
         entries.pop();
@@ -164,7 +165,7 @@ fn natural_lines(text: &str) -> Vec<&str> {
     lines
 }
 
-/// Key and value, both still escaped: the key ends at the first bare `=`, `:` or blank.
+/// Splits an entry into key and value, both still escaped. The key ends at the first unescaped `=`, `:` or whitespace.
 fn split(entry: &str) -> (&str, &str) {
     let mut escaped = false;
     let mut end = entry.len();

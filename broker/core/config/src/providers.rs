@@ -27,7 +27,7 @@ static PLACEHOLDER: LazyLock<Regex> =
 #[derive(Clone, Debug, Default)]
 pub struct Providers(BTreeMap<String, Provider>);
 
-/// Where the value of a placeholder is.
+/// The source of a placeholder's value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Source<'a> {
     /// An environment variable.
@@ -69,10 +69,11 @@ impl Providers {
         PLACEHOLDER.captures_iter(value).any(|found| self.0.contains_key(&found[1]))
     }
 
-    /// Replaces the placeholders of these providers by what `read` returns, and leaves all others.
+    /// Replaces the placeholders of these providers with the results of `read`, and leaves all others unchanged.
     ///
     /// # Errors
-    /// If a placeholder has no value or is not allowed. Kafka keeps its text then, which would make it a password that anybody can guess.
+    /// If a placeholder has no value or is not allowed. Kafka keeps the placeholder's text in that case, which would
+    /// make it a guessable password.
     pub fn resolve(
         &self,
         file: &Properties,

@@ -1,6 +1,6 @@
-//! Keys that older versions of Kafka had: a file of any age starts a broker, with a word on what became of each key.
+//! Keys that older versions of Kafka had. A broker starts with a file of any age, and logs advice for each removed key.
 
-/// What became of a key that Kafka no longer has; nothing if it never was one.
+/// Returns advice for a key that Kafka has removed, or `None` for any other key.
 pub fn advice(name: &str) -> Option<&'static str> {
     if let Some((_, advice)) = REMOVED.iter().find(|(key, _)| *key == name) {
         return Some(advice);

@@ -1,4 +1,4 @@
-//! A configuration value: from text by a key's kind, and back to text as Kafka writes it.
+//! A configuration value: parsed according to its key's type, and formatted as Kafka formats it.
 
 use core::fmt;
 use std::collections::BTreeSet;
@@ -17,15 +17,15 @@ pub enum Value {
     Null,
     /// `true` or `false`.
     Boolean(bool),
-    /// Of kind int, short or long.
+    /// A value of type int, short or long.
     Integer(i64),
-    /// Of kind double.
+    /// A value of type double.
     Decimal(f64),
-    /// Of kind string or class.
+    /// A value of type string or class.
     Text(String),
-    /// Of kind list.
+    /// A value of type list.
     List(Vec<String>),
-    /// Of kind password.
+    /// A value of type password.
     Secret(Secret),
 }
 
@@ -33,14 +33,14 @@ impl Key {
     /// Parses a text and checks it against the bounds.
     ///
     /// # Errors
-    /// When the text is none of the key's kind or out of its bounds.
+    /// If the text is not of the key's type, or is out of bounds.
     pub fn parse(&self, text: &str) -> Result<Value, Complaint> {
         let parsed = parse_kind(self, text).map_err(|message| Complaint::about(self, text, message))?;
         self.bounds.check(self.name, &parsed).map_err(|message| Complaint::about(self, text, message))?;
         Ok(parsed)
     }
 
-    /// The value when nobody sets one; null for a key that must be set.
+    /// Returns the default value; null for a required key.
     pub fn default_value(&self) -> Value {
         match self.default {
             Default::Required | Default::Null => Value::Null,
@@ -88,8 +88,8 @@ fn drop_repeated(entries: &mut Vec<String>) {
     entries.retain(|entry| seen.insert(entry.clone()));
 }
 
-/// Lists the classes whose behavior is built in. There is no JVM to load any other, so it is refused, as Kafka refuses a class that
-/// is not on its class path; to go on without it could leave a cluster open.
+/// Lists the classes whose behavior is built in. There is no JVM to load any other class, so it is rejected, as Kafka
+/// rejects a class that is not on its class path. Continuing without it could leave a cluster unprotected.
 pub(crate) fn known_classes(key: &Key) -> Vec<&'static str> {
     let others: &[&str] = match key.name {
         oauth::HANDLER => &[oauth::KAFKA_HANDLER, oauth::STRIMZI_HANDLER, oauth::PLAIN_HANDLER],
@@ -100,7 +100,7 @@ pub(crate) fn known_classes(key: &Key) -> Vec<&'static str> {
     key.default.text().into_iter().chain(others.iter().copied()).collect()
 }
 
-/// Kafka's text of a value, as DescribeConfigs answers it; a secret is shown as hidden.
+/// Formats a value as Kafka's messages do. A secret is hidden.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -109,7 +109,7 @@ impl fmt::Display for Value {
             Value::Integer(value) => value.fmt(f),
             Value::Decimal(value) => f.write_str(&java_double(*value)),
             Value::Text(value) => f.write_str(value),
-            // Java's way to write a list in a message; `Value::answer` writes it for answers.
+            // Java's format for lists in messages. `Value::answer` has the format for responses.
             Value::List(value) => write!(f, "[{}]", value.join(", ")),
             Value::Secret(_) => f.write_str("[hidden]"),
         }
@@ -117,7 +117,7 @@ impl fmt::Display for Value {
 }
 
 impl Value {
-    /// The text that DescribeConfigs answers: nothing for an unset value and for a secret.
+    /// Returns the value as DescribeConfigs reports it; `None` if it is unset or secret.
     pub fn answer(&self) -> Option<String> {
         match self {
             Value::Null | Value::Secret(_) => None,
@@ -127,17 +127,17 @@ impl Value {
     }
 }
 
-/// What Java's `String.trim` leaves.
+/// Trims a text like Java's `String.trim`.
 pub(crate) fn trim(text: &str) -> &str {
     text.trim_matches(|c: char| c <= ' ')
 }
 
-/// The blanks that Kafka allows around a comma.
+/// Trims the whitespace that Kafka allows around a comma.
 fn trim_blanks(text: &str) -> &str {
     text.trim_matches([' ', '\t', '\n', '\x0B', '\x0C', '\r'])
 }
 
-/// Java's `Double.parseDouble`, without its hexadecimal form, which nobody writes in a configuration.
+/// Parses like Java's `Double.parseDouble`, except for the hexadecimal form, which nobody uses in a configuration.
 fn parse_java_double(text: &str) -> Option<f64> {
     let (sign, rest) = match text.as_bytes().first() {
         Some(b'-') => (-1.0, &text[1..]),
@@ -150,14 +150,14 @@ fn parse_java_double(text: &str) -> Option<f64> {
         _ => {}
     }
     let digits = rest.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(rest);
-    // Rust would also take its own words for infinity.
+    // Rust would also accept "inf" and "nan".
     if !digits.starts_with(|c: char| c.is_ascii_digit() || c == '.') {
         return None;
     }
     digits.parse::<f64>().ok().map(|number| sign * number)
 }
 
-/// Java's `Double.toString`.
+/// Formats a number like Java's `Double.toString`.
 pub(crate) fn java_double(value: f64) -> String {
     if value.is_nan() {
         return "NaN".to_owned();

@@ -1,4 +1,4 @@
-//! All broker keys of one node with their parsed values: read once, checked against the table, then asked by name.
+//! The parsed values of a node's broker keys: validated against the table once, then looked up by name.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,12 @@ use crate::key::{Default, Kind};
 use crate::properties::Properties;
 use crate::value::Value;
 
-/// The values of the broker keys that are set; asking for another gives its default.
+/// The values of the broker keys that are set. Other keys yield their defaults.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Values(BTreeMap<&'static str, Value>);
 
 impl Values {
-    /// Parses what is set. A value that is wrong is complained of and left out, so that its default stands in while the
+    /// Parses the keys that are set. An invalid value is reported and omitted, so that its default applies while the
     /// rest is checked.
     pub fn parse(properties: &Properties) -> (Values, Vec<Complaint>) {
         let mut values = BTreeMap::new();
@@ -36,10 +36,11 @@ impl Values {
         (Values(values), complaints)
     }
 
-    /// The value of a broker key, or its default.
+    /// Returns the value of a broker key, or its default.
     ///
     /// # Panics
-    /// When the table has no such key: names here are written by us, and loading any configuration asks for all of them.
+    /// If the key is not in the table. The names are constants in our code, and loading any configuration looks up all
+    /// of them.
     pub fn get(&self, name: &str) -> Value {
         match self.0.get(name) {
             Some(value) => value.clone(),
@@ -47,7 +48,7 @@ impl Values {
         }
     }
 
-    /// Whether somebody set the key.
+    /// Returns whether the key is set explicitly.
     pub fn is_set(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
@@ -56,7 +57,7 @@ impl Values {
         self.get(name) == Value::Boolean(true)
     }
 
-    /// A number, if the key is set or has a default.
+    /// Returns a number, if the key is set or has a default.
     pub(crate) fn number(&self, name: &str) -> Option<i64> {
         match self.get(name) {
             Value::Integer(number) => Some(number),
@@ -74,12 +75,12 @@ impl Values {
         i32::try_from(self.long(name)).unwrap_or(i32::MAX)
     }
 
-    /// A count or size; below zero, which a few keys without bounds allow, counts as none.
+    /// Returns a count or size. A negative value, which a few unbounded keys allow, counts as zero.
     pub(crate) fn size(&self, name: &str) -> u32 {
         u32::try_from(self.int(name)).unwrap_or(0)
     }
 
-    /// A time in milliseconds; below zero counts as none.
+    /// Returns a duration given in milliseconds. A negative value counts as zero.
     pub(crate) fn millis(&self, name: &str) -> Duration {
         Duration::from_millis(u64::try_from(self.long(name)).unwrap_or(0))
     }
@@ -102,7 +103,7 @@ impl Values {
         }
     }
 
-    /// The entries of a list, none if it is unset.
+    /// Returns the entries of a list; empty if the key is unset.
     pub(crate) fn list(&self, name: &str) -> Vec<String> {
         debug_assert!(self.has_kind(name, &[Kind::List]), "{name}");
         match self.get(name) {

@@ -1,4 +1,4 @@
-//! `docs/configuration/` is what the table says at this commit.
+//! Checks that `docs/configuration/` matches the table.
 
 use std::path::Path;
 

@@ -1,7 +1,7 @@
-//! A key that the table calls honoured is read by some code: its typed field is used outside this crate.
+//! Checks that every key that the table calls honoured has its typed field used outside this crate.
 //!
-//! It reads the sources as text: a field counts as read where `section.field` stands in code, not in a comment. Topic keys are read together through
-//! `TopicConfig` and are not looked for here.
+//! The sources are searched as text: a field counts as used if `section.field` appears in code rather than in a
+//! comment. Topic keys are read together through `TopicConfig` and are not checked here.
 
 use std::path::Path;
 
@@ -38,7 +38,8 @@ fn every_honoured_key_with_a_field_is_read() {
     assert!(modest.is_empty(), "read and called not honoured yet: {modest:#?}");
 }
 
-/// Key and `section.field` of every field in `sections.rs`, `tls.rs` and `sasl.rs` whose doc begins with its key.
+/// Returns the key and `section.field` of every field in `sections.rs`, `tls.rs` and `sasl.rs` whose doc begins with
+/// its key.
 fn fields() -> Vec<(String, String)> {
     const SECTIONS: &[(&str, &str)] = &[
         ("QuorumConfig", "quorum"),
@@ -91,8 +92,8 @@ fn collect(folder: &Path, sources: &mut String) {
     }
 }
 
-/// A line of code up to its comment. One that begins within a text, as in `"http://…"`, cuts off more than the comment, at the
-/// worst a field that is read nowhere else.
+/// Strips the comment from a line. A `//` inside a string, as in `"http://…"`, strips too much, which at worst makes a
+/// field look unused.
 fn without_comment(line: &str) -> &str {
     line.split_once("//").map_or(line, |(code, _)| code)
 }

@@ -1,4 +1,4 @@
-//! What the configuration says of a listener's SASL: who may log in, as whom this node logs in, and what refuses the start.
+//! Tests the SASL settings of listeners: who may log in, the node's own account, and which settings prevent startup.
 
 use ottla_config::broker::sasl::SaslConfig;
 use ottla_config::broker::tls::ClientAuth;

@@ -1,4 +1,4 @@
-//! Laws of the table that need no Kafka to check: what a row promises, it keeps.
+//! Tests the invariants of the table that need no Kafka to check.
 
 use std::collections::BTreeSet;
 
@@ -134,7 +134,7 @@ fn what_would_leave_a_node_open_is_refused_until_it_is_built() {
     }
 }
 
-/// The line that asks for authorization.
+/// The setting that enables authorization.
 const STANDARD: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 #[test]
@@ -223,7 +223,7 @@ fn a_topic_takes_its_own_value_then_the_brokers_then_the_default() {
     assert_eq!(warnings.len(), 2);
 }
 
-/// A key with a field in `TopicConfig` must change it, or the field would be a lie.
+/// Catches a topic key that is called honoured but never reaches `TopicConfig`.
 #[test]
 fn every_honoured_topic_key_changes_the_typed_configuration() {
     let (config, _) = load("").expect("a good file");

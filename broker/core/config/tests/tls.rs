@@ -1,4 +1,4 @@
-//! What the configuration says of a listener's TLS: which key counts, and what refuses the start.
+//! Tests the TLS settings of listeners: which key takes precedence, and which settings prevent startup.
 
 use ottla_config::broker::tls::{ClientAuth, Store, TlsConfig, TlsVersion};
 use ottla_config::{BrokerConfig, Properties, Warnings};

@@ -1,7 +1,7 @@
-//! Who may do what: the authorizer's class, and the settings of Kafka's StandardAuthorizer, which Kafka's table of keys does not have
+//! The authorizer's class, and the settings of Kafka's StandardAuthorizer. They are not in Kafka's table of keys,
 //! because the class reads them itself.
 //!
-//! They change only by a restart. A setting for all brokers that makes somebody a super user would be a way around every rule.
+//! Changing them needs a restart: a dynamic setting that makes somebody a super user would bypass every rule.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ pub const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthori
 /// Its predecessors, which kept their rules in ZooKeeper.
 const REMOVED: [&str; 2] = ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"];
 
-/// The authorizer's settings: name, what is allowed, default, documentation.
+/// The authorizer's settings: name, allowed values, default, documentation.
 pub const KEYS: &[(&str, &str, &str, &str)] = &[
     (
         ALLOW_EVERYONE,
@@ -46,9 +46,9 @@ pub fn is_known(name: &str) -> bool {
 /// How requests are authorized.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AuthorizationConfig {
-    /// `super.users`: who may do everything.
+    /// `super.users`: the principals that may do everything.
     pub super_users: BTreeSet<Principal>,
-    /// `allow.everyone.if.no.acl.found`: whether everyone may do everything to resources that no rule is for.
+    /// `allow.everyone.if.no.acl.found`: whether resources without any ACL are open to everyone.
     pub allows_unmentioned: bool,
     /// The service that decides in place of ACLs, or before them.
     pub policy: Option<PolicyConfig>,
@@ -61,7 +61,7 @@ impl AuthorizationConfig {
     }
 }
 
-/// Returns nothing where no authorizer is configured: then everyone may do everything.
+/// Reads the authorizer's settings. Returns `None` if no authorizer is configured, which allows everything.
 pub(super) fn read(
     values: &Values,
     properties: &Properties,

@@ -28,10 +28,10 @@ pub struct ConsumerGroupConfig {
     pub assignment_interval: Overridable,
 }
 
-/// A time that a group may set for itself.
+/// A duration that a group may override.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Overridable {
-    /// The value for groups that set none.
+    /// The value for groups that do not override it.
     pub default: Duration,
     /// The `min.` and `max.` keys.
     pub bounds: RangeInclusive<Duration>,
@@ -63,7 +63,8 @@ impl MigrationPolicy {
 }
 
 impl Overridable {
-    /// Returns the time in force for a group that has set `millis`. The bounds may have changed since it did.
+    /// Returns the effective duration for a group that has set `millis`. Clamps it, because the bounds may have changed
+    /// since.
     pub fn with(&self, millis: Option<&str>) -> Duration {
         let set = millis.and_then(|millis| millis.trim().parse().ok()).map(Duration::from_millis);
         set.map_or(self.default, |set| set.max(*self.bounds.start()).min(*self.bounds.end()))

@@ -12,7 +12,8 @@ const SERVICE_NAME: &str = "sasl.kerberos.service.name";
 const RULES: &str = "sasl.kerberos.principal.to.local.rules";
 const EXAMPLE: &str = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true \
                        keyTab=\"/etc/kafka.keytab\" principal=\"kafka/broker.example.com@EXAMPLE.COM\";";
-/// The options that are read, and those whose value here describes what a broker does anyway.
+/// The supported options. Those with a value are accepted only with that value, which describes what a broker does
+/// anyway.
 const OPTIONS: &[(&str, Option<&str>)] = &[
     ("keyTab", None),
     ("principal", None),

@@ -11,22 +11,23 @@ use crate::properties::Properties;
 use crate::value::{Secret, Value};
 use crate::values::Values;
 
-/// What the keys of [`Keys`] begin with.
+/// The prefixes of the keys in [`Keys`].
 const SUBJECTS: &[&str] = &["ssl.", "sasl.", "security.providers", "connections.max.reauth.ms"];
 
-/// What the security settings of a listener's name are used for.
+/// How a node uses the security settings of a listener name.
 #[derive(Clone, Copy)]
 pub(super) struct Uses {
     pub(super) protocol: SecurityProtocol,
-    /// This node listens under the name.
+    /// This node has a listener with this name.
     pub(super) serves: bool,
-    /// This node connects to other nodes that listen under the name.
+    /// This node connects to listeners of other nodes with this name.
     pub(super) reaches: bool,
-    /// Brokers connect to each other by the name, and this node is one.
+    /// This node is a broker, and this is the inter-broker listener.
     pub(super) joins_brokers: bool,
 }
 
-/// Reads settings of every listener that this node opens or connects to and whose protocol needs them, by the listener's name.
+/// Reads the settings of every listener that this node opens or connects to and whose protocol needs them, by listener
+/// name.
 pub(super) fn read_each<T>(
     merged: &Properties,
     roles: Roles,
@@ -49,7 +50,7 @@ pub(super) fn read_each<T>(
         };
         let mut keys = Keys::of(merged, &name);
         let settings = read(&mut keys, uses);
-        // A wrong key without a prefix is found again for each listener, and reported once.
+        // An invalid key without a listener prefix is found for each listener, but reported only once.
         complaints.extend(keys.complaints.into_iter().filter(|one| !complaints.contains(one)).collect::<Vec<_>>());
         warnings.extend(keys.warnings.into_iter().filter(|one| !warnings.contains(one)).collect::<Vec<_>>());
         found.insert(name, settings);
@@ -57,8 +58,8 @@ pub(super) fn read_each<T>(
     if complaints.is_empty() { Ok(found) } else { Err(complaints) }
 }
 
-/// Returns the listeners that this node connects to: a broker connects to brokers, and every node to the controllers, by the
-/// first of their listeners.
+/// Returns the listeners that this node connects to: the inter-broker listener if it is a broker, and the first
+/// controller listener.
 fn reached(roles: Roles, listeners: &Listeners) -> BTreeSet<String> {
     let brokers = roles.broker.then(|| listeners.inter_broker.clone());
     listeners.controller_names.first().map(|name| name.to_uppercase()).into_iter().chain(brokers).collect()
@@ -98,12 +99,13 @@ impl<'a> Keys<'a> {
         self.own.get(base).cloned().unwrap_or_else(|| base.to_owned())
     }
 
-    /// Whether a key is set for this listener only.
+    /// Returns whether a key is set for this listener specifically.
     pub(super) fn is_own(&self, base: &str) -> bool {
         self.own.contains_key(base)
     }
 
-    /// Returns the name without the listener, and the text, of a key that is set for one SASL mechanism of this listener.
+    /// Looks up a key that is set for one SASL mechanism of this listener. Returns its name without the listener
+    /// prefix, and its value.
     pub(super) fn of_mechanism(&self, mechanism: &str, bare: &str) -> Option<(&str, &str)> {
         let is_asked = |base: &str| {
             mechanism_key(base).is_some_and(|(name, key)| name.eq_ignore_ascii_case(mechanism) && key == bare)
@@ -150,7 +152,7 @@ impl<'a> Keys<'a> {
         }
     }
 
-    /// Tells what the person who set a key should know.
+    /// Adds a warning about a key.
     pub(super) fn warn(&mut self, base: &str, message: impl Into<String>) {
         self.warnings.push(Warning::new(self.name(base), message));
     }

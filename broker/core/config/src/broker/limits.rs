@@ -1,12 +1,12 @@
-//! Settings that bound each other: what a group may choose lies between a least and a most, and a heartbeat comes more often
-//! than a session ends. In Kafka's words.
+//! Checks settings that bound each other, with Kafka's messages: a group's values lie between a minimum and a maximum,
+//! and heartbeats are more frequent than session timeouts.
 
 use crate::error::Complaint;
 use crate::values::Values;
 
 use Relation::{AtLeast, AtMost, Below};
 
-/// Everything that is out of its bounds.
+/// Returns a complaint for each violated bound.
 pub(super) fn check(values: &Values) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     for (left, relation, right) in LIMITS {
@@ -34,7 +34,7 @@ pub(super) fn check(values: &Values) -> Vec<Complaint> {
 }
 
 const SELECTOR: &str = "replica.selector.class";
-/// The selector that Apache Kafka brings.
+/// The selector that ships with Apache Kafka.
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
 enum Relation {
@@ -43,7 +43,7 @@ enum Relation {
     Below,
 }
 
-/// Kafka loads other classes as assignors; there is no Java here to load them in.
+/// The built-in assignors. Kafka also accepts class names, but Java classes cannot be loaded here.
 const ASSIGNORS: &[(&str, &[&str])] = &[
     ("group.consumer.assignors", &["uniform", "range"]),
     ("group.share.assignors", &["simple"]),

@@ -1,6 +1,6 @@
-//! Where a node listens and what it tells others of it.
+//! The listeners of a node, and the addresses that it advertises.
 //!
-//! Reading the keys is here; whether they fit the node's roles is in `rules`.
+//! This module parses the keys; `rules` checks them against the node's roles.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -14,18 +14,19 @@ const PROTOCOLS: &str = "listener.security.protocol.map";
 /// The listeners of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listeners {
-    /// `listeners`, in their order.
+    /// `listeners`, in order.
     pub all: Vec<Listener>,
-    /// `controller.listener.names`, in their order; a broker reaches the controllers by the first.
+    /// `controller.listener.names`, in order. A broker connects to the controllers through the first.
     pub controller_names: Vec<String>,
     /// `inter.broker.listener.name`, or the listener named like `security.inter.broker.protocol`.
     pub inter_broker: String,
-    /// What brokers and clients are told: `advertised.listeners` without those of controllers, or `listeners`. An empty
-    /// host stands for the machine's name, which only the shell knows.
+    /// The addresses advertised to brokers and clients: `advertised.listeners`, or else `listeners`, without the
+    /// controller listeners. An empty host stands for the machine's name, which only the shell knows.
     pub advertised_broker: Vec<Listener>,
-    /// What voters are told, in the order of `controller.listener.names`; with an empty host as above.
+    /// The addresses advertised to voters, in the order of `controller.listener.names`. An empty host means the same as
+    /// above.
     pub advertised_controller: Vec<Listener>,
-    /// `listener.security.protocol.map`, with what is implied.
+    /// `listener.security.protocol.map`, including implied entries.
     pub protocols: BTreeMap<String, SecurityProtocol>,
 }
 
@@ -34,27 +35,28 @@ pub struct Listeners {
 pub struct Listener {
     /// Name, host and port.
     pub endpoint: Endpoint,
-    /// How it is spoken to.
+    /// The security protocol.
     pub protocol: SecurityProtocol,
 }
 
 impl Listeners {
-    /// Those that clients and brokers connect to.
+    /// Returns the listeners that clients and brokers connect to.
     pub fn broker(&self) -> impl Iterator<Item = &Listener> {
         self.all.iter().filter(|listener| !self.is_controller(&listener.endpoint.name))
     }
 
-    /// Those that brokers and voters reach this controller by.
+    /// Returns the listeners through which brokers and voters connect to this controller.
     pub fn controller(&self) -> impl Iterator<Item = &Listener> {
         self.all.iter().filter(|listener| self.is_controller(&listener.endpoint.name))
     }
 
-    /// Whether the listener of this name is one of `controller.listener.names`.
+    /// Returns whether a listener is one of `controller.listener.names`.
     pub fn is_controller(&self, name: &str) -> bool {
         self.controller_names.iter().any(|one| one == name)
     }
 
-    /// Returns whether only the node's file can change a listener, because other nodes or clients are told to use it.
+    /// Returns whether a listener can only be changed in the node's file, because it is advertised to other nodes or
+    /// clients.
     pub fn is_fixed(&self, name: &str) -> bool {
         self.is_controller(name) || self.advertised_broker.iter().any(|listener| listener.endpoint.name == name)
     }
@@ -62,7 +64,7 @@ impl Listeners {
     /// Checks that listeners are only added and removed.
     ///
     /// # Errors
-    /// When a listener that stays has another protocol or address.
+    /// If a remaining listener changes its protocol or address.
     pub fn check_change(&self, changed: &Listeners) -> Result<(), Complaint> {
         for before in &self.all {
             let name = &before.endpoint.name;
@@ -84,7 +86,7 @@ impl Listeners {
         Ok(())
     }
 
-    /// Checks that dynamic settings leave the fixed listeners as they are, and the protocol that controllers are reached by.
+    /// Checks that dynamic settings change neither the fixed listeners nor the protocol of a controller listener.
     pub(super) fn check_fixed(&self, changed: &Listeners) -> Result<(), Complaint> {
         let mut fixed = self.clone();
         fixed.all.retain(|listener| self.is_fixed(&listener.endpoint.name));
@@ -127,7 +129,8 @@ impl Listeners {
     }
 }
 
-/// Without `advertised.listeners`, voters are told where the controller listens, every address being the machine's name.
+/// Returns how a controller listener is advertised by default: at its own address, with the machine's name in place of
+/// 0.0.0.0.
 fn told_to_voters(listener: &Listener) -> Listener {
     let mut told = listener.clone();
     if told.endpoint.host == "0.0.0.0" {
@@ -158,7 +161,8 @@ fn protocols(values: &Values, controller_names: &[String]) -> Result<BTreeMap<St
     if values.is_set(KEY) {
         return Ok(map);
     }
-    // Nobody said how a controller's listener is spoken to: plainly, unless any name asks for more.
+    // Without an explicit map, controller listeners default to PLAINTEXT, unless some listener is named after a secure
+    // protocol.
     let secure = |name: &str| SecurityProtocol::named(name).is_some_and(|one| one != SecurityProtocol::Plaintext);
     let listeners = values.list("listeners");
     let any_secure = controller_names.iter().any(|name| secure(name))
@@ -197,7 +201,8 @@ fn read_list(
     Ok(listeners)
 }
 
-/// Two listeners share a port only if one is on an IPv4 and the other on an IPv6 address. Port 0 is never shared.
+/// Checks for port conflicts. Two listeners may share a port only if one has an IPv4 and the other an IPv6 address.
+/// Port 0 never conflicts.
 fn check_ports(listeners: &[Listener], shown: &str) -> Result<(), String> {
     let mut by_port: BTreeMap<u16, Vec<&str>> = BTreeMap::new();
     for listener in listeners.iter().filter(|listener| listener.endpoint.port != 0) {

@@ -1,7 +1,7 @@
-//! What one node is told to be: `server.properties` and the dynamic layers, checked as a whole and typed.
+//! The typed configuration of one node: `server.properties` and the dynamic layers, validated as a whole.
 //!
-//! Built once at the start by [`BrokerConfig::load`] and anew by [`BrokerConfig::with_dynamic`] when dynamic values
-//! change; nothing else in the product parses a broker key.
+//! [`BrokerConfig::load`] builds it at startup, and [`BrokerConfig::with_dynamic`] rebuilds it when dynamic values
+//! change. No other code parses a broker key.
 
 pub mod authorization;
 pub mod consumer_groups;
@@ -52,13 +52,13 @@ pub struct BrokerConfig {
     pub roles: Roles,
     /// `broker.rack`.
     pub rack: Option<String>,
-    /// Where it listens, what it tells others, and how each listener is spoken to.
+    /// The listeners, their advertised addresses and their protocols.
     pub listeners: Listeners,
-    /// The TLS of each listener that uses it, by name; also of those by which other nodes are reached.
+    /// The TLS settings by listener name, including listeners of other nodes that this node connects to.
     pub tls: BTreeMap<String, TlsConfig>,
-    /// How requests are authorized; nothing where everyone may do everything.
+    /// How requests are authorized; `None` if everything is allowed.
     pub authorization: Option<AuthorizationConfig>,
-    /// The SASL of each listener that uses it, by name; also of those by which other nodes are reached.
+    /// The SASL settings by listener name, including listeners of other nodes that this node connects to.
     pub sasl: BTreeMap<String, SaslConfig>,
     /// Delegation tokens; `None` if they are disabled.
     pub tokens: Option<TokenConfig>,
@@ -70,17 +70,17 @@ pub struct BrokerConfig {
     pub network: NetworkConfig,
     /// Directories and background work of the log.
     pub log: LogConfig,
-    /// What holds for a topic that sets nothing itself.
+    /// The configuration of a topic without overrides.
     pub topic_defaults: TopicConfig,
-    /// How topics come and go.
+    /// Creation and deletion of topics.
     pub topics: TopicCreation,
     /// Replication between brokers.
     pub replication: ReplicationConfig,
-    /// Classic and consumer groups.
+    /// Classic groups.
     pub groups: GroupConfig,
     /// Consumer groups.
     pub consumer_groups: consumer_groups::ConsumerGroupConfig,
-    /// The offsets topic and what is kept in it.
+    /// The offsets topic and its retention.
     pub offsets: OffsetsConfig,
     /// Transactions and their topic.
     pub transactions: TransactionConfig,
@@ -88,20 +88,20 @@ pub struct BrokerConfig {
     pub producers: ProducerConfig,
     /// Windows in which quotas are measured.
     pub quotas: QuotaConfig,
-    /// What Kafka has no key for.
+    /// The keys that Kafka does not have.
     pub ottla: OttlaConfig,
-    /// Every value by name, for what has no field above.
+    /// Every value by name, for keys without a field above.
     pub values: Values,
-    /// Where the values come from, for descriptions.
+    /// The sources of the values, for DescribeConfigs.
     pub layers: Layers,
-    /// The layers laid over each other, as text.
+    /// The merged layers, unparsed.
     pub merged: Properties,
 }
 
-/// What a process does in a cluster: at least one of the two.
+/// The roles of a process. At least one is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Roles {
-    /// It keeps partitions and serves clients.
+    /// It stores partitions and serves clients.
     pub broker: bool,
     /// It votes on metadata.
     pub controller: bool,
@@ -111,15 +111,16 @@ impl BrokerConfig {
     /// Reads a `server.properties`.
     ///
     /// # Errors
-    /// All that is wrong with it at once: values, and keys that contradict each other.
+    /// All problems at once: invalid values, and keys that contradict each other.
     pub fn load(file: &Properties) -> Result<(BrokerConfig, Warnings), ConfigErrors> {
         BrokerConfig::of_layers(Layers::of_file(file.clone()))
     }
 
-    /// The same node with these dynamic settings in place of those it had.
+    /// Returns this node's configuration with its dynamic settings replaced.
     ///
     /// # Errors
-    /// When together they contradict each other, or change what only the file may set; the old configuration then stays in force.
+    /// If the settings contradict each other, or change something that only the file may set. The old configuration
+    /// then stays in force.
     pub fn with_dynamic(
         &self,
         cluster: Properties,
@@ -145,8 +146,8 @@ impl BrokerConfig {
         let ottla = OttlaConfig::read(&merged, &layers.file, &mut complaints);
         let authorization = authorization::read(&values, &layers.file, &mut complaints, &mut warnings);
 
-        // A wrong value stands here as its default: the keys that describe the node's place are only held against each
-        // other when each is right by itself, or every complaint would bring others along.
+        // An invalid value has been replaced by its default. Cross-check the keys for roles, listeners and the quorum
+        // only if each is valid by itself; otherwise one error would cause a cascade.
         let wrong: BTreeSet<&str> = complaints.iter().map(|complaint| complaint.key.as_str()).collect();
         let roles = Roles::read(&values);
         let place = if rules::PLACE_KEYS.iter().any(|key| wrong.contains(key)) {
@@ -215,7 +216,7 @@ impl Roles {
     }
 }
 
-/// `broker.id` is the old name of `node.id`: each stands in for the other.
+/// Sets `node.id` and its old name `broker.id` from each other if only one is set.
 fn same_node_id(properties: &mut Properties) {
     match (properties.get("node.id").map(str::to_owned), properties.get("broker.id").map(str::to_owned)) {
         (Some(id), None) => properties.set("broker.id", id),
@@ -224,7 +225,7 @@ fn same_node_id(properties: &mut Properties) {
     }
 }
 
-/// What the person who wrote the file should know of keys that change nothing.
+/// Returns warnings about keys in the file that have no effect.
 fn warn_of_keys(file: &Properties) -> Warnings {
     let mut warnings = Warnings::new();
     for (name, text) in file.iter() {
@@ -248,12 +249,13 @@ fn warn_of_keys(file: &Properties) -> Warnings {
     warnings
 }
 
-/// Keys that Kafka hands on to its plug-ins. They are in no table, and are no mistake.
+/// Returns whether Kafka passes a key on to a plug-in. Such keys are in no table, but are not mistakes.
 fn is_for_a_plugin(name: &str) -> bool {
     ["rsm.config.", "rlmm.config.", "config.providers."].iter().any(|prefix| name.starts_with(prefix))
 }
 
-/// The values of `listener.name.<name>.<key>`, also with a SASL mechanism before the key: those of the key.
+/// Validates the values of `listener.name.<name>.<key>`, optionally with a SASL mechanism, by the rules of the bare
+/// key.
 fn check_listener_keys(file: &Properties) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     for (name, text) in file.iter() {

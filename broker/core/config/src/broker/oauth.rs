@@ -58,11 +58,11 @@ pub struct JwksConfig {
     pub refresh: Duration,
     /// How long keys stay valid while downloads fail.
     pub expiry: Duration,
-    /// The least time between downloads for tokens with an unknown key.
+    /// The minimum time between downloads that are triggered by an unknown key.
     pub pause_min: Duration,
     /// The first and the longest pause after a failed download.
     pub backoff: (Duration, Duration),
-    /// Whether keys count that are published for another use than signing.
+    /// Whether to accept keys that are published for a use other than signing.
     pub ignores_use: bool,
     /// Whether the node refuses to start without the keys.
     pub fails_fast: bool,
@@ -90,7 +90,7 @@ pub struct IntrospectionConfig {
 pub struct ClaimRules {
     /// The required issuer.
     pub issuer: Option<String>,
-    /// The audiences of which a token must name one; not checked if empty.
+    /// A token must name one of these audiences; not checked if empty.
     pub audiences: Vec<String>,
     /// The required token type.
     pub token_type: Option<String>,

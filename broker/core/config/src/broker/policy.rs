@@ -54,13 +54,13 @@ pub enum OpaEngine {
 /// The settings for Keycloak.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeycloakConfig {
-    /// The token endpoint, which also tells a token's permissions.
+    /// The token endpoint, which also returns a token's permissions.
     pub url: ServiceUrl,
     /// The client that owns the permissions.
     pub client_id: String,
     /// The name by which permissions refer to this cluster.
     pub cluster_name: String,
-    /// Whether ACLs decide about requests that Keycloak does not permit.
+    /// Whether ACLs decide on requests that Keycloak does not permit.
     pub delegates: bool,
     /// The interval at which cached permissions are refreshed; never if zero.
     pub refresh: Duration,

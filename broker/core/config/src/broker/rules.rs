@@ -1,4 +1,4 @@
-//! Rules that tie several keys together, in Kafka's words: what the table cannot say of one key alone.
+//! Rules that involve several keys and therefore do not fit in the table, with Kafka's messages.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::error::{Complaint, Warning, Warnings};
 use crate::value::Value;
 use crate::values::Values;
 
-/// The keys that [`place`] holds against each other.
+/// The keys that [`place`] checks against each other.
 pub(super) const PLACE_KEYS: &[&str] = &[
     "node.id",
     "broker.id",
@@ -24,7 +24,7 @@ pub(super) const PLACE_KEYS: &[&str] = &[
     "security.inter.broker.protocol",
 ];
 
-/// Whether roles, ids, listeners and the quorum fit together.
+/// Checks that roles, ids, listeners and the quorum are consistent.
 pub(super) fn place(values: &Values, roles: Roles, listeners: &Listeners, warnings: &mut Warnings) -> Vec<Complaint> {
     let mut complaints = Complaints::default();
     if values.long("node.id") != values.long("broker.id") {
@@ -48,7 +48,7 @@ pub(super) fn place(values: &Values, roles: Roles, listeners: &Listeners, warnin
     complaints.0
 }
 
-/// Rules between numbers.
+/// Checks the relations between numeric keys.
 pub(super) fn numbers(values: &Values) -> Vec<Complaint> {
     let mut complaints = Complaints::default();
     let first =
@@ -190,7 +190,7 @@ fn controller_listeners(roles: Roles, inter_broker_is_set: bool, listeners: &Lis
     }
 }
 
-/// The rules of a broker whose controllers are other processes.
+/// Checks the controller listeners of a node that is only a broker.
 fn foreign_controller(listeners: &Listeners, complaints: &mut Complaints, warnings: &mut Warnings) {
     const KEY: &str = "controller.listener.names";
     if listeners.controller().next().is_some() {

@@ -1,7 +1,8 @@
-//! The SASL settings of each listener: by which mechanisms clients log in, and as whom this node logs in at other nodes.
+//! The SASL settings of each listener: the mechanisms for clients, and the account with which this node logs in to
+//! other nodes.
 //!
-//! Keys for one mechanism of a listener are `listener.name.<name>.<mechanism>.<key>`, as in Kafka. What is not supported is refused
-//! rather than ignored. SCRAM's credentials are not here but in the cluster's metadata.
+//! As in Kafka, keys for one mechanism of a listener are `listener.name.<name>.<mechanism>.<key>`. Unsupported settings
+//! are rejected rather than ignored. SCRAM credentials are not here but in the cluster's metadata.
 
 use std::collections::BTreeMap;
 
@@ -19,10 +20,10 @@ use crate::layers::{listener_key, mechanism_key};
 use crate::properties::Properties;
 use crate::value::Secret;
 
-/// The SASL of one listener.
+/// The SASL settings of one listener.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SaslConfig {
-    /// `sasl.enabled.mechanisms`; empty for a listener of other nodes only.
+    /// `sasl.enabled.mechanisms`; empty if this node only connects to the listener.
     pub mechanisms: BTreeMap<SaslMechanism, MechanismConfig>,
     /// `sasl.server.max.receive.size`.
     pub receive_bytes_max: u32,
@@ -34,7 +35,7 @@ pub struct SaslConfig {
 /// One mechanism of a listener.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MechanismConfig {
-    /// `connections.max.reauth.ms`: how long a login lasts, `None` for ever.
+    /// `connections.max.reauth.ms`: the lifetime of a session; `None` if unlimited.
     pub session_max: Option<Duration>,
     /// The settings of GSSAPI.
     pub kerberos: Option<KerberosConfig>,
@@ -111,7 +112,7 @@ impl BrokerConfig {
     }
 }
 
-/// Warns of accounts and other settings that no listener uses.
+/// Returns warnings about accounts and other settings that no listener uses.
 fn unused(merged: &Properties, found: &BTreeMap<String, SaslConfig>) -> Warnings {
     let why = |name: &str| {
         let (listener, key) = listener_key(name).unwrap_or(("", name));
@@ -151,7 +152,7 @@ impl Keys<'_> {
         let enabled = if uses.serves { self.enabled_mechanisms() } else { Vec::new() };
         let mechanisms = enabled.into_iter().map(|mechanism| (mechanism, self.mechanism(mechanism, uses))).collect();
         let login = if uses.reaches { self.login(uses, &mechanisms, is_one_of_several_controllers) } else { None };
-        // Kafka's -1 is no limit of its own. Its default of 512 KiB is far more than any token or ticket needs.
+        // In Kafka, -1 means no limit. Kafka's default of 512 KiB is far more than any token or ticket needs.
         let key = "sasl.server.max.receive.size";
         let receive_bytes_max =
             if self.values.is_set(key) { u32::try_from(self.values.int(key)).unwrap_or(u32::MAX) } else { 64 << 10 };

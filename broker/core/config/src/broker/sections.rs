@@ -1,7 +1,7 @@
-//! The typed sections of a broker's configuration, each named for the part of the product that takes it.
+//! The typed sections of a broker's configuration, each named after the component that uses it.
 //!
-//! A field's doc is its key; what the key means is in the table. Times are durations, sizes and counts are unsigned, "no
-//! limit" is `None` where Kafka writes a number for it.
+//! A field's doc names its key; the table explains the key. Times are durations, sizes and counts are unsigned, and "no
+//! limit" is `None` where Kafka uses a special number.
 
 use ottla_vocabulary::Duration;
 
@@ -47,9 +47,9 @@ pub struct QuorumConfig {
     pub retention_ms: i64,
     /// `metadata.log.max.record.bytes.between.snapshots`.
     pub snapshot_bytes: u64,
-    /// `metadata.log.max.snapshot.interval.ms`; zero is never by time.
+    /// `metadata.log.max.snapshot.interval.ms`; `None` for zero, which disables time-based snapshots.
     pub snapshot_interval: Option<Duration>,
-    /// `metadata.max.idle.interval.ms`; zero is no idle records.
+    /// `metadata.max.idle.interval.ms`; `None` for zero, which disables idle records.
     pub idle_interval: Option<Duration>,
     /// `internal.metadata.delete.delay.millis`.
     pub delete_delay: Duration,
@@ -79,13 +79,13 @@ pub struct NetworkConfig {
     pub receive_buffer_bytes: Option<u32>,
     /// `socket.listen.backlog.size`.
     pub listen_backlog: u32,
-    /// `connections.max.idle.ms`; negative is never.
+    /// `connections.max.idle.ms`; `None` for a negative value, which disables the timeout.
     pub connection_idle_max: Option<Duration>,
     /// `max.connections`.
     pub connections_max: u32,
     /// `listener.name.<name>.max.connections`, by the listener's name in lower case.
     pub connections_max_of: Vec<(String, u32)>,
-    /// `max.connection.creation.rate`, a second.
+    /// `max.connection.creation.rate`, per second.
     pub connection_rate_max: u32,
     /// `listener.name.<name>.max.connection.creation.rate`, by the listener's name in lower case.
     pub connection_rate_max_of: Vec<(String, u32)>,
@@ -105,7 +105,7 @@ pub struct NetworkConfig {
     pub fetch_session_slots: u32,
     /// `max.request.partition.size.limit`.
     pub request_partitions_max: u32,
-    /// `request.timeout.ms`, for what brokers ask of each other.
+    /// `request.timeout.ms`, for requests between nodes.
     pub request_timeout: Duration,
     /// `connection.failed.authentication.delay.ms`.
     pub failed_authentication_delay: Duration,
@@ -150,7 +150,7 @@ pub struct LogConfig {
     pub cleaner_backoff: Duration,
 }
 
-/// How topics come and go.
+/// Creation and deletion of topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicCreation {
     /// `auto.create.topics.enable`.
@@ -192,9 +192,9 @@ pub struct ReplicationConfig {
     pub leader_rebalance_interval: Duration,
     /// `unclean.leader.election.interval.ms`.
     pub unclean_election_interval: Duration,
-    /// `leader.replication.throttled.rate`: bytes a second.
+    /// `leader.replication.throttled.rate`, in bytes per second.
     pub leader_rate_max: u64,
-    /// `follower.replication.throttled.rate`: bytes a second.
+    /// `follower.replication.throttled.rate`, in bytes per second.
     pub follower_rate_max: u64,
     /// `replica.alter.log.dirs.io.max.bytes.per.second`.
     pub relocation_rate_max: u64,
@@ -211,11 +211,11 @@ pub struct GroupConfig {
     pub initial_rebalance_delay: Duration,
     /// `group.max.size`.
     pub size_max: u32,
-    /// `group.coordinator.append.linger.ms`; −1 is chosen by the coordinator.
+    /// `group.coordinator.append.linger.ms`; `None` for −1, which lets the coordinator choose.
     pub append_linger: Option<Duration>,
 }
 
-/// The offsets topic and what is kept in it.
+/// The offsets topic and its retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OffsetsConfig {
     /// `offsets.topic.num.partitions`.
@@ -346,9 +346,9 @@ impl NetworkConfig {
             });
             limits.collect()
         };
-        // With Kafka's default of 50, a burst of connections makes the system drop others, which retry only after a second.
+        // With Kafka's default of 50, the kernel drops connections during a burst, and they retry only after a second.
         let backlog = "socket.listen.backlog.size";
-        // Kafka's default of 100 KiB would stop the system from letting a buffer grow to what the connection's way needs.
+        // Setting Kafka's default of 100 KiB would disable the kernel's automatic tuning of socket buffers.
         let buffer = |name| u32::try_from(values.int(name)).ok().filter(|_| values.is_set(name));
         let idle = values.long("connections.max.idle.ms");
         let queued = values.long("queued.max.request.bytes");
@@ -384,7 +384,7 @@ impl NetworkConfig {
 /// Parses `host:number,host:number`.
 ///
 /// # Errors
-/// The first entry that is something else.
+/// The first malformed entry.
 pub(super) fn per_ip_overrides(text: &str) -> Result<Vec<(String, u32)>, String> {
     let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     entries

@@ -1,7 +1,7 @@
 //! Settings of HTTP services that a node depends on: identity providers and policy engines.
 //!
 //! In Kafka, plug-ins read these settings themselves, so they are not in the table of keys. [`Options`] reads them by name and
-//! rejects the names that are left over: a misspelled option may have been meant to keep somebody out.
+//! rejects the names that are left over: a misspelled option may have been meant to restrict access.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -34,9 +34,9 @@ pub struct HttpConfig {
     pub connect_timeout: Duration,
     /// The time limit for a response.
     pub read_timeout: Duration,
-    /// The number of further attempts after a failure.
+    /// The number of retries after a failure.
     pub retries: u32,
-    /// The pause before each further attempt.
+    /// The pause before each retry.
     pub retry_pause: Duration,
     /// Whether requests have an `Accept` header, which some providers reject.
     pub sends_accept: bool,
@@ -53,7 +53,7 @@ pub enum SecretSource {
     Variable(String),
 }
 
-/// A remark on an option. The text continues a sentence that begins with the option's name.
+/// An error or warning about an option. The text continues a sentence that begins with the option's name.
 pub(super) struct Remark {
     pub(super) option: String,
     pub(super) text: String,
@@ -90,7 +90,7 @@ impl ServiceUrl {
 }
 
 impl fmt::Display for ServiceUrl {
-    /// Leaves out the query, which can hold an API key.
+    /// Omits the query, which can hold an API key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({})", self.setting, self.url.split('?').next().unwrap_or_default())
     }
@@ -136,7 +136,7 @@ impl Options {
         self.remarks.push(Remark { option: self.name(name), text: text.into(), is_error: false });
     }
 
-    /// Warns of each of these options that is set.
+    /// Warns about each of these options that is set.
     pub(super) fn without_effect(&mut self, names: &[&str], why: &str) {
         for name in names {
             if self.unread.remove(*name).is_some_and(|value| value.reveal() != "false") {

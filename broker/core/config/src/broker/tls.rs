@@ -20,13 +20,13 @@ pub const KEYSTORE_FINGERPRINT: &str = "ssl.keystore.fingerprint";
 /// Like [`KEYSTORE_FINGERPRINT`], for the certificates that the listener trusts, separated by commas.
 pub const TRUSTSTORE_FINGERPRINTS: &str = "ssl.truststore.fingerprints";
 
-/// The TLS of one listener.
+/// The TLS settings of one listener.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsConfig {
     /// `ssl.keystore.location`, or `ssl.keystore.key` with `ssl.keystore.certificate.chain`. Always set for a listener of this
     /// node; optional for one that it only connects to.
     pub keystore: Option<Store>,
-    /// `ssl.key.password`: decrypts the private key. Without it, the password of the key store does.
+    /// `ssl.key.password`: decrypts the private key. Defaults to the password of the key store.
     pub key_password: Option<Secret>,
     /// `ssl.truststore.location`, or `ssl.truststore.certificates`.
     pub truststore: Option<Store>,
@@ -41,9 +41,9 @@ pub struct TlsConfig {
     pub cipher_suites: Vec<CipherSuite>,
     /// `ssl.endpoint.identification.algorithm`: whether another node's certificate must be valid for its host name.
     pub host_verification: bool,
-    /// Whether this node also connects to other nodes by this listener's name.
+    /// Whether this node also connects to listeners of other nodes with this name.
     pub reaches_nodes: bool,
-    /// Whether this is the listener between brokers. Each of them must trust the authority of its own certificate.
+    /// Whether this is the inter-broker listener. Each broker must then trust the CA of its own certificate.
     pub mutual_trust: bool,
     /// `ssl.principal.mapping.rules`.
     pub principal_rules: PrincipalRules,
@@ -129,7 +129,7 @@ pub(super) fn read(
     read_each(merged, roles, listeners, warnings, SecurityProtocol::uses_tls, |keys, uses| keys.read_tls(uses))
 }
 
-/// Returns whether a store type is one of Java's own, whose names it compares without case.
+/// Returns whether a store type is one of Java's binary formats, ignoring case as Java does.
 fn is_binary(kind: &str) -> bool {
     ["PKCS12", "JKS"].iter().any(|known| known.eq_ignore_ascii_case(kind))
 }
@@ -171,7 +171,7 @@ impl Keys<'_> {
         }
     }
 
-    /// Where clients log in by SASL they need no certificate, unless the listener's own key asks for one, as in Kafka.
+    /// Reads `ssl.client.auth`. As in Kafka, SASL listeners ignore it unless it is set with the listener's prefix.
     fn client_auth(&mut self, uses: Uses) -> ClientAuth {
         const KEY: &str = "ssl.client.auth";
         let asked = match self.shown(KEY).as_str() {

@@ -1,4 +1,4 @@
-//! What a node is, how topics come and go, and how requests are served.
+//! A node's identity, the creation and deletion of topics, and request handling.
 
 use super::{DISTINCT, MAX_LONG};
 use crate::bounds::Bounds;

@@ -1,4 +1,4 @@
-//! What a group can set for itself.
+//! The keys that a group can override.
 
 use super::DISTINCT;
 use crate::bounds::Bounds;

@@ -1,4 +1,4 @@
-//! Where a node listens, and how it treats connections.
+//! Listeners and connections.
 
 use super::{DISTINCT_EMPTY_OR_UNSET, DISTINCT_OR_UNSET, DISTINCT_SOME, MAX_INT};
 use crate::key::{Key, Kind, int, list, long, string, unset};

@@ -1,4 +1,4 @@
-//! Metrics of the broker, and of clients that are asked for theirs.
+//! Metrics of the broker, and telemetry from clients.
 
 use super::DISTINCT;
 use crate::key::{Key, int, list, long, string};

@@ -1,7 +1,7 @@
 //! The table: every broker, topic, group and client-metrics key of Kafka 4.4, by subject.
 //!
-//! A test compares it, row by row, with what Apache Kafka 4.4.0 itself says; another renders it into
-//! `docs/configuration/`. Keys of our own are in [`crate::ottla`], keys that Kafka has removed in [`crate::removed`].
+//! One test compares it, row by row, with Apache Kafka 4.4.0 itself; another renders it into `docs/configuration/`. Our
+//! own keys are in [`crate::ottla`], and keys that Kafka has removed are in [`crate::removed`].
 
 mod broker;
 mod group;
@@ -54,21 +54,21 @@ pub const GROUP: &[Key] = group_level::GROUP;
 /// The keys of a client-metrics subscription, sorted by name.
 pub const CLIENT_METRICS: &[Key] = metrics::CLIENT_METRICS;
 
-/// The broker keys that can be set dynamically only and stand in no file, sorted by name.
+/// The broker keys that can only be set dynamically, sorted by name.
 pub const REPLICATION_QUOTA: &[Key] = quota::REPLICATION_QUOTA;
 
-/// A list without duplicates, perhaps empty.
+/// A possibly empty list without duplicates.
 const DISTINCT: Bounds = Bounds::Distinct { entries: &[], empty: true, null: false };
-/// A list without duplicates that has an entry.
+/// A non-empty list without duplicates.
 const DISTINCT_SOME: Bounds = Bounds::Distinct { entries: &[], empty: false, null: false };
-/// Unset, or a list without duplicates that has an entry.
+/// Unset, or a non-empty list without duplicates.
 const DISTINCT_OR_UNSET: Bounds = Bounds::Distinct { entries: &[], empty: false, null: true };
-/// Unset, or a list without duplicates, perhaps empty.
+/// Unset, or a possibly empty list without duplicates.
 const DISTINCT_EMPTY_OR_UNSET: Bounds = Bounds::Distinct { entries: &[], empty: true, null: true };
 
-/// The largest number of 32 bits: "no limit" for most keys.
+/// The largest 32-bit integer: "no limit" for most keys.
 const MAX_INT: &str = "2147483647";
-/// The largest number of 64 bits: "no limit", "for ever" or "never".
+/// The largest 64-bit integer: "no limit", "forever" or "never".
 const MAX_LONG: &str = "9223372036854775807";
 
 static BROKER_BY_NAME: LazyLock<BTreeMap<&'static str, &'static Key>> = LazyLock::new(|| {
@@ -76,32 +76,32 @@ static BROKER_BY_NAME: LazyLock<BTreeMap<&'static str, &'static Key>> = LazyLock
     rows.map(|key| (key.name, key)).collect()
 });
 
-/// Every broker key, sorted by name, with those that are dynamic only.
+/// Returns all broker keys, sorted by name, including those that are dynamic only.
 pub fn broker_keys() -> impl Iterator<Item = &'static Key> {
     BROKER_BY_NAME.values().copied()
 }
 
-/// The broker key of this name.
+/// Looks up a broker key.
 pub fn broker_key(name: &str) -> Option<&'static Key> {
     BROKER_BY_NAME.get(name).copied()
 }
 
-/// Whether a broker key can be set dynamically only.
+/// Returns whether a broker key can only be set dynamically.
 pub fn is_dynamic_only(name: &str) -> bool {
     find(REPLICATION_QUOTA, name).is_some()
 }
 
-/// The topic key of this name.
+/// Looks up a topic key.
 pub fn topic_key(name: &str) -> Option<&'static Key> {
     find(TOPIC, name)
 }
 
-/// The group key of this name.
+/// Looks up a group key.
 pub fn group_key(name: &str) -> Option<&'static Key> {
     find(GROUP, name)
 }
 
-/// The client-metrics key of this name.
+/// Looks up a client-metrics key.
 pub fn client_metrics_key(name: &str) -> Option<&'static Key> {
     find(CLIENT_METRICS, name)
 }

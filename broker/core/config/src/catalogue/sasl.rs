@@ -4,7 +4,7 @@ use super::DISTINCT;
 use crate::bounds::Bounds;
 use crate::key::{Key, Kind, boolean, class, double, int, list, long, short, string, unset};
 
-/// Why the settings for renewing tickets do nothing.
+/// Why the settings for renewing tickets have no effect.
 const NO_TICKET: &str = "brokers check tickets against their keytab and hold no ticket of their own";
 /// Why no class can be set.
 const NO_CLASS: &str = "there is no Java here that could load a class, so every value is refused";

@@ -1,4 +1,4 @@
-//! Tiered storage: what is kept on remote storage, and how it gets there.
+//! Tiered storage.
 
 use super::MAX_LONG;
 use crate::bounds::Bounds;

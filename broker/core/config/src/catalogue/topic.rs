@@ -1,4 +1,4 @@
-//! What a topic can set for itself.
+//! The keys that a topic can override.
 
 use super::MAX_LONG;
 use crate::bounds::Bounds;

@@ -1,4 +1,4 @@
-//! Transactions, their topic, and what partitions remember of producers.
+//! Transactions, their topic, and producer state.
 
 use crate::key::{Key, boolean, int, short};
 

@@ -10,7 +10,7 @@ use super::{ClaimPath, Condition, Operand, Operator, Segment};
 /// Bounds the recursion: the operator parses queries from manifests.
 const DEPTH_MAX: usize = 32;
 
-/// A symbol comes before the symbols that it begins with.
+/// Each symbol is listed before any symbol that is a prefix of it.
 const OPERATORS: [(&str, Operator); 12] = [
     ("==", Operator::Equal),
     ("!=", Operator::NotEqual),
@@ -114,7 +114,7 @@ impl<'a> Parser<'a> {
 
     fn scalar(&mut self) -> Parsed<Value> {
         if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.eat(quote)) {
-            // JSON has the same escapes, and other quotes.
+            // JSON has the same escapes, but only double quotes.
             let text = self.until(quote)?.replace('"', "\\\"");
             return serde_json::from_str(&format!("\"{text}\"")).map_err(|_| "a string with valid escapes");
         }

@@ -1,4 +1,4 @@
-//! What holds for one topic: its own settings over the broker's over the defaults, typed.
+//! The typed configuration of one topic: its own overrides, then the broker's settings, then the defaults.
 
 pub mod validate;
 
@@ -8,17 +8,17 @@ use crate::properties::Properties;
 use crate::value::Value;
 use crate::values::Values;
 
-/// The effective configuration of a topic. Times are Kafka's milliseconds and keep its −1, as they are compared with
-/// timestamps and sizes that records carry.
+/// The effective configuration of a topic. Times stay in milliseconds, with Kafka's −1, because they are compared with
+/// the timestamps of records.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicConfig {
     /// `cleanup.policy` contains `compact`.
     pub cleanup_compacts: bool,
-    /// `cleanup.policy` contains `delete`. Neither of the two: keep for ever.
+    /// `cleanup.policy` contains `delete`. With neither policy, records are kept forever.
     pub cleanup_deletes: bool,
     /// `compression.type`.
     pub compression: CompressionType,
-    /// `compression.gzip.level`: 1 to 9, or −1 for the codec's own.
+    /// `compression.gzip.level`: 1 to 9, or −1 for the codec's default.
     pub compression_gzip_level: i32,
     /// `compression.lz4.level`.
     pub compression_lz4_level: i32,
@@ -60,9 +60,9 @@ pub struct TopicConfig {
     pub preallocate: bool,
     /// `remote.storage.enable`.
     pub remote_storage: bool,
-    /// `retention.bytes`; below zero for no limit.
+    /// `retention.bytes`; negative for no limit.
     pub retention_bytes: i64,
-    /// `retention.ms`; −1 for ever.
+    /// `retention.ms`; −1 for no limit.
     pub retention_ms: i64,
     /// `segment.bytes`, or `internal.segment.bytes` where that is set.
     pub segment_bytes: u32,
@@ -76,10 +76,10 @@ pub struct TopicConfig {
     pub unclean_leader_election: bool,
 }
 
-/// `compression.type`: what a broker does with the codec that a producer chose.
+/// `compression.type`: the codec with which a broker stores batches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CompressionType {
-    /// Keep it.
+    /// Keep the producer's codec.
     Producer,
     /// Store without compression.
     Uncompressed,
@@ -93,17 +93,17 @@ pub enum CompressionType {
     Zstd,
 }
 
-/// `message.timestamp.type`: whose clock a record's timestamp is.
+/// `message.timestamp.type`: the source of a record's timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TimestampType {
-    /// The producer's.
+    /// The producer's clock.
     CreateTime,
-    /// The broker's, when it appended.
+    /// The broker's clock at the time of the append.
     LogAppendTime,
 }
 
 impl TopicConfig {
-    /// What holds for a topic of a broker that sets nothing itself.
+    /// Returns the configuration of a topic without overrides.
     pub fn of_broker(values: &Values) -> TopicConfig {
         let mut config = TopicConfig::table_defaults();
         for key in catalogue::TOPIC {
@@ -114,8 +114,8 @@ impl TopicConfig {
         config
     }
 
-    /// What holds for a topic that sets these. What is unknown or wrong is passed over with a warning: such records may
-    /// come from another version, and altering checks values before they become records.
+    /// Applies a topic's overrides. Unknown keys and invalid values are ignored with a warning: changes are validated
+    /// before they become records, so only another version can have written them.
     pub fn with_overrides(&self, overrides: &Properties) -> (TopicConfig, Warnings) {
         let mut config = self.clone();
         let mut warnings = Warnings::new();
@@ -169,14 +169,14 @@ impl TopicConfig {
             segment_ms: 0,
             unclean_leader_election: false,
         };
-        // Every field is then set from the table: the zeros above never show.
+        // The table overwrites every placeholder above.
         for key in catalogue::TOPIC {
             config.take(key.name, &key.default_value());
         }
         config
     }
 
-    /// Sets the field of a key. Keys of parts that are not built have no field.
+    /// Sets the field for a key. Keys of unimplemented features have no field.
     fn take(&mut self, name: &str, value: &Value) {
         match (name, value) {
             ("cleanup.policy", Value::List(policies)) => {
@@ -254,8 +254,8 @@ impl CompressionType {
     }
 }
 
-/// What a broker says for a topic key: the value of the first of its synonyms that is set, in the topic key's unit, or
-/// the default of the last. Nothing for keys that only topics have.
+/// Returns the broker's value for a topic key, in the topic key's unit: the first synonym that is set, or else the
+/// default of the last. Returns `None` for keys without a broker synonym.
 pub(crate) fn broker_value(topic_key: &str, values: &Values) -> Option<Value> {
     let synonyms = catalogue::topic_key(topic_key)?.broker_synonyms;
     let last = synonyms.last()?;

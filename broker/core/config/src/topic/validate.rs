@@ -1,7 +1,7 @@
-//! Whether a topic's configuration may become a record: every name known, every value in bounds, none against another.
+//! Validates a topic's configuration before it becomes a record: known names, values within bounds, and no
+//! contradictions.
 //!
-//! Given the whole configuration as it would be after the change; the answer is the message that clients are shown with
-//! INVALID_CONFIG, in Kafka's words.
+//! Takes the complete configuration after the change. An error has the message that Kafka sends with INVALID_CONFIG.
 
 use super::broker_value;
 use crate::catalogue;
@@ -10,10 +10,10 @@ use crate::properties::Properties;
 use crate::value::Value;
 use crate::values::Values;
 
-/// Checks what a topic would set, over what the broker says. `before` is what the topic sets now.
+/// Validates a topic's new overrides on top of the broker's settings. `before` holds its current overrides.
 ///
 /// # Errors
-/// The first thing that is wrong, as Kafka answers it.
+/// The first problem, with Kafka's message.
 pub fn validate_topic_configs(before: &Properties, after: &Properties, broker: &Values) -> Result<(), Complaint> {
     for (name, _) in after.iter() {
         if catalogue::topic_key(name).is_none() {
@@ -69,7 +69,7 @@ fn compaction_lags(effective: &Effective<'_>) -> Result<(), Complaint> {
 fn remote_storage(before: &Properties, effective: &Effective<'_>) -> Result<(), Complaint> {
     const KEY: &str = "remote.storage.enable";
     if effective.is_on(KEY) {
-        // There is no remote tier yet, so the whole system is off, as Kafka says it.
+        // Tiered storage is not implemented yet, so respond like a Kafka broker that has it disabled.
         return Err(Complaint::new(
             KEY,
             "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.",

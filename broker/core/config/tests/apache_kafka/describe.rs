@@ -1,4 +1,4 @@
-//! Descriptions: names, values, sources, synonyms and types as DescribeConfigs of Kafka answers them.
+//! Compares names, values, sources, synonyms and types with Kafka's DescribeConfigs.
 
 use ottla_config::describe::{
     Described, describe_broker, describe_client_metrics, describe_cluster_default, describe_group, describe_topic,
@@ -38,7 +38,7 @@ fn descriptions_are_kafkas() {
     let mut questions = Vec::new();
     for [file, cluster, broker, own] in CASES {
         for kind in KINDS {
-            // The last column holds settings of topics, groups and subscriptions together: each takes its own.
+            // The last column mixes settings of topics, groups and subscriptions, so select those of this kind.
             let own = own_settings(kind, &parse(own)).to_string();
             let words = ["describe", kind, &format!("{COMBINED}{file}"), cluster, broker, &own];
             questions.push(words.map(str::to_owned).to_vec());
@@ -91,7 +91,8 @@ fn join(words: &[Option<String>]) -> String {
     words[1..].iter().map(|word| word.as_deref().unwrap_or("null")).collect::<Vec<_>>().join(" | ")
 }
 
-/// As `ConfigFacts` writes it; a missing value within the synonyms has lost its backslash on the way.
+/// Formats an entry like `ConfigFacts`. A null among the synonyms appears as `0`, because unescaping removes its
+/// backslash.
 fn line(entry: &Described) -> String {
     let synonyms: Vec<String> = entry
         .synonyms

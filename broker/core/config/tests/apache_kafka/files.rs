@@ -1,10 +1,10 @@
-//! Whole files: what a broker starts with and what it refuses.
+//! Compares which complete files are accepted and rejected.
 
 use ottla_config::{BrokerConfig, Properties};
 
 use crate::kafka::{Answer, ask_each};
 
-/// A good combined node, to which the cases below add lines.
+/// A valid combined node, to which the cases below add lines.
 pub(crate) const COMBINED: &str = "process.roles=broker,controller
 node.id=1
 listeners=PLAINTEXT://:9092,CONTROLLER://:9093
@@ -181,7 +181,7 @@ const CASES: &[(&str, &str)] = &[
     (BROKER, "controller.listener.names="),
     (BROKER, "controller.listener.names=A,B"),
     (BROKER, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT"),
-    // Without a trust store Kafka would trust every authority that Java knows; ours refuses that.
+    // Without a trust store, Kafka would trust all of Java's default CAs; we reject that.
     (BROKER, "controller.listener.names=SSL\nssl.truststore.type=PEM\nssl.truststore.location=/trusted.pem"),
     (
         BROKER,
@@ -200,7 +200,7 @@ fn whole_files_are_accepted_and_refused_as_by_kafka() {
     let mut differences = Vec::new();
     for ((_, more), (text, theirs)) in CASES.iter().zip(texts.iter().zip(ask_each(&questions))) {
         let ours = BrokerConfig::load(&Properties::parse(text).expect("no escapes"));
-        // Kafka stops at the first complaint, we give all: hers must be among ours.
+        // Kafka stops at the first error and we report all, so Kafka's must be among ours.
         let agree = match (&theirs, &ours) {
             (Answer::Good(_), Ok(_)) => true,
             (Answer::Bad(theirs), Err(ours)) => ours.0.iter().any(|complaint| complaint.message == *theirs),

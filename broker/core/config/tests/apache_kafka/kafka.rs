@@ -1,4 +1,4 @@
-//! One run of `ConfigFacts`: questions in, answers out, as tab-separated lines.
+//! Runs `ConfigFacts`, which reads queries and writes results as tab-separated lines.
 
 use std::io::Write;
 use std::path::Path;
@@ -6,17 +6,17 @@ use std::process::Stdio;
 
 use ottla_harness::java::{self, Jars};
 
-/// The answer to a question that can be refused.
+/// The result of a query that can fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
-    /// The value; null is none.
+    /// The value; `None` for null.
     Good(Option<String>),
-    /// Kafka's complaint.
+    /// Kafka's error message.
     Bad(String),
 }
 
 #[allow(clippy::disallowed_methods)] // this is a shell, not a core
-/// Asks all questions in one run of Java and gives the lines of the answers, split and unescaped.
+/// Sends all queries to one Java process, and returns the result lines, split and unescaped.
 pub(crate) fn ask(questions: &[Vec<&str>]) -> Vec<Vec<Option<String>>> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/java/ConfigFacts.java");
     let mut child = java::compiled(Jars::Kafka, &[source], "ConfigFacts")
@@ -31,7 +31,7 @@ pub(crate) fn ask(questions: &[Vec<&str>]) -> Vec<Vec<Option<String>>> {
         .map(|words| words.iter().map(|word| escape(word)).collect::<Vec<_>>().join("\t") + "\n")
         .collect();
     let mut stdin = child.stdin.take().expect("piped");
-    // Java reads as it answers: written from another thread, neither side waits for the other's full pipe.
+    // Write from another thread, because Java responds while it reads and a full pipe would deadlock both sides.
     let writer = std::thread::spawn(move || stdin.write_all(text.as_bytes()));
     let output = child.wait_with_output().expect("java ends");
     writer.join().expect("no panic").expect("java reads all questions");
@@ -40,7 +40,7 @@ pub(crate) fn ask(questions: &[Vec<&str>]) -> Vec<Vec<Option<String>>> {
     answers.lines().map(|line| line.split('\t').map(unescape).collect()).collect()
 }
 
-/// Asks questions of which each is answered by a value or a complaint.
+/// Sends queries that each yield one value or error.
 pub(crate) fn ask_each(questions: &[Vec<&str>]) -> Vec<Answer> {
     let answers = ask(questions);
     assert_eq!(answers.len(), questions.len());

@@ -8,7 +8,7 @@ use ottla_harness::java::{self, Jars};
 const NAMES: [&str; 6] =
     ["alice@A.COM", "Anna.a@B.ORG", "kafka/host.a@A.COM", "App/admin@B.ORG", "a/b/c@A.COM", "bob@a.com"];
 
-/// Every combination of the parts of a rule, and rules that are wrong.
+/// Returns every combination of the parts of a rule, and some invalid rules.
 fn rules() -> Vec<String> {
     let parts: [&[&str]; 4] = [
         &["RULE:[1:$1]", "RULE:[1:$1@$0]", "RULE:[2:$1@$0]", "RULE:[2:x$2-$1]", "RULE:[3:$1]"],

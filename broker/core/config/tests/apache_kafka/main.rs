@@ -1,5 +1,5 @@
-//! What Apache Kafka 4.4.0 itself says of its configuration, against what we say: the table row by row, values and
-//! complaints, whole files, descriptions. `tests/java/ConfigFacts.java` asks Kafka's own classes; it needs Java and Maven.
+//! Compares our configuration with Apache Kafka 4.4.0: the table row by row, values and error messages, complete files,
+//! and descriptions. `tests/java/ConfigFacts.java` queries Kafka's own classes; it needs Java and Maven.
 
 mod describe;
 mod files;

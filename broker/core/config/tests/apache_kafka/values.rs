@@ -1,4 +1,4 @@
-//! Values: what is accepted, what it reads as, and the words of the complaint about what is not.
+//! Compares which values are accepted, how they are parsed, and the error messages for the others.
 
 use ottla_config::catalogue;
 use ottla_config::dynamic::{Scope, validate_dynamic_configs};
@@ -9,7 +9,7 @@ use ottla_config::{BrokerConfig, Properties, validate_topic_configs};
 use crate::files::COMBINED;
 use crate::kafka::{Answer, ask, ask_each};
 
-/// Texts of every kind, right and wrong, tried on every key.
+/// Valid and invalid values of every type. Each is tried on every key.
 const TEXTS: &[&str] = &[
     "",
     " ",
@@ -242,7 +242,7 @@ fn dynamic_changes_are_checked_as_by_kafka() {
 
 #[test]
 fn properties_are_read_as_by_java() {
-    // Every short text over the characters that mean something, in a fixed pseudo-random order.
+    // Short texts of the significant characters, from a fixed pseudo-random sequence.
     const CHARACTERS: &[u8] = b"a=: \\#!\n\r\tu0b4f";
     let mut state: u64 = 0x9E37_79B9_7F4A_7C15;
     let mut texts: Vec<String> = vec!["a=\\u00e9\nb:c d\\\n  e".to_owned()];
@@ -252,8 +252,8 @@ fn properties_are_read_as_by_java() {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             text.push(char::from(CHARACTERS[(state >> 33) as usize % CHARACTERS.len()]));
         }
-        // A broken escape ends Java's reading; ours is tested to say so elsewhere. A lone backslash at the very end is an
-        // entry without a name to Java, and nothing to us.
+        // Skip malformed escapes, which abort Java's parser and are tested elsewhere. Also skip a lone backslash at the
+        // very end, which Java reads as an entry without a name and we ignore.
         if Properties::parse(&text).is_ok() && !text.trim_end().ends_with('\\') {
             texts.push(text);
         }
