@@ -1,13 +1,13 @@
-//! Kafka's words for access rules, with the codes that they have in requests and records.
+//! Kafka's enums for access rules, with their codes in requests and records.
 
 use std::fmt::Debug;
 
-/// A word with a code.
+/// An enum whose variants have wire codes.
 pub trait Code: Copy + Debug + PartialEq + 'static {
-    /// All words, each in the place of its code; the first one stands for codes that nobody knows.
+    /// All variants, indexed by their code. The first one stands for unknown codes.
     const ALL: &'static [Self];
 
-    /// Returns the word for a code.
+    /// Returns the variant for a code.
     fn of_code(code: i8) -> Self {
         let known = usize::try_from(code).ok().and_then(|code| Self::ALL.get(code));
         *known.unwrap_or(&Self::ALL[0])
@@ -18,7 +18,7 @@ pub trait Code: Copy + Debug + PartialEq + 'static {
         Self::ALL.iter().position(|word| *word == self).map_or(0, |code| code as i8)
     }
 
-    /// Returns the word as Kafka writes its constants: `ClusterAction` is `CLUSTER_ACTION`.
+    /// Returns the name of Kafka's constant: `ClusterAction` becomes `CLUSTER_ACTION`.
     fn constant(self) -> String {
         let mut constant = String::new();
         for letter in format!("{self:?}").chars() {
@@ -31,7 +31,7 @@ pub trait Code: Copy + Debug + PartialEq + 'static {
     }
 }
 
-/// What can be done: `AclOperation`. A rule can be about all operations, and a filter can select any.
+/// An operation on a resource: `AclOperation`. `All` occurs in rules, `Any` in filters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[expect(missing_docs, reason = "Kafka's words, explained in its documentation")]
 pub enum Operation {
@@ -104,15 +104,15 @@ impl Code for ResourceType {
 /// How a pattern names resources.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PatternType {
-    /// A code that nobody knows.
+    /// An unknown code.
     Unknown,
     /// In filters: patterns of any type with exactly this name.
     Any,
     /// In filters: every pattern that covers a resource of this name.
     Match,
-    /// Exactly this name; `*` is all names.
+    /// Exactly this name; `*` matches all names.
     Literal,
-    /// All names that begin with it.
+    /// All names with this prefix.
     Prefixed,
 }
 
@@ -121,7 +121,7 @@ impl Code for PatternType {
         &[PatternType::Unknown, PatternType::Any, PatternType::Match, PatternType::Literal, PatternType::Prefixed];
 }
 
-/// Whether a rule gives or takes: `AclPermissionType`.
+/// Whether a rule allows or denies: `AclPermissionType`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[expect(missing_docs, reason = "Kafka's words, explained in its documentation")]
 pub enum Permission {

@@ -1,5 +1,5 @@
-//! Finds the rules for a resource among many that are sorted: by binary search for its name, and for prefixes by a walk that jumps
-//! from one beginning of the name to the next.
+//! Finds the rules for a resource in a sorted list: literal patterns by binary search, and prefixed patterns by a walk
+//! that jumps from one prefix of the name to the next.
 
 use std::sync::Arc;
 
@@ -8,10 +8,10 @@ use ottla_vocabulary::Uuid;
 use crate::codes::{PatternType, ResourceType};
 use crate::rule::{ALL_NAMES, Rule};
 
-/// A rule with its id. Lists of these are sorted, which puts the rules of a pattern side by side.
+/// A rule with its id. Lists of entries are sorted, so rules with the same pattern are adjacent.
 pub(crate) type Entry = (Arc<Rule>, Uuid);
 
-/// Returns the rules among these that are for a resource.
+/// Returns the rules in the list that apply to a resource.
 pub(crate) fn covering<'r, 'n>(
     sorted: &'r [Entry],
     kind: ResourceType,
@@ -31,7 +31,7 @@ fn key(rule: &Rule) -> (ResourceType, PatternType, &[u8]) {
     (rule.pattern.resource_type, rule.pattern.pattern_type, rule.pattern.name.as_bytes())
 }
 
-/// The rules whose pattern is a beginning of a name, the longest first.
+/// The rules whose pattern is a prefix of a name, longest first.
 struct Prefixes<'r, 'n> {
     /// The rules that have not been examined: all that sort up to some prefix of the name.
     left: &'r [Entry],
@@ -54,7 +54,7 @@ impl<'r> Iterator for Prefixes<'r, '_> {
                 self.left = others;
                 return Some(last);
             }
-            // No beginning of the name that is longer than what they share stands before this rule.
+            // No prefix of the name that is longer than the common prefix sorts before this rule.
             self.left = up_to(others, kind, &name[..shared]);
         }
     }

@@ -1,9 +1,9 @@
-//! How administrators select access rules: to see them, or to delete them.
+//! The filter with which administrators describe or delete access rules.
 
 use crate::codes::{Operation, PatternType, Permission, ResourceType};
 use crate::rule::{ALL_NAMES, Pattern, Rule};
 
-/// Selects the rules that fit in every part. A part that is `None` or `Any` fits all.
+/// Selects the rules that match all fields. A field that is `None` or `Any` matches everything.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Filter {
     /// The kind of resource.
@@ -14,7 +14,7 @@ pub struct Filter {
     pub pattern_type: PatternType,
     /// The principal.
     pub principal: Option<String>,
-    /// The host, as the rule writes it.
+    /// The host, exactly as it is written in the rule.
     pub host: Option<String>,
     /// The operation.
     pub operation: Operation,
@@ -23,7 +23,7 @@ pub struct Filter {
 }
 
 impl Filter {
-    /// Returns whether a part has a code that nobody knows.
+    /// Returns whether any field has an unknown code.
     pub fn is_unknown(&self) -> bool {
         self.resource_type == ResourceType::Unknown
             || self.pattern_type == PatternType::Unknown
@@ -31,7 +31,7 @@ impl Filter {
             || self.permission == Permission::Unknown
     }
 
-    /// Returns whether a rule fits.
+    /// Returns whether a rule matches.
     pub fn selects(&self, rule: &Rule) -> bool {
         let fits = |wanted: &Option<String>, found: &str| wanted.as_deref().is_none_or(|wanted| wanted == found);
         self.covers(&rule.pattern)

@@ -1,9 +1,9 @@
-//! The hosts that an access rule is for: all (`*`), one address, or a range of addresses (`10.0.0.0/8`, since metadata.version
+//! The hosts that an access rule applies to: all (`*`), one address, or a range (`10.0.0.0/8`, since metadata.version
 //! 4.4-IV1).
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// The host of rules for all hosts.
+/// The wildcard for all hosts.
 pub const ALL_HOSTS: &str = "*";
 
 /// Returns whether a rule's host includes an address, which must be in its canonical form.
@@ -11,7 +11,7 @@ pub fn includes(rule_host: &str, address: IpAddr) -> bool {
     match rule_host {
         ALL_HOSTS => true,
         range if range.contains('/') => Range::parse(range).is_ok_and(|range| range.includes(address)),
-        // Kafka compares texts, and writes IPv6 addresses without `::`. A rule for `::1` is never in force there.
+        // Kafka compares strings and writes IPv6 addresses without `::`, so a rule for `::1` never matches there.
         one => one.parse() == Ok(address),
     }
 }
@@ -21,15 +21,15 @@ pub fn includes(rule_host: &str, address: IpAddr) -> bool {
 pub enum Range {
     /// Addresses that share this many bits with an IPv4 address.
     V4(Ipv4Addr, u32),
-    /// The same of IPv6.
+    /// Addresses that share this many bits with an IPv6 address.
     V6(Ipv6Addr, u32),
 }
 
 impl Range {
-    /// Reads a range.
+    /// Parses a range.
     ///
     /// # Errors
-    /// What is wrong with it, in Kafka's words.
+    /// Kafka's message for an invalid range.
     pub fn parse(text: &str) -> Result<Range, String> {
         if text.contains(':') { parse_v6(text) } else { parse_v4(text) }
     }
@@ -50,7 +50,7 @@ impl Range {
     }
 }
 
-/// Kafka allows leading zeros, and reads them as decimals.
+/// Parses an IPv4 range. Kafka allows leading zeros, and reads such numbers as decimal.
 fn parse_v4(text: &str) -> Result<Range, String> {
     let read = || {
         let (address, bits) = text.split_once('/')?;

@@ -1,5 +1,6 @@
-//! The verdict on a request: super users may do everything; a rule that denies wins over all that allow; without either it
-//! is denied, unless the cluster allows what no rule mentions.
+//! Decides whether a request is allowed. Super users may do everything. Otherwise a deny rule wins over all allow
+//! rules. If no rule matches, the request is denied, unless the resource has no rules at all and
+//! `allow.everyone.if.no.acl.found` is set.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -13,27 +14,27 @@ use crate::resource::Resource;
 use crate::rule::{ALL_NAMES, Rule};
 use crate::rules::Rules;
 
-/// What a node's configuration says beside the rules.
+/// The authorizer's settings in a node's configuration.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings<'a> {
-    /// Who may do everything: `super.users`.
+    /// `super.users`: the principals that may do everything.
     pub super_users: &'a BTreeSet<Principal>,
-    /// Whether everyone may do everything to resources that no rule is for: `allow.everyone.if.no.acl.found`.
+    /// `allow.everyone.if.no.acl.found`: whether resources without any rule are open to everyone.
     pub allows_unmentioned: bool,
 }
 
 /// Whether something is allowed, and why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict<'r> {
-    /// Allowed: nothing is protected on this cluster.
+    /// Allowed: the cluster has no authorizer.
     Open,
-    /// Allowed: a super user asks.
+    /// Allowed: the principal is a super user.
     SuperUser,
     /// Allowed by this rule.
     Allowed(&'r Rule),
     /// Denied by this rule.
     Denied(&'r Rule),
-    /// No rule says anything about it, and this is what holds then.
+    /// No rule matches, so the default applies.
     Default {
         /// Whether it is allowed.
         allows: bool,
@@ -45,11 +46,11 @@ pub enum Verdict<'r> {
         /// The deciding rule.
         rule: &'static str,
     },
-    /// Denied: the node does not know the rules yet.
+    /// Denied: the node has not loaded the rules yet.
     NotReady,
-    /// Denied: only nodes may do this, and they do not come by this listener.
+    /// Denied: only nodes may do this, and they do not use this listener.
     NotBetweenNodes,
-    /// Denied: the request is sent in the name of this node, and the sender's certificate does not name it.
+    /// Denied: the request claims to come from this node, but the sender's certificate does not name it.
     NotThisNode(NodeId),
 }
 
@@ -82,7 +83,7 @@ impl fmt::Display for Verdict<'_> {
 }
 
 impl Rules {
-    /// Judges whether a principal at an address may do something to a resource.
+    /// Decides whether a principal at an address may perform an operation on a resource.
     pub fn judge(
         &self,
         settings: Settings<'_>,
@@ -94,7 +95,8 @@ impl Rules {
         self.judge_named(settings, principal, address, operation, (resource.kind(), resource.name()))
     }
 
-    /// Judges whether a principal may do something to any resource of a kind at all: Kafka's `authorizeByResourceType`.
+    /// Decides whether a principal may perform an operation on at least one resource of a type: Kafka's
+    /// `authorizeByResourceType`.
     pub fn judge_any(
         &self,
         settings: Settings<'_>,
@@ -103,14 +105,14 @@ impl Rules {
         operation: Operation,
         kind: ResourceType,
     ) -> Verdict<'_> {
-        // Kafka's example of a resource that has no rules of its own.
+        // Kafka first probes with this name, as an example of a resource without rules of its own.
         let example = self.judge_named(settings, principal, address, operation, (kind, "hardcode"));
         if example.is_allowed() {
             return example;
         }
         let address = address.to_canonical();
         let rules = self.of(principal).into_iter().flatten().map(|(rule, _)| rule.as_ref());
-        // Here an operation that includes another one does not count for it.
+        // Implied operations do not count here.
         let rules = rules.filter(|rule| {
             rule.pattern.resource_type == kind
                 && [operation, Operation::All].contains(&rule.operation)

@@ -1,14 +1,15 @@
-//! Access rules (ACLs): who may do what, decided as Kafka 4.4's StandardAuthorizer decides it.
+//! Access rules (ACLs), evaluated like Kafka 4.4's StandardAuthorizer.
 //!
-//! Given: the rules, a principal, its address, an operation and a resource. Gives: a [`Verdict`], which names the rule that decided.
-//! Rules are found by principal and resource, so that the verdict costs the same with ten rules as with ten thousand.
+//! Takes the rules, a principal, its address, an operation and a resource, and returns a [`Verdict`] that names the
+//! deciding rule. Rules are indexed by principal and resource, so a verdict costs about the same with ten rules as with
+//! ten thousand.
 //!
-//! Deliberately not here: the records in which rules are stored (`metadata`), which request needs which operation (`api`), and
-//! who a principal is (`server`).
+//! Deliberately not here: the records that store rules (`metadata`), the operations that each request needs (`api`),
+//! and authentication (`server`).
 //!
-//! Reading order: [`codes`] Kafka's words, [`resource`] what is protected, [`rule`] one rule and [`host`] the addresses that it
-//! is for, [`rules`] all of them, [`judge`] the verdict, [`filter`] how administrators select rules, [`policy`] the seam
-//! to services that decide instead.
+//! Reading order: [`codes`] has Kafka's enums and [`resource`] the protected resources. [`rule`] is one rule, with its
+//! [`host`], and [`rules`] is the indexed set. [`judge`] computes the verdict, [`filter`] selects rules for
+//! administrators, and [`policy`] is the seam to external authorizers.
 
 pub mod codes;
 mod covering;

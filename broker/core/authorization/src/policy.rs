@@ -16,7 +16,7 @@ pub trait Policy: Send + Sync {
     fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> Asking<'a>;
 }
 
-/// A ruling that is on its way. The error is the ruling that applies when the service fails.
+/// A pending ruling. The error is the ruling that applies when the service fails.
 pub type Asking<'a> = Pin<Box<dyn Future<Output = Result<Ruling, Ruling>> + Send + 'a>>;
 
 /// The sender of a request.
@@ -61,7 +61,7 @@ pub enum Ruling {
 }
 
 impl Ruling {
-    /// Returns the ruling that allows or denies by a rule.
+    /// Returns a ruling that allows or denies, with the name of the deciding rule.
     pub const fn of(allows: bool, rule: &'static str) -> Ruling {
         if allows { Ruling::Allow(rule) } else { Ruling::Deny(rule) }
     }

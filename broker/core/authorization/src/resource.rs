@@ -1,8 +1,8 @@
-//! What is protected: topics, groups, the cluster and the other kinds of resources, each with the operations that it knows.
+//! The protected resources (topics, groups, the cluster and others), each with the operations that it supports.
 
 use crate::codes::{Operation, ResourceType};
 
-/// The name by which access rules call the cluster.
+/// The name of the cluster resource in access rules.
 pub const CLUSTER_NAME: &str = "kafka-cluster";
 
 /// One resource.
@@ -18,12 +18,12 @@ pub enum Resource<'a> {
     TransactionalId(&'a str),
     /// A delegation token by its id.
     DelegationToken(&'a str),
-    /// A principal, in whose name others can have delegation tokens.
+    /// A principal, on whose behalf others can create delegation tokens.
     User(&'a str),
 }
 
 impl<'a> Resource<'a> {
-    /// Returns its kind.
+    /// Returns the resource's type.
     pub const fn kind(self) -> ResourceType {
         match self {
             Resource::Topic(_) => ResourceType::Topic,
@@ -35,7 +35,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// Returns its name.
+    /// Returns the resource's name.
     pub const fn name(self) -> &'a str {
         match self {
             Resource::Cluster => CLUSTER_NAME,
@@ -47,7 +47,8 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// Returns the operations that requests ask for on such a resource: "authorized operations" in responses are chosen from them.
+    /// Returns the operations that this type of resource supports. The "authorized operations" in responses are a
+    /// subset of them.
     pub const fn operations(self) -> &'static [Operation] {
         use Operation::{
             Alter, AlterConfigs, ClusterAction, Create, CreateTokens, Delete, Describe, DescribeConfigs,

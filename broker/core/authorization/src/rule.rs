@@ -1,4 +1,4 @@
-//! One access rule: a principal on some hosts may, or may not, do something to the resources of a pattern.
+//! One access rule: it allows or denies a principal, from some hosts, an operation on the resources of a pattern.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -6,17 +6,17 @@ use std::net::IpAddr;
 use crate::codes::{Code, Operation, PatternType, Permission, ResourceType};
 use crate::host;
 
-/// The name of literal patterns for all resources of a type.
+/// The wildcard name in literal patterns, which matches all resources of a type.
 pub const ALL_NAMES: &str = "*";
-/// The principal of rules for everyone.
+/// The wildcard principal.
 pub const EVERYONE: &str = "User:*";
 
-/// The resources that a rule is for.
+/// The resources that a rule applies to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Pattern {
-    /// Their kind.
+    /// Their type.
     pub resource_type: ResourceType,
-    /// Whether `name` is their name, or its beginning.
+    /// Whether `name` is a whole name or a prefix.
     pub pattern_type: PatternType,
     /// The name.
     pub name: String,
@@ -25,21 +25,21 @@ pub struct Pattern {
 /// An access rule: Kafka's ACL binding.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Rule {
-    /// The resources that it is for.
+    /// The resources that it applies to.
     pub pattern: Pattern,
-    /// Whom it is for: `User:alice`, or [`EVERYONE`].
+    /// The principal: `User:alice`, or [`EVERYONE`].
     pub principal: String,
-    /// From where: see [`host`].
+    /// The client hosts; see [`host`].
     pub host: String,
-    /// What it is about.
+    /// The operation.
     pub operation: Operation,
-    /// Whether that is allowed or denied.
+    /// Whether the operation is allowed or denied.
     pub permission: Permission,
 }
 
 impl Rule {
-    /// Returns whether the rule says anything about this operation from this address. Allowing some operations includes allowing
-    /// to look; denying them does not include denying that.
+    /// Returns whether the rule applies to this operation from this address. Allowing an operation may imply `Describe`
+    /// or `DescribeConfigs`; denying it implies nothing.
     pub(crate) fn is_about(&self, operation: Operation, address: IpAddr) -> bool {
         let is_included = match operation {
             _ if self.operation == operation || self.operation == Operation::All => true,

@@ -1,4 +1,4 @@
-//! All access rules of a cluster, found by id and by principal. A copy is cheap and does not see what comes later.
+//! All access rules of a cluster, indexed by id and by principal. A clone is a cheap snapshot.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub struct Rules {
     by_principal: Shards<Principal, Arc<Vec<Entry>>>,
     /// The rules for everyone, sorted.
     for_everyone: Arc<Vec<Entry>>,
-    /// Number of rules with each pattern, whoever they are for.
+    /// The number of rules with each pattern, across all principals.
     patterns: Shards<Pattern, usize>,
     /// Number of rules with a pattern of each length. Only prefixes of these lengths are looked up, since a client chooses the name.
     lengths: BTreeMap<usize, usize>,
@@ -47,18 +47,18 @@ impl Rules {
         self.by_id.get(&id)
     }
 
-    /// Returns whether there is such a rule, whatever its id.
+    /// Returns whether an equal rule exists, under any id.
     pub fn contains(&self, rule: &Rule) -> bool {
         let entries = self.entries(&rule.principal);
         entries.binary_search_by(|(known, _)| known.as_ref().cmp(rule)).is_ok()
     }
 
-    /// Returns all rules with their ids, in no order that means anything.
+    /// Returns all rules with their ids, in unspecified order.
     pub fn iter(&self) -> impl Iterator<Item = (Uuid, &Arc<Rule>)> {
         self.by_id.iter().map(|(id, rule)| (*id, rule))
     }
 
-    /// Returns the rules that a filter selects, sorted by what they say.
+    /// Returns the rules that a filter selects, sorted by content.
     pub fn matching(&self, filter: &Filter) -> Vec<(Uuid, &Arc<Rule>)> {
         let mut found: Vec<(Uuid, &Arc<Rule>)> = match &filter.principal {
             Some(principal) => self.entries(principal).iter().map(|(rule, id)| (*id, rule)).collect(),
@@ -69,7 +69,7 @@ impl Rules {
         found
     }
 
-    /// Returns the rules that are for a principal and this resource.
+    /// Returns the rules that apply to a principal and a resource.
     pub(crate) fn covering<'r, 'n>(
         &'r self,
         principal: &Principal,
@@ -79,13 +79,13 @@ impl Rules {
         self.of(principal).into_iter().flat_map(move |rules| covering(rules, kind, name))
     }
 
-    /// Returns the lists that have all rules for a principal.
+    /// Returns the principal's own rules and the rules for everyone.
     pub(crate) fn of(&self, principal: &Principal) -> [&[Entry]; 2] {
         let own = self.by_principal.get(principal).map_or(&[][..], |entries| entries.as_slice());
         [own, self.for_everyone.as_slice()]
     }
 
-    /// Returns whether any rule is for this resource, whoever it is about.
+    /// Returns whether any rule applies to this resource, for any principal.
     pub(crate) fn cover(&self, kind: ResourceType, name: &str) -> bool {
         let exists = |pattern: &Pattern| self.patterns.get(pattern).is_some();
         let mut pattern =
@@ -105,9 +105,9 @@ impl Rules {
         })
     }
 
-    // What follows is for replay alone.
+    // The methods below are only for replay.
 
-    /// Adds a rule, in place of the former one with its id.
+    /// Adds a rule, replacing any rule with the same id.
     pub fn insert(&mut self, id: Uuid, rule: Rule) {
         self.remove(id);
         let rule = Arc::new(rule);
@@ -149,7 +149,7 @@ impl Rules {
         if principal == EVERYONE {
             return change(Arc::make_mut(&mut self.for_everyone));
         }
-        // A rule without a principal that anybody could be is kept, and never applies.
+        // A rule with a malformed principal is stored, but never applies.
         let Some(principal) = parse(principal) else { return };
         let mut entries = self.by_principal.remove(&principal).unwrap_or_default();
         change(Arc::make_mut(&mut entries));
@@ -159,7 +159,7 @@ impl Rules {
     }
 }
 
-/// Reads `User:alice`.
+/// Parses a principal such as `User:alice`.
 fn parse(principal: &str) -> Option<Principal> {
     principal.split_once(':').map(|(kind, name)| Principal::new(kind, name))
 }

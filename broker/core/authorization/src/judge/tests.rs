@@ -1,5 +1,5 @@
-//! Verdicts of a few rules, written as text: the principal, `+` or `-` with the operation, the kind and name of the resource (a
-//! prefix ends in `…`), and perhaps `@` with the host.
+//! Tests verdicts against rules written as text: the principal, `+` or `-` with the operation, the type and name of the
+//! resource (a prefix ends in `…`), and optionally `@` with the host.
 
 use ottla_vocabulary::Uuid;
 
@@ -36,7 +36,6 @@ fn rules(texts: &[&str]) -> Rules {
     rules
 }
 
-/// Who may do everything in these tests.
 fn settings<'a>(super_users: &'a BTreeSet<Principal>, allows_unmentioned: bool) -> Settings<'a> {
     Settings { super_users, allows_unmentioned }
 }
@@ -133,7 +132,7 @@ fn the_right_to_any_topic_needs_one_that_no_rule_takes_back() {
     }
 }
 
-/// Whatever was inserted and removed, the rules are those that are left.
+/// After any insertions and removals, the set equals one built from the remaining rules.
 #[test]
 fn rules_come_and_go() {
     let texts = ["alice +Read Topic a", "alice +Read Topic b…", "* -Read Topic a", "bob +Read Topic a"];

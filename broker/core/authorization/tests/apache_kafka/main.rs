@@ -1,7 +1,7 @@
-//! Verdicts and selections of thousands of random rules and questions, compared with Apache Kafka's own StandardAuthorizer. It
-//! runs as one Java process, which needs Java and Maven.
+//! Compares verdicts and filter results for thousands of random rules and queries with Apache Kafka's
+//! StandardAuthorizer. That runs in one Java process, which needs Java and Maven.
 
-// All of it is a test; clippy knows only the functions that are marked as one.
+// This is all test code, but clippy exempts only functions marked `#[test]`.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ use ottla_vocabulary::{Principal, Uuid};
 const WORLDS: u64 = 150;
 const QUESTIONS: usize = 30;
 
-/// Names of which some are the beginning of others.
+/// Names that include prefixes of each other.
 const NAMES: &[&str] = &["a", "ab", "abc", "abd", "b", "é", "éa", "*", "*a", "a*", "hardcode"];
 const PRINCIPALS: &[&str] = &["User:alice", "User:bob", "User:*", "User:a:b", "Staff:alice"];
 const ASKERS: &[(&str, &str)] =
@@ -86,11 +86,11 @@ impl Dice {
     }
 }
 
-/// A question to both, with our answer.
+/// A query, with our result.
 struct Case {
     shown: String,
     ours: String,
-    /// Why Kafka may answer otherwise.
+    /// A known reason why Kafka's result may differ.
     reason: Option<&'static str>,
 }
 
@@ -107,7 +107,7 @@ fn reason(rules: &Rules, address: IpAddr, name: &str) -> Option<&'static str> {
     (name.starts_with('*') && name != "*" && all.any(|rule| is_for_all(rule))).then_some(STARS)
 }
 
-/// Makes a world of rules, and asks about it. Adds the commands for Kafka's authorizer.
+/// Generates random rules and queries, and appends the matching commands for Kafka's authorizer.
 fn world(seed: u64, commands: &mut String) -> Vec<Case> {
     let mut dice = Dice(seed);
     let (super_users, allows_unmentioned) = (BTreeSet::from([Principal::new("User", "root")]), dice.below(3) == 0);
@@ -160,7 +160,7 @@ fn world(seed: u64, commands: &mut String) -> Vec<Case> {
     cases
 }
 
-/// Runs the commands, and returns the lines that come.
+/// Runs the commands in Java and returns the output lines.
 fn answers(commands: &str, name: &str) -> Vec<String> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/apache_kafka/AuthorizerOracle.java");
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
@@ -184,7 +184,7 @@ fn verdicts_are_those_of_apache_kafka() {
         }
     }
     assert!(differences.is_empty(), "{} differ without a reason:\n{}", differences.len(), differences.join("\n"));
-    // What is listed as a difference is one.
+    // Every listed difference really occurs.
     assert_eq!(reasons.keys().copied().collect::<Vec<_>>(), [TEXTS, STARS], "{reasons:?}");
     let allowed = theirs.iter().filter(|answer| *answer == "ALLOWED").count();
     let denied = theirs.iter().filter(|answer| *answer == "DENIED").count();
