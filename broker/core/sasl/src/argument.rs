@@ -23,10 +23,10 @@ pub struct NewUser {
 }
 
 impl NewUser {
-    /// Reads an argument. The random bytes make the salt, unless the argument has one.
+    /// Parses an argument. The salt is made from `random`, unless the argument has one.
     ///
     /// # Errors
-    /// If it is malformed, or asks for a number of iterations that Kafka does not allow.
+    /// If the argument is malformed, or its iteration count is outside Kafka's range.
     pub fn parse(argument: &str, random: [u8; 17]) -> Result<NewUser, String> {
         let (mechanism, components) =
             argument.trim().split_once('=').ok_or("Failed to find equals sign in SCRAM argument")?;

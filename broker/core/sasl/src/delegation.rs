@@ -46,7 +46,8 @@ impl TokenKey {
     }
 }
 
-/// Anybody can ask for a salt. If it depended on the key, it would let them test guesses of the key offline.
+/// Returns a token's salt. Anybody can request it, so it must not depend on the key: that would allow offline guessing
+/// of the key.
 fn salt(mechanism: ScramMechanism, id: &str) -> Vec<u8> {
     random_text(*hash(mechanism, id.as_bytes()).first_chunk().expect("a hash is longer")).into_bytes()
 }

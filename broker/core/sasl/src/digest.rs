@@ -31,12 +31,12 @@ pub(crate) fn stretched(mechanism: ScramMechanism, password: &[u8], salt: &[u8],
     key
 }
 
-/// Combines two texts of the same length bit by bit; `None` if their lengths differ.
+/// XORs two byte strings. Returns `None` if their lengths differ.
 pub(crate) fn exclusive_or(one: &[u8], other: &[u8]) -> Option<Vec<u8>> {
     (one.len() == other.len()).then(|| one.iter().zip(other).map(|(one, other)| one ^ other).collect())
 }
 
-/// Compares two texts in a time that does not tell where they differ.
+/// Compares two byte strings in constant time.
 pub(crate) fn equal(one: &[u8], other: &[u8]) -> bool {
     constant_time::verify_slices_are_equal(one, other).is_ok()
 }

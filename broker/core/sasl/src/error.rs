@@ -1,15 +1,16 @@
-//! Why a login fails, for whoever looks into it. The other side is told less: the text must not say whether a user exists.
+//! The reasons why a login fails, for the log. The peer gets less detail, because it must not learn whether a user
+//! exists.
 
 /// Why a login fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SaslError {
-    /// A message does not have the form that its mechanism asks for.
+    /// A message does not have the format that its mechanism requires.
     #[error("{0}")]
     Malformed(&'static str),
-    /// The client asks to act as another user than the one it logs in as.
+    /// The client's authorization id differs from its user name.
     #[error("the client asks to act as another user than the one it logs in as")]
     OtherIdentity,
-    /// There is no such user, or the password is another one.
+    /// The user does not exist, or the password is wrong.
     #[error("unknown user or wrong password")]
     WrongCredentials,
     /// A Kerberos ticket is not accepted.
@@ -21,7 +22,7 @@ pub enum SaslError {
     /// The server ends the login with an error.
     #[error("the server refuses the login: {0}")]
     Refused(String),
-    /// The server asks for a number of iterations that no honest server uses: few weaken the proof, many keep the client busy.
+    /// The server demands an unreasonable iteration count: too few weaken the proof, too many keep the client busy.
     #[error("the server asks for {0} iterations of the hash function")]
     Iterations(u32),
     /// The server does not know the password's keys.

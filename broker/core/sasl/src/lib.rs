@@ -1,10 +1,13 @@
-//! SASL's PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628), both sides: the messages of a login, and what is kept of a password.
+//! Both sides of SASL PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628): the messages of a login, and
+//! stored credentials.
 //!
-//! Bytes in, bytes out; random numbers are arguments. Names and passwords are compared byte by byte, without SASLprep, as in Kafka.
-//! Deliberately not here: where credentials are kept, and the server's side of the Kafka requests that carry the messages (`api`).
+//! Bytes in, bytes out; random numbers are arguments. As in Kafka, names and passwords are compared byte by byte,
+//! without SASLprep. Deliberately not here: where credentials are stored, and the server's side of the Kafka requests
+//! that carry the messages (`api`).
 //!
-//! Reading order: [`credential`] what is kept of a password, [`scram`] the proof of knowing it, [`plain`] the password itself,
-//! [`bearer`] an access token, [`login`] a client's requests, [`argument`] users as text, [`random_text`] salts and nonces, [`error`].
+//! Reading order: [`credential`] is the stored form of a password. [`scram`], [`plain`] and [`bearer`] are the
+//! mechanisms, and [`login`] wraps them in a client's requests. [`argument`] parses users from the command line,
+//! [`random_text`] makes salts and nonces, and [`error`] lists the failures.
 //!
 //! ```
 //! use ottla_sasl::{Credential, random_text, scram};

@@ -1,7 +1,7 @@
 //! A client's login, as Kafka requests: SaslHandshake chooses the mechanism, SaslAuthenticate carries its messages.
 //!
-//! Given the broker's answers, gives the next frames. Sending them, and waiting for answers no longer than is sensible, is left to
-//! the shells. The same steps renew a login on its connection (KIP-368).
+//! Takes the broker's responses and returns the next frames. The shells send them and enforce timeouts. The same steps
+//! re-authenticate an open connection (KIP-368).
 
 use core::time::Duration;
 
@@ -16,10 +16,10 @@ use crate::error::SaslError;
 use crate::scram::client::{self, Begun, Proven};
 use crate::{bearer, plain, random_text};
 
-/// Why a client is not logged in.
+/// Why a client's login failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginError {
-    /// The broker has no SASL, or a version of it that we do not know.
+    /// The broker does not support SASL, or only in an unknown version.
     #[error("the broker does not serve {0}")]
     Unserved(&'static str),
     /// This client does not implement the mechanism.
@@ -28,9 +28,9 @@ pub enum LoginError {
     /// The listener does not have the mechanism enabled.
     #[error("the listener does not have {mechanism} enabled, but {enabled}")]
     Mechanism {
-        /// What the client asked for.
+        /// The requested mechanism.
         mechanism: SaslMechanism,
-        /// The names of the others.
+        /// The names of the enabled mechanisms.
         enabled: String,
     },
     /// The broker refuses the login.
@@ -38,33 +38,33 @@ pub enum LoginError {
     Refused {
         /// Kafka's code.
         code: ErrorCode,
-        /// The broker's words, or Kafka's for the code.
+        /// The broker's message, or Kafka's default message for the code.
         message: String,
     },
-    /// The messages of the mechanism do not fit together.
+    /// The mechanism's exchange failed.
     #[error(transparent)]
     Sasl(#[from] SaslError),
     /// The response cannot be decoded.
     #[error(transparent)]
     Garbled(#[from] ReadError),
-    /// The request cannot be written.
+    /// The request cannot be encoded.
     #[error(transparent)]
     Unwritable(#[from] WireError),
 }
 
-/// What comes after an answer.
+/// The next step after a response.
 #[derive(Debug)]
 pub enum Next {
-    /// Another frame is to be sent, and its answer given to the rest of the login.
+    /// Send this frame, and pass its response to the pending login.
     Send(Vec<u8>, PendingLogin),
-    /// The client is logged in. After some time it has to log in again on the same connection.
+    /// The client is logged in.
     Done {
-        /// That time, if the login ends at all.
+        /// When to re-authenticate on the same connection, if the session expires.
         renew_after: Option<Duration>,
     },
 }
 
-/// A login that waits for an answer.
+/// A login that is waiting for a response.
 #[derive(Debug)]
 pub struct PendingLogin {
     login: Login,
@@ -75,29 +75,29 @@ pub struct PendingLogin {
 
 #[derive(Debug)]
 enum State {
-    /// Whether the mechanism is enabled.
+    /// Waiting for the broker to accept the mechanism.
     Handshake,
-    /// Whether the password is right.
+    /// Waiting for the broker to accept the password.
     Plain,
-    /// Whether the token is valid.
+    /// Waiting for the broker to accept the token.
     Bearer,
-    /// The server's challenge.
+    /// Waiting for the server's challenge.
     Begun(Begun),
-    /// The server's own proof.
+    /// Waiting for the server's own proof.
     Proven(Proven),
 }
 
 impl PendingLogin {
-    /// Begins a login over a connection on which the broker was asked for its versions. The random bytes must be new each time.
+    /// Starts a login on a connection that has already negotiated API versions. The random bytes must be new each time.
     ///
     /// # Errors
-    /// If the broker does not serve logins.
+    /// If the broker does not support SASL.
     pub fn begin(
         login: &Login,
         exchange: &mut Exchange,
         random: [u8; 17],
     ) -> Result<(Vec<u8>, PendingLogin), LoginError> {
-        // Version 0 would have the mechanism's messages follow without requests around them.
+        // After a version 0 handshake, the mechanism's messages would be sent raw instead of in requests.
         let version = exchange.version::<SaslHandshakeRequest<'_>>(i16::MAX).filter(|version| 1 <= *version);
         let version = version.ok_or(LoginError::Unserved(SaslHandshakeRequest::NAME))?;
         let request = SaslHandshakeRequest { mechanism: login.mechanism.name().into() };
@@ -105,10 +105,10 @@ impl PendingLogin {
         Ok((frame, PendingLogin { login: login.clone(), random, asked, state: State::Handshake }))
     }
 
-    /// Takes the answer to the last frame.
+    /// Handles the response to the last frame.
     ///
     /// # Errors
-    /// If the login has failed. The connection is of no further use then.
+    /// If the login failed. The connection is then unusable.
     pub fn next(self, exchange: &mut Exchange, answer: &[u8]) -> Result<Next, LoginError> {
         let PendingLogin { login, random, asked, state } = self;
         let (message, state) = if let State::Handshake = state {
@@ -132,7 +132,7 @@ impl PendingLogin {
                     let (message, proven) = begun.prove(&response.auth_bytes)?;
                     (message, State::Proven(proven))
                 }
-                // Apache Kafka rejects a token by a challenge.
+                // Apache Kafka rejects a token by sending a challenge.
                 State::Bearer if !response.auth_bytes.is_empty() => {
                     return Err(SaslError::Refused(String::from_utf8_lossy(&response.auth_bytes).into_owned()).into());
                 }
@@ -166,8 +166,8 @@ fn check(code: i16, message: Option<&str>) -> Result<(), LoginError> {
     }
 }
 
-/// Returns when to renew a login of this length: after 85 to 95 percent of it, so that many clients do not come at once. Kafka's
-/// clients do the same.
+/// Returns when to renew a session: after 85 to 95 percent of its lifetime, so that clients do not all renew at once.
+/// Kafka's clients do the same.
 fn renewal(lifetime_ms: i64, random: [u8; 17]) -> Option<Duration> {
     let lifetime = u64::try_from(lifetime_ms).ok().filter(|ms| 0 < *ms).map(Duration::from_millis)?;
     Some(lifetime * (85 + u32::from(random[16]) % 11) / 100)

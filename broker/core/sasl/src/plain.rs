@@ -11,12 +11,12 @@ pub fn message(login: &Login) -> Vec<u8> {
     format!("\0{}\0{}", login.user, login.password.reveal()).into_bytes()
 }
 
-/// What a client's message says.
+/// The content of a client's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// The user's name.
     pub user: String,
-    /// The password that is to prove it.
+    /// The password.
     pub password: Secret,
 }
 
@@ -48,7 +48,7 @@ impl Claim {
     /// # Errors
     /// If the user is unknown or the password wrong.
     pub fn verify(&self, expected: Option<&Secret>) -> Result<(), SaslError> {
-        // Hashes have one length, so the comparison does not tell that of the password.
+        // Compare hashes, which have a fixed length, so that timing does not reveal the length of the password.
         let hash = |text: &str| digest(&SHA256, text.as_bytes());
         let is_equal = equal(hash(self.password.reveal()).as_ref(), hash(expected.map_or("", Secret::reveal)).as_ref());
         if is_equal && expected.is_some() { Ok(()) } else { Err(SaslError::WrongCredentials) }

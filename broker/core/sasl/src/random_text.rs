@@ -1,7 +1,7 @@
 //! Random text for salts and nonces.
 
-/// Makes a text of 130 random bits, as digits and lower-case letters. Kafka's tools draw their salts like this, so a salt does not
-/// tell who made it. The surplus bits of the argument are ignored.
+/// Encodes 130 random bits in base 36. Kafka's tools generate their salts the same way, so a salt does not reveal who
+/// made it. The surplus bits of the argument are ignored.
 pub fn random_text(mut random: [u8; 17]) -> String {
     const BASE: u32 = 36;
     random[0] &= 0b11;

@@ -7,10 +7,10 @@ use crate::credential::{ITERATIONS_MIN, salted_password};
 use crate::digest::{equal, exclusive_or, hash, keyed_hash};
 use crate::error::SaslError;
 
-/// The most iterations that a server may ask for: a quarter of a second of work. Kafka allows 16,384 for new credentials, and
-/// older clusters may have more.
+/// The highest iteration count that a server may demand: a quarter of a second of work. Kafka allows 16,384 for new
+/// credentials, and older clusters may have more.
 const ITERATIONS_ACCEPTED_MAX: u32 = 1 << 18;
-/// Says that there is no channel binding.
+/// The GS2 header for no channel binding.
 const HEADER: &str = "n,,";
 
 /// Makes the first message. The nonce must be random.

@@ -1,4 +1,4 @@
-//! The attributes of SCRAM's messages, `name=value` with commas between them, and names in their form.
+//! The comma-separated `name=value` attributes of SCRAM messages, and the escaping of user names.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -22,7 +22,7 @@ impl<'a> Attributes<'a> {
     }
 }
 
-/// Gives name and value of each attribute; a part without `=` is a name without a value.
+/// Yields the name and value of each attribute. A part without `=` is a name with an empty value.
 impl<'a> Iterator for Attributes<'a> {
     type Item = (&'a str, &'a str);
 
@@ -46,12 +46,12 @@ pub(super) fn decode(text: &str, broken: &'static str) -> Result<Vec<u8>, SaslEr
     STANDARD.decode(text).map_err(|_| SaslError::Malformed(broken))
 }
 
-/// Writes a user's name so that it has neither commas nor equals signs.
+/// Escapes the commas and equals signs in a user name.
 pub(super) fn escape(user: &str) -> String {
     user.replace('=', "=3D").replace(',', "=2C")
 }
 
-/// Reads a user's name. An equals sign in any other place than `=3D` and `=2C` is an error.
+/// Unescapes a user name. An equals sign outside `=3D` and `=2C` is an error.
 pub(super) fn unescape(name: &str) -> Result<String, SaslError> {
     let mut parts = name.split('=');
     let mut user = parts.next().unwrap_or_default().to_owned();

@@ -10,7 +10,7 @@ use crate::error::SaslError;
 /// A client's first message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct First {
-    /// Says that there is no channel binding, and perhaps the identity.
+    /// The GS2 header: the channel binding flag and an optional authorization id.
     header: String,
     /// The rest of the message, which the proofs cover.
     bare: String,
@@ -35,7 +35,7 @@ impl First {
         if !matches!(binding, "n" | "y") {
             return Err(SaslError::Malformed("the client asks for channel binding, which is not supported"));
         }
-        // An extension that must be understood would come before the name, and there is none that we know.
+        // A mandatory extension would precede the name. None is supported, so it fails here.
         let mut attributes = Attributes::of(bare);
         let name = attributes.expect("n", "the first SCRAM message has no user name where it should be")?;
         let nonce = attributes.expect("r", "the first SCRAM message has no nonce")?;
@@ -54,12 +54,12 @@ impl First {
         Ok(First { header, bare: bare.to_owned(), nonce: nonce.to_owned(), user, uses_token })
     }
 
-    /// The name of the user, or the id of a delegation token.
+    /// Returns the user name, or the id of a delegation token.
     pub fn user(&self) -> &str {
         &self.user
     }
 
-    /// Whether the client logs in with a delegation token.
+    /// Returns whether the client logs in with a delegation token.
     pub fn uses_token(&self) -> bool {
         self.uses_token
     }
@@ -101,7 +101,7 @@ impl core::fmt::Debug for Challenged {
 }
 
 impl Challenged {
-    /// Whether the client logs in with a delegation token.
+    /// Returns whether the client logs in with a delegation token.
     pub fn uses_token(&self) -> bool {
         self.uses_token
     }

@@ -1,6 +1,6 @@
-//! Logins between Kafka's own classes and us, each side once Kafka's and once ours.
+//! Runs logins between Kafka's own classes and ours, with each as client and as server.
 
-// All of it is a test; clippy knows only the functions that are marked as one.
+// This is all test code, but clippy exempts only functions marked `#[test]`.
 #![allow(clippy::unwrap_used)]
 
 use std::io::{BufRead, BufReader, Write};
@@ -36,7 +36,7 @@ impl Kafka {
         Kafka { machine, questions, answers: BufReader::new(answers) }
     }
 
-    /// Sends a line and reads its answer, or the reason of a refusal.
+    /// Sends a line and returns the response, or the reason for a failure.
     fn ask(&mut self, question: &str) -> Result<Vec<u8>, String> {
         writeln!(self.questions, "{question}").unwrap();
         let mut answer = String::new();
