@@ -1,4 +1,4 @@
-//! Why a login fails. These texts are for the broker's log; clients are not told.
+//! The reasons why a login fails. The messages are for the broker's log and are not sent to clients.
 
 use crate::name::Name;
 

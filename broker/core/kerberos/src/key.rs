@@ -99,7 +99,8 @@ impl Key {
         self.kind.hmac(&self.derive(usage, Purpose::Checksum), message, self.kind.mac_bytes())
     }
 
-    /// The older types authenticate the plaintext, the newer ones the initialization vector and the ciphertext.
+    /// Computes the integrity MAC. The older types authenticate the plaintext, the newer ones the initialization vector
+    /// and the ciphertext.
     fn integrity(&self, usage: u32, plain: &[u8], cipher: &[u8]) -> Vec<u8> {
         let covered = if self.kind.uses_sha1() { plain } else { &[&[0; BLOCK], cipher].concat() };
         self.kind.hmac(&self.derive(usage, Purpose::Integrity), covered, self.kind.mac_bytes())
@@ -108,7 +109,7 @@ impl Key {
     fn derive(&self, usage: u32, purpose: Purpose) -> Vec<u8> {
         let label = u64::from(usage) << 8 | purpose as u64;
         if self.kind.uses_sha1() {
-            // Each block is the encryption of the one before, which is what CBC makes of zeros.
+            // Each block is the encryption of the previous one, which is how CBC encrypts zeros.
             let mut derived = fold(label).to_vec();
             derived.resize(self.bytes.len(), 0);
             return encrypt_blocks(&self.bytes, derived);

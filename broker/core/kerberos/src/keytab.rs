@@ -3,7 +3,7 @@
 use crate::key::{Key, Kind};
 use crate::name::Name;
 
-/// The keys of the principals that a listener serves as.
+/// The keys of a listener's service principals.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Keytab(Vec<(Name, Key)>);
 

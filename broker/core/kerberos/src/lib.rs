@@ -1,9 +1,11 @@
 //! The server side of SASL's GSSAPI mechanism (RFC 4752): checks Kerberos tickets against a keytab.
 //!
-//! Bytes in, bytes out; the time and random numbers are arguments. A server never talks to the KDC. Deliberately not here: reading
-//! files, and mapping Kerberos names to principals (`config`). Decision 0035 explains why this is not a library's code.
+//! Bytes in, bytes out; the time and random numbers are arguments. A server never talks to the KDC. Deliberately not
+//! here: reading files, and mapping Kerberos names to principals (`config`). Decision 0035 explains why no library is
+//! used.
 //!
-//! Reading order: `login` the steps of a login, `ticket` the checks of its first message, `replay`, `keytab`; `key` and `der` below them.
+//! Reading order: `login` has the steps of a login, and `ticket` checks its first message, using `replay` and `keytab`.
+//! `key` and `der` are the layers below.
 
 mod der;
 mod error;

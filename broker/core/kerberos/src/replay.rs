@@ -8,11 +8,11 @@ use parking_lot::Mutex;
 
 /// How far the clocks of client, KDC and server may differ. Five minutes is the default of all implementations.
 pub(crate) const SKEW_MS_MAX: i64 = 300_000;
-/// About 12 MiB. Above 800 logins a second, the tolerance for slow clocks shrinks instead of memory growing.
+/// About 12 MiB. Above 800 logins per second, the tolerance for slow clocks shrinks so that memory stays bounded.
 const ENTRIES_MAX: usize = 250_000;
 
-/// The authenticators that a process has accepted, in shards by a hash of the client's name. The largest shard makes room, so a client
-/// that fills the cache with post-dated authenticators locks out only its own shard.
+/// The authenticators that a process has accepted, sharded by a hash of the client's name. Eviction takes from the
+/// largest shard, so a client that fills the cache with post-dated authenticators locks out only its own shard.
 #[derive(Debug, Default)]
 pub struct ReplayCache(Mutex<BTreeMap<u8, Seen>>);
 

@@ -82,7 +82,7 @@ pub(crate) fn accept(
     Ok((Context { client, key, sequence }, reply))
 }
 
-/// The name of the service is not protected, so only the keys of exactly this name are tried.
+/// Decrypts a ticket. The service name in it is not authenticated, so only the keys of exactly that name are tried.
 fn decrypt_ticket(ticket: &Fields<'_>, keytab: &Keytab) -> Result<Vec<u8>, KerberosError> {
     let (service, encrypted) = (ticket.name(1)?, ticket.structure(3)?);
     let keys = keytab.keys_of(&service);
