@@ -11,7 +11,7 @@ pub(crate) struct Bucket {
 }
 
 impl Default for Bucket {
-    /// Returns a full bucket: the first refill cuts it down to its size.
+    /// Returns a full bucket: the first refill caps it at its capacity.
     fn default() -> Bucket {
         Bucket { tokens: f64::MAX, at_ms: 0 }
     }

@@ -1,4 +1,4 @@
-//! Whom a quota is for: a user, a client id, both, or an address. Each can be named or the default.
+//! The subject of a quota: a user, a client id, both, or an address. Each is either a name or the default.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +16,7 @@ pub(crate) const IP: &str = "ip";
 pub struct Entity(BTreeMap<String, Option<String>>);
 
 impl<T: Into<String>> FromIterator<(T, Option<T>)> for Entity {
-    /// Of a type that appears twice, the last name counts, as in Kafka.
+    /// If a type appears twice, the last name wins, as in Kafka.
     fn from_iter<I: IntoIterator<Item = (T, Option<T>)>>(parts: I) -> Entity {
         Entity(parts.into_iter().map(|(entity_type, name)| (entity_type.into(), name.map(Into::into))).collect())
     }
@@ -68,7 +68,7 @@ impl Entity {
         self.kind_of(key).ok_or_else(|| format!("Invalid configuration key {key}"))?.check(value)
     }
 
-    /// Returns what a key limits, if it is a key for this entity.
+    /// Returns the kind of quota for a key, if the key is valid for this entity.
     pub(crate) fn kind_of(&self, key: &str) -> Option<Kind> {
         Kind::of_key(key).filter(|kind| (*kind == Kind::Connection) == self.0.contains_key(IP))
     }

@@ -1,4 +1,4 @@
-//! The five things that a quota can limit, and the values that each accepts.
+//! The five kinds of quota, and the values that each accepts.
 
 /// What a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

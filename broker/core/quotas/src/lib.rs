@@ -1,10 +1,11 @@
 //! Client quotas (KIP-13, 124, 257, 546, 599, 612): which limit applies to a client, and how long the client is throttled.
 //!
-//! [`Quotas`] holds what administrators have set and is part of the metadata image. [`Meters`] holds what clients have used on
-//! one node. Deliberately not here: what a request costs and which requests are exempt (`api`), and muting a connection (`server`).
+//! [`Quotas`] holds the configured limits and is part of the metadata image. [`Meters`] holds the usage of clients on
+//! one node. Deliberately not here: the cost of a request and which requests are exempt (`api`), and muting a
+//! connection (`server`).
 //!
-//! Reading order: `kind` what can be limited, `entity` for whom, `table` which limit applies, `filter` how administrators
-//! search; `meters` the usage of all clients, measured by `rate` and `bucket`.
+//! Reading order: `kind` and `entity` define a quota, `table` finds the limit that applies, and `filter` selects quotas
+//! for administrators. `meters` tracks the usage of all clients with `rate` and `bucket`.
 
 mod kind;
 

@@ -1,8 +1,8 @@
-//! What clients have used of one kind of quota on one node, in bounded memory.
+//! Tracks the usage of one kind of quota by all clients of a node, in bounded memory.
 //!
-//! Clients choose their ids, so the number of meters needs a bound. Meters live in two generations. Using a meter moves it to the
-//! young one; when that is full or an hour old, the old generation is dropped. So busy clients keep their meters, and a client
-//! that was forgotten starts with an unused quota, as a new client id does anyway.
+//! Clients choose their ids, so the number of meters needs a bound. Meters live in two generations. Using a meter moves
+//! it to the young generation; when that is full or an hour old, the old generation is dropped. Busy clients therefore
+//! keep their meters, and an evicted client starts with an unused quota, as any new client id does.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::table::Limit;
 const GENERATION_BYTES_MAX: usize = 16 << 20;
 /// The size of a meter with all of the default windows in use, without its names.
 const METER_BYTES: usize = 1024;
-/// How long an idle meter is kept at least, unless a generation fills up. Kafka keeps its sensors as long.
+/// The minimum time that an idle meter is kept, unless a generation fills up. Kafka keeps its sensors equally long.
 const GENERATION_AGE_MAX: Duration = Duration::from_secs(3600);
 /// Longer names are left out of readings, because they become labels of metrics.
 const READING_NAME_BYTES_MAX: usize = 256;
@@ -79,7 +79,7 @@ impl Meters {
         Meters { kind, windows, young: Generation::default(), old: Generation::default(), totals: Totals::default() }
     }
 
-    /// Records an amount without judging it.
+    /// Records an amount without checking the limit.
     pub fn add(&mut self, limit: Limit<'_>, amount: f64, now: Instant) {
         let windows = self.windows;
         self.meter(limit, now).add(windows, amount, now.as_millis());
@@ -192,7 +192,7 @@ impl Generation {
     }
 
     fn insert(&mut self, limit: Limit<'_>, meter: Meter) {
-        // A new user also costs a node of a tree.
+        // A new user also costs a B-tree node.
         let user_bytes = if self.meters.contains_key(limit.user) { 0 } else { METER_BYTES + limit.user.len() };
         self.bytes += user_bytes + METER_BYTES + limit.client_id.len();
         self.meters.entry(limit.user.into()).or_default().insert(limit.client_id.into(), meter);
@@ -217,7 +217,7 @@ impl Meter {
         let excess_ms = || Some(self.usage.excess_ms(windows, self.limit, now_ms)).filter(|excess_ms| 0 < *excess_ms);
         match kind {
             Kind::Produce | Kind::Fetch => excess_ms(),
-            // One slow request, such as one that met a slow disk, must not silence a client for long.
+            // One slow request, such as one that hit a slow disk, must not mute a client for long.
             Kind::Request | Kind::Connection => {
                 excess_ms().map(|excess_ms| windows.length_ms().min(excess_ms.into()) as u32)
             }

@@ -7,9 +7,9 @@ use ottla_vocabulary::Duration;
 /// The windows over which usage is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Windows {
-    /// How many.
+    /// The number of windows.
     pub count: u32,
-    /// The length of each.
+    /// The length of each window.
     pub length: Duration,
 }
 
@@ -57,7 +57,7 @@ impl Rate {
         }
     }
 
-    /// Forgets the windows in which nothing happened recently.
+    /// Drops the samples that are older than all windows.
     pub(crate) fn expire(&mut self, windows: Windows, now_ms: u64) {
         while self.samples.front().is_some_and(|sample| windows.total_ms() <= now_ms.saturating_sub(sample.last_ms)) {
             self.samples.pop_front();

@@ -77,8 +77,9 @@ impl Quotas {
         }
     }
 
-    /// Returns the most specific limit for a client. The user decides first: named, default, absent. Within each, the client id
-    /// decides in the same order. As in Kafka, an empty name matches neither a name nor the default.
+    /// Returns the most specific limit for a client. The user takes precedence, in the order named, default, absent;
+    /// within each, the client id follows the same order. As in Kafka, an empty name matches neither a name nor the
+    /// default.
     pub fn limit<'a>(&self, kind: Kind, user: &'a str, client_id: &'a str) -> Option<Limit<'a>> {
         self.index()?.clients[kind as usize].candidates(user).find_map(|(user, of_user)| {
             of_user.candidates(client_id).find_map(|(client_id, rate)| Some(Limit { rate: (*rate)?, user, client_id }))
@@ -97,7 +98,7 @@ impl Quotas {
 }
 
 impl Index {
-    /// Skips what this version would refuse to set: an older Apache Kafka may have written it.
+    /// Builds the index. Skips quotas that this version would reject, which an older Apache Kafka may have written.
     fn of(quotas: &Quotas) -> Index {
         let mut index = Index::default();
         for (entity, values) in quotas.iter().filter(|(entity, _)| entity.check().is_ok()) {

@@ -1,7 +1,7 @@
 //! Throttle times for random quotas and traffic, compared with those of Apache Kafka's own quota managers. They run as one Java
 //! process, which needs Java and Maven.
 
-// All of it is a test; clippy knows only the functions that are marked as one.
+// This is all test code, but clippy exempts only functions marked `#[test]`.
 #![allow(clippy::unwrap_used)]
 
 use std::fmt::Write;
@@ -42,7 +42,7 @@ fn quotas(kind: Kind, dice: &mut Dice, commands: &mut String) -> Quotas {
     quotas
 }
 
-/// Plays one world. Adds the commands for Kafka, and returns our throttle times.
+/// Runs one random scenario. Appends the commands for Kafka, and returns our throttle times.
 fn world(seed: u64, commands: &mut String) -> Vec<(u64, u32)> {
     let dice = &mut Dice(seed);
     let kind = dice.pick(&[Kind::Fetch, Kind::Fetch, Kind::Mutation]);
