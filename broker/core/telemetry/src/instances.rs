@@ -1,4 +1,5 @@
-//! The clients that have asked this broker for their subscription: when each may ask and push again, and its latest metrics.
+//! The client instances that have requested their subscription from this broker: their rate limits and their latest
+//! metrics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -11,12 +12,13 @@ use ottla_wire::ErrorCode;
 use crate::series::{Series, label_value};
 use crate::subscription::{Client, Subscription};
 
-/// Kafka's number. The user with the most instances gives up the one that would expire first; its client loses nothing but the sums
-/// of its counters.
+/// The same limit as Kafka's. The user with the most instances loses the one that would expire first; that client loses
+/// only the sums of its counters.
 const INSTANCES_MAX: usize = 16_384;
 /// An instance is forgotten after three intervals of silence, but not sooner than this.
 const LIFETIME_MIN: Duration = Duration::from_secs(60);
-/// The text of all series on the metrics page: about 50,000 series. The user with the most text makes room for others.
+/// The size limit for all series on the metrics page: about 50,000 series. Series are evicted from the user with the
+/// most bytes.
 const SERIES_BYTES_MAX: usize = 16 << 20;
 
 /// The client instances of one broker.
@@ -39,7 +41,7 @@ struct Share {
 /// Counters since the start of the node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Requests that came before their interval was over.
+    /// Requests that arrived before their interval had elapsed.
     pub throttled: u64,
     /// Pushes for an outdated subscription.
     pub unknown_subscriptions: u64,
@@ -47,7 +49,7 @@ pub struct Counts {
     pub exported: u64,
     /// Pushes that could not be read.
     pub unreadable: u64,
-    /// Data points that were left out, because of a bound or their type.
+    /// Data points that were dropped because of a limit or an unsupported type.
     pub dropped: u64,
 }
 
@@ -64,7 +66,7 @@ pub struct Push {
     pub is_too_large: bool,
 }
 
-/// A user and an instance id. Ids are no secret, and one user must not be able to replace another's metrics.
+/// A user and an instance id. Ids are not secret, and one user must not be able to replace another's metrics.
 type Key = (Arc<str>, Uuid);
 
 #[derive(Debug)]
@@ -76,14 +78,14 @@ struct Instance {
     series: Arc<Series>,
 }
 
-/// What a client may do next.
+/// The state that decides which request a client may send next.
 #[derive(Debug, Default)]
 struct Turn {
     /// When a request last began an interval.
     last: Option<Instant>,
     /// Whether that request was a push. The first push after a subscription may come at any time.
     has_pushed: bool,
-    /// Whether the last push failed in a way that the client mends by asking for its subscription again.
+    /// Whether the last push failed with an error that the client handles by requesting its subscription again.
     may_ask_early: bool,
     has_terminated: bool,
 }
@@ -137,7 +139,7 @@ impl Instances {
         let mut series = read.inspect_err(|_| self.counts.unreadable += 1)?;
         self.counts.exported += 1;
         self.counts.dropped += series.dropped();
-        // It may have made room for others while its push was read.
+        // The instance may have been evicted while its push was being decoded.
         let key = key(client);
         let Some(previous) = self.replace_series(&key, Series::default()) else { return Ok(()) };
         if self.make_room_for_series(&key.0, series.bytes()) {

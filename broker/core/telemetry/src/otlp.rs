@@ -15,11 +15,11 @@ pub(crate) type Attribute<'a> = (&'a str, Cow<'a, str>);
 /// A metric whose points have not been read yet.
 pub(crate) struct Metric<'a> {
     pub(crate) name: &'a str,
-    /// Whether it is a sum that only rises.
+    /// Whether it is a monotonic sum.
     pub(crate) is_counter: bool,
     /// Whether its values are changes since the last push.
     pub(crate) is_delta: bool,
-    /// Whether it is a gauge or a sum. The clients of Kafka send no histograms or summaries.
+    /// Whether it is a gauge or a sum. Kafka's clients send no histograms or summaries.
     is_number: bool,
     data: &'a [u8],
 }

@@ -66,7 +66,8 @@ impl Series {
         read.map(|()| series).map_err(|_malformed| ErrorCode::InvalidRecord)
     }
 
-    /// Returns the name, the labels as they stand between braces, and the value of each series. Counters' names end in `_total`.
+    /// Returns the name, the rendered labels (without braces) and the value of each series. The names of counters end
+    /// in `_total`.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str, f64)> {
         self.samples.iter().map(|((name, labels), sample)| (&**name, &**labels, sample.value))
     }
@@ -103,7 +104,7 @@ fn name(metric: &Metric<'_>) -> String {
     format!("kafka_client_{name}{suffix}")
 }
 
-/// Writes labels in Prometheus' text format. Of two attributes with the same name, the later one counts.
+/// Renders labels in Prometheus' text format. If two attributes have the same name, the later one wins.
 fn labels<'a>(attributes: impl Iterator<Item = &'a Attribute<'a>>) -> String {
     // Prometheus reserves names that begin with underscores, and drops empty values.
     let usable = attributes.filter(|(key, _)| key.starts_with(|first: char| first.is_ascii_alphabetic()));
@@ -114,12 +115,12 @@ fn labels<'a>(attributes: impl Iterator<Item = &'a Attribute<'a>>) -> String {
     pairs.collect::<Vec<_>>().join(",")
 }
 
-/// Returns as much of a text as a label holds.
+/// Truncates a text to the length limit of a label value.
 pub(crate) fn label_value(text: &str) -> &str {
     &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]
 }
 
-/// Replaces what is not allowed in the name of a metric or a label.
+/// Replaces the characters that are not allowed in the name of a metric or a label.
 fn word(text: &str) -> String {
     text.chars().take(TEXT_BYTES_MAX).map(|one| if one.is_ascii_alphanumeric() { one } else { '_' }).collect()
 }

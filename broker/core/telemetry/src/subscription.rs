@@ -1,4 +1,4 @@
-//! The subscriptions that administrators set as CLIENT_METRICS configurations, and what they ask of one client.
+//! The subscriptions that administrators set as CLIENT_METRICS configurations, and their union for one client.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -15,7 +15,7 @@ const ALL: &str = "*";
 /// The size of a compiled pattern. Matching takes time in proportion to this size and the length of the text.
 const PATTERN_BYTES_MAX: usize = 256 << 10;
 
-/// A client as one request shows it.
+/// The properties of the client that sent a request.
 #[derive(Clone, Copy, Debug)]
 pub struct Client<'a> {
     /// The id that a broker has assigned to this run of the client.
@@ -28,7 +28,7 @@ pub struct Client<'a> {
     pub software_name: &'a str,
     /// The version of its library.
     pub software_version: &'a str,
-    /// Its end of the connection.
+    /// The client's address and port.
     pub address: SocketAddr,
 }
 
@@ -36,7 +36,7 @@ pub struct Client<'a> {
 #[derive(Debug, Default)]
 pub struct Subscriptions(Vec<(Selector, Subscription)>);
 
-/// What clients are asked to push.
+/// The metrics that clients should push, and how often.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subscription {
     /// Prefixes of metric names, or `*` alone.
@@ -100,10 +100,10 @@ impl Subscription {
 }
 
 impl Selector {
-    /// Parses a list of `property=pattern` entries. Of a property that appears twice, the last pattern counts.
+    /// Parses a list of `property=pattern` entries. If a property appears twice, the last pattern wins.
     ///
     /// # Errors
-    /// Kafka's message for the first entry that is wrong.
+    /// Kafka's message for the first invalid entry.
     pub fn parse(text: &str) -> Result<Selector, String> {
         let parse = |entry: &str| {
             let (name, pattern) = entry.split_once('=')?;
@@ -156,7 +156,7 @@ fn entries(list: &str) -> impl Iterator<Item = &str> {
 /// Compiles a pattern that must match a whole text.
 fn compile(pattern: &str) -> Option<Regex> {
     let build = |pattern: &str| RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build().ok();
-    // By itself first: `a)|(b` would be valid inside the group.
+    // Compile it alone first: `a)|(b` would be valid inside the group.
     build(pattern).and_then(|_| build(&format!(r"\A(?:{pattern})\z")))
 }
 
