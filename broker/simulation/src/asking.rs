@@ -1,4 +1,4 @@
-//! Requests as frames, and answers out of frames: what every Kafka client does before it means anything.
+//! Encodes requests and decodes responses for the simulated clients, and builds and verifies their record batches.
 
 use ottla_api::{DescriptorOf, Reply};
 use ottla_commit_log::Descriptor;
@@ -11,7 +11,7 @@ use crate::broken;
 use crate::disk::SimulatedDisk;
 use crate::model::{Found, Kept, Violation};
 
-/// The frame of a request, without its length.
+/// Encodes a request frame without its length prefix.
 pub(crate) fn frame<'a, M: Message<'a>>(request: &M, version: i16, correlation: i32) -> Vec<u8> {
     let writer = request_frame(request, version, correlation, Some("simulation"));
     let mut bytes = writer.expect("the simulator's requests have no field that their version lacks").into_bytes();
@@ -19,10 +19,10 @@ pub(crate) fn frame<'a, M: Message<'a>>(request: &M, version: i16, correlation: 
     bytes
 }
 
-/// The bytes of an answer; `None` when the disk refuses to read what it refers to.
+/// Assembles a response, including its file spans. Returns `None` if the disk fails to read a span.
 ///
 /// # Errors
-/// When it is not as long as it says, or speaks of bytes that no file has.
+/// If the length prefix is wrong, or a span extends past the end of its file.
 pub(crate) fn whole(reply: &Reply<DescriptorOf<SimulatedDisk>>) -> Kept<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     let mut sent = 0;
@@ -44,10 +44,10 @@ pub(crate) fn whole(reply: &Reply<DescriptorOf<SimulatedDisk>>) -> Kept<Option<V
     Ok(Some(bytes))
 }
 
-/// Reads an answer.
+/// Decodes a response.
 ///
 /// # Errors
-/// When it is none to this request.
+/// If it is malformed or belongs to another request.
 pub(crate) fn read<'a, M: Message<'a>>(bytes: &'a [u8], version: i16, correlation: i32) -> Kept<M> {
     let unreadable = |error| Violation(format!("an answer to {} cannot be read: {error}", M::NAME));
     let api = ApiKey::from_key(M::KEY).expect("the simulator asks for live APIs");
@@ -61,7 +61,7 @@ pub(crate) fn read<'a, M: Message<'a>>(bytes: &'a [u8], version: i16, correlatio
     Ok(message)
 }
 
-/// A batch whose values say which one it is, the same whenever it is asked for.
+/// Builds a deterministic batch whose values identify its partition and number.
 pub(crate) fn batch(partition: usize, number: usize, count: i64, written_by: Option<(i64, i32)>) -> Vec<u8> {
     let (producer, sequence) = written_by.unwrap_or((-1, -1));
     let codec = [Codec::None, Codec::None, Codec::Lz4, Codec::Zstd, Codec::Snappy, Codec::Gzip][number % 6];
@@ -79,10 +79,10 @@ pub(crate) fn batch(partition: usize, number: usize, count: i64, written_by: Opt
     builder.finish().expect("a batch of some hundred bytes")
 }
 
-/// The batches of a fetch's answer.
+/// Parses the batches of a fetch response.
 ///
 /// # Errors
-/// When one is not whole, not sound, or not one that was sent to this partition.
+/// If a batch is truncated or corrupt, or was never sent to this partition.
 pub(crate) fn found(partition: usize, bytes: &[u8], counts: impl Fn(usize) -> Option<i64>) -> Kept<Vec<Found>> {
     let mut decompressor = Decompressor::new();
     let mut all = Vec::new();

@@ -1,4 +1,4 @@
-//! Checks every answer against the model. An error must be explained by one of the [`laws`](crate::laws).
+//! Checks every response against the model. An error must be explained by one of the [`laws`](crate::laws).
 
 use ottla_commit_log::Act;
 use ottla_vocabulary::Duration;
@@ -16,11 +16,11 @@ use crate::scenario::Mutant;
 use crate::workload::{Place, Role, Stage};
 use crate::world::World;
 
-/// How long a planted bug lets one log suffer from what was refused to another.
+/// How long the mutant `RefusalsMisdirected` fails one log after a disk error on another.
 const MISDIRECTED_FOR: Duration = Duration::from_secs(5);
 
 impl World {
-    /// An answer came.
+    /// Checks a response and updates the model.
     pub(crate) fn answered(&mut self, client: usize, correlation: i32, question: &Question, bytes: &[u8]) -> Kept {
         if question.place().is_some_and(|place| !self.is_of_now(place)) {
             return Ok(()); // the topic was deleted meanwhile
@@ -33,7 +33,7 @@ impl World {
                 };
                 match self.code(correlation, told.error_code) {
                     ErrorCode::None => self.model.deleted(topic),
-                    // The one before may have deleted it, while the metadata that names are looked up in had it still.
+                    // The previous attempt may have deleted it while the image used for name lookups still had it.
                     ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again => {
                         self.model.deleted(topic);
                     }
@@ -119,7 +119,7 @@ impl World {
         code
     }
 
-    /// Whether a question was about the topic that has the name now.
+    /// Returns whether a request was for the current incarnation of its topic.
     fn is_of_now(&self, place: &Place) -> bool {
         self.model.topics[self.model.partitions[place.number].topic].incarnation == place.incarnation
     }
@@ -180,7 +180,7 @@ impl World {
             }
             ErrorCode::KafkaStorageError => {
                 self.tally.refused += 1;
-                // Nothing but syncs was refused, so this log has failed.
+                // Only syncs have failed, so this log is now failed.
                 let only_syncs = self.disk.refusals().iter().all(|one| one.error.act == Act::Sync);
                 known.is_failed |= known.is_flushed && only_syncs && write == Write::New;
                 self.excused(question, code)
@@ -225,7 +225,7 @@ impl World {
         let Role::Consumer { position, .. } = &mut self.clients[client].role else { return Ok(()) };
         match code {
             ErrorCode::None => {}
-            // The log may have grown up to there since it was asked.
+            // The log may have grown to that offset since the request was sent.
             ErrorCode::OffsetOutOfRange if offset < known.start_max || self.known.end < offset => {
                 *position = None;
                 return Ok(());
@@ -241,7 +241,7 @@ impl World {
         if told.high_watermark < self.known.end {
             broken!("{place} ends at {} and {} is in it", told.high_watermark, self.known.end - 1);
         }
-        // A disk that hangs gives nothing, and a fetch does not wait for it without end.
+        // A fetch on a hanging disk eventually returns empty.
         let had_its_time = 5000 <= self.waited_ms;
         if all.is_empty() && offset < told.high_watermark && !had_its_time {
             broken!("a fetch of {place} from {offset} shows nothing, and it ends at {}", told.high_watermark);
@@ -265,7 +265,7 @@ impl World {
         Ok(())
     }
 
-    /// Whether the planted bug takes what was just refused to another log for a refusal to this one.
+    /// Returns whether the mutant attributes a recent disk error on another log to this one.
     fn is_misdirected(&self, place: &Place) -> bool {
         if self.scenario.mutant != Some(Mutant::RefusalsMisdirected) {
             return false;
@@ -332,7 +332,7 @@ impl World {
                 | ErrorCode::IllegalGeneration
                 | ErrorCode::UnknownMemberId
         );
-        // Only who has read the groups knows of their members.
+        // A response about membership shows that the coordinator has loaded its groups.
         self.model.is_coordinated |= is_of_member && !matches!(question, Question::FindCoordinator);
         let Role::Member(member) = &mut self.clients[client].role else { return Ok(()) };
         member.stage = match code {

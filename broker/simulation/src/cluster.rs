@@ -1,9 +1,10 @@
-//! Several nodes in one virtual time, each a process of its own with its own disk, that reach each other only by a network
-//! which may be slow, lose letters, or be cut.
+//! A simulated cluster: several nodes in shared virtual time, each with its own process and disk. They communicate over
+//! a network that can delay or drop messages, or be partitioned.
 //!
-//! Whoever uses it lets time pass, asks nodes as a client would, and lets processes end. After every step the laws of
-//! `agreement` hold. [`trouble`] does so by a seed; [`records`] is what clients know of a replicated topic; [`mutant`] has
-//! bugs that the laws must find.
+//! The caller advances time, sends client requests and ends processes. Nodes are addressed by their *place*, which is
+//! the node id minus one. The invariants in `agreement` are checked after every step. [`trouble`] drives a cluster from
+//! a seed, [`records`] tracks what clients know of a replicated topic, and [`mutant`] plants bugs that the checks must
+//! find.
 
 mod agreement;
 mod committed;
@@ -55,7 +56,7 @@ pub struct Cluster {
     mutant: Option<Mutant>,
 }
 
-/// How the nodes of a cluster are.
+/// The nodes of a cluster and their roles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Layout {
     /// Number of controllers. Their ids begin at 1.
@@ -79,15 +80,15 @@ pub enum Voting {
     Joining,
 }
 
-/// Three nodes that are broker and controller.
+/// Three combined nodes, each both broker and controller.
 pub const THREE: Layout = Layout { controllers: 3, brokers: 3, is_combined: true, voting: Voting::Named };
 
 /// How a process ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Death {
-    /// Its machine goes on: what was written is there.
+    /// The machine keeps running, so unsynced writes survive.
     Kill,
-    /// Its machine does not: only what was synced is there for certain.
+    /// The machine goes down, so only synced writes are sure to survive.
     PowerLoss,
 }
 
@@ -108,27 +109,27 @@ impl Cluster {
         self.members.iter_mut().for_each(|member| member.plant(mutant));
     }
 
-    /// How many nodes there are.
+    /// Returns the number of nodes.
     pub fn len(&self) -> usize {
         self.members.len()
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no nodes.
     pub fn is_empty(&self) -> bool {
         self.members.is_empty()
     }
 
-    /// Starts the process of a node, unless it runs.
+    /// Starts the process of a node, unless it is running.
     pub fn start(&mut self, place: usize) {
         self.members[place].start(self.random.number());
     }
 
-    /// Starts all processes that do not run.
+    /// Starts all processes that are not running.
     pub fn start_all(&mut self) {
         (0..self.len()).for_each(|place| self.start(place));
     }
 
-    /// Ends a process at once.
+    /// Ends a process immediately.
     pub fn end(&mut self, place: usize, death: Death) {
         let seed = self.random.number();
         self.members[place].end(death, seed);
@@ -139,7 +140,7 @@ impl Cluster {
     fn on_end(&mut self, place: usize, death: Death) {
         let id = self.members[place].id;
         self.agreement.on_end(id);
-        // Its machine closes its connections, unless that is gone too.
+        // After a kill, the kernel closes the connections. After a power loss, nothing does.
         if death == Death::Kill {
             let peer = mail::peer(id, ListenerRole::Controller);
             let others = self.members.iter().filter(|member| !member.is_frozen);
@@ -147,15 +148,14 @@ impl Cluster {
         }
     }
 
-    /// Ends a process and takes its disk away: a new one is formatted for a node that does not know who votes.
+    /// Kills a process and replaces its disk with one that is formatted without initial voters.
     pub fn lose_disk(&mut self, place: usize) {
         self.end(place, Death::Kill);
         self.members[place].lose_disk(&mut self.random, self.now);
         self.mail.lock().forget_votes(self.members[place].id);
     }
 
-    /// Breaks the disk of one of a node's log directories. The process that the node starts after its present one finds it
-    /// working again, with everything that was written before.
+    /// Fails the disk of one log directory. After a restart it works again, with its earlier contents.
     pub fn break_directory(&mut self, place: usize, directory: &str) {
         self.members[place].break_directory(directory);
     }
@@ -177,7 +177,8 @@ impl Cluster {
         self.mail.lock().cut(from, to, is_cut);
     }
 
-    /// Opens all ways, lets every frozen process go on, and lets all disks work.
+    /// Restores the network, resumes frozen processes, and clears hangs, capacity limits and sync failures on all
+    /// disks.
     pub fn heal(&mut self) {
         self.mail.lock().heal();
         for member in &mut self.members {
@@ -189,7 +190,7 @@ impl Cluster {
         }
     }
 
-    /// Restarts the processes whose disks are broken or refused something for good, as an administrator does.
+    /// Restarts the nodes that have failed or had a permanent disk error, as an administrator would.
     pub fn restart_refused(&mut self) {
         for place in 0..self.len() {
             let member = &self.members[place];
@@ -201,28 +202,28 @@ impl Cluster {
         }
     }
 
-    /// The disk of a node, as long as its process runs.
+    /// Returns the disk of a node. A restart replaces it.
     pub fn disk(&self, place: usize) -> &SimulatedDisk {
         &self.members[place].disk
     }
 
-    /// Lets syncs of a node's disk hang, or go on.
+    /// Makes the syncs of a node hang, or resumes them.
     pub fn hang_syncs(&mut self, place: usize, hang: bool) {
         self.members[place].hang_syncs(hang);
     }
 
-    /// Lets a log directory of a node finish nothing that requests wait for, or go on.
+    /// Makes a log directory hang on the work that requests wait for, or resumes it.
     pub fn hang_directory(&mut self, place: usize, directory: usize, hang: bool) {
         self.members[place].hang_directory(directory, hang);
     }
 
-    /// Moves the wall clock of a node away from the others' by so much.
+    /// Sets the offset of a node's wall clock from the cluster's time.
     pub fn set_clock(&mut self, place: usize, ahead_ms: i64) {
         let wall = Timestamp(self.now.wall.0 + ahead_ms);
         self.members[place].runtime.set_wall(wall);
     }
 
-    /// Adds a controller to the voters or removes it, by asking this node. Returns whether that was acknowledged.
+    /// Adds a controller to the voters or removes it, through the node `asked`. Returns whether that was acknowledged.
     ///
     /// # Errors
     /// When the nodes contradict each other.
@@ -254,49 +255,49 @@ impl Cluster {
         Ok(code == 0)
     }
 
-    /// Sets what happens to letters on their way.
+    /// Sets the faults of the network.
     pub fn spoil_mail(&mut self, faults: MailFaults) {
         self.mail.lock().faults = faults;
     }
 
-    /// Lets requests of an API between nodes arrive so much later.
+    /// Delays all inter-node requests of one API by `millis`.
     pub fn hold(&mut self, api: ApiKey, millis: u64) {
         self.mail.lock().held_api = Some((api, Duration::from_millis(millis)));
     }
 
-    /// Answers whether a broker may lose now what it has not synced, without that anything is lost that is committed. If so, it is not
-    /// expected to have that until it has been registered again. Where replicas sync what they acknowledge, nothing changes.
+    /// Returns whether a broker may now lose its unsynced writes without the loss of committed records. If so, it is
+    /// not expected to have them until it has registered again. Always true if replicas sync before they acknowledge.
     pub fn begin_loss(&mut self, place: usize, syncs: bool) -> bool {
         syncs || self.agreement.begin_loss(self.members[place].id)
     }
 
-    /// The node, while its process runs and has opened its directories.
+    /// Returns the node, if its process is running and has opened its directories.
     pub fn node(&self, place: usize) -> Option<&Arc<Node<SimulatedDisk>>> {
         self.members[place].apis.as_ref().map(|apis| apis.node())
     }
 
-    /// Whether the node's process serves.
+    /// Returns whether the node serves clients.
     pub fn serves(&self, place: usize) -> bool {
         self.members[place].serves()
     }
 
-    /// The metadata as a node knows it.
+    /// Returns a node's metadata image.
     pub fn image(&self, place: usize) -> Option<Arc<Image>> {
         Some(self.node(place)?.image())
     }
 
-    /// Which nodes say that they decide about the cluster.
+    /// Returns the nodes that consider themselves the active controller.
     pub fn active(&self) -> Vec<usize> {
         let is_active = |place: &usize| self.node(*place).is_some_and(|node| node.measure_quorum().is_active);
         (0..self.len()).filter(is_active).collect()
     }
 
-    /// The records that a node has on its disk of a partition, committed or not.
+    /// Returns the records of a partition on a node's disk, committed or not.
     pub fn stored(&self, place: usize, partition: &str) -> Vec<Stored> {
         self.members[place].disk.inspect(|image| copy::stored(image, &copy::folder(image, partition)))
     }
 
-    /// The newest metadata that any node has shown.
+    /// Returns the newest image that any node has published.
     pub fn newest_image(&self) -> Option<&Arc<Image>> {
         self.agreement.newest()
     }
@@ -309,12 +310,12 @@ impl Cluster {
         format!("node {id}: {stage:?}, knows the metadata up to {end}, {quorum:?}")
     }
 
-    /// How many epochs had a leader.
+    /// Returns the number of quorum epochs that had a leader.
     pub fn leaders(&self) -> usize {
         self.agreement.leaders()
     }
 
-    /// A checksum over every letter, every answer and every choice of the nodes so far, by which two runs are compared.
+    /// Returns a checksum over all messages and scheduling choices so far, for comparing two runs.
     pub fn trace(&self) -> u64 {
         let mut trace = self.mail.lock().trace;
         for member in &self.members {
@@ -323,12 +324,12 @@ impl Cluster {
         trace.get()
     }
 
-    /// The present time.
+    /// Returns the current virtual time.
     pub fn now(&self) -> Now {
         self.now
     }
 
-    /// Lets time pass.
+    /// Advances virtual time.
     ///
     /// # Errors
     /// When the nodes contradict each other.
@@ -340,8 +341,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Goes on to the next few milliseconds in which something happens, but not beyond `until`: nodes work, and letters go out and
-    /// arrive.
+    /// Advances to the next event, but not beyond `until`. Runs the nodes and delivers the messages that are due.
     fn step(&mut self, until: Instant) -> Kept {
         let soon = self.now.instant + Duration::from_millis(1 + self.random.below(4));
         let next = soon.max(self.next_event().unwrap_or(until)).min(until);
@@ -365,7 +365,7 @@ impl Cluster {
         nodes.filter_map(|member| member.runtime.next_event()).chain(self.mail.lock().next_due()).min()
     }
 
-    /// Lets time pass until something is so, but no longer than this; answers whether it is.
+    /// Advances time until `test` holds, for at most `millis_max`. Returns whether it holds.
     ///
     /// # Errors
     /// When the nodes contradict each other.
@@ -383,11 +383,11 @@ impl Cluster {
         Ok(true)
     }
 
-    /// Asks a node as a client and waits for the answer. `None` when there is none within this time: the process ended, is
-    /// frozen, closed the connection, or is late.
+    /// Sends a client request to a node and waits for the response. Returns `None` if there is none in time because the
+    /// process ended, is frozen, closed the connection, or is slow.
     ///
     /// # Errors
-    /// When the nodes contradict each other, or the answer is none.
+    /// When the nodes contradict each other, or the response is malformed.
     pub fn ask<'a, Request: Message<'a>>(
         &mut self,
         place: usize,
@@ -412,10 +412,10 @@ impl Cluster {
         Ok(None)
     }
 
-    /// Reads an answer to [`Cluster::ask`].
+    /// Decodes a response returned by [`Cluster::ask`].
     ///
     /// # Errors
-    /// When it is none.
+    /// If it is malformed.
     pub fn read<'a, Response: Message<'a>>(&self, bytes: &'a [u8], version: i16) -> Kept<Response> {
         asking::read(bytes, version, CORRELATION)
     }

@@ -1,9 +1,10 @@
-//! The laws of a compacted log. Given every record that was written, and the batches and aborted transactions that a reader gets now:
+//! The invariants of a compacted log. They compare all written records with the batches and aborted transactions that a
+//! reader gets now:
 //!
-//! - offsets and order never change, and every record is as it was written;
-//! - the last committed value of each key is there, and no value is there whose tombstone is gone;
-//! - a reader of committed records gets exactly the records that were not aborted;
-//! - the records of a transaction that has ended are followed by its marker.
+//! - Offsets, order and contents never change.
+//! - The last committed value of each key is present, and no value outlives its tombstone.
+//! - A `read_committed` consumer gets exactly the records that were not aborted.
+//! - The records of an ended transaction are followed by its marker.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,7 @@ pub struct Written {
     pub timestamp: i64,
 }
 
-/// What became of a record's transaction. A record outside of any is committed.
+/// The outcome of a record's transaction. A non-transactional record counts as committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outcome {
     Open { producer: i64 },
@@ -37,7 +38,7 @@ pub struct History {
     records: BTreeMap<i64, (Written, Outcome)>,
 }
 
-/// What a reader got.
+/// The result of reading a log.
 #[derive(Clone, Debug, Default)]
 pub struct Reading {
     /// The offset from which it read.
@@ -49,13 +50,13 @@ pub struct Reading {
 }
 
 impl History {
-    /// Notes a record, with its producer if that is in a transaction.
+    /// Adds a record, with its producer id if it is transactional.
     pub fn on_written(&mut self, offset: i64, record: Written, transaction: Option<i64>) {
         let outcome = transaction.map_or(Outcome::Committed, |producer| Outcome::Open { producer });
         self.records.insert(offset, (record, outcome));
     }
 
-    /// Notes the end of a producer's transaction.
+    /// Records the end of a producer's transaction.
     pub fn on_ended(&mut self, producer: i64, commits: bool) {
         for (_, outcome) in self.records.values_mut().filter(|(_, outcome)| *outcome == Outcome::Open { producer }) {
             *outcome = if commits { Outcome::Committed } else { Outcome::Aborted };
@@ -67,10 +68,10 @@ impl History {
         self.last_committed(0).values().filter(|(_, record)| record.value.is_some()).count()
     }
 
-    /// Checks the laws. Returns how many records the reader got, without markers.
+    /// Checks the invariants. Returns the number of records read, excluding markers.
     ///
     /// # Errors
-    /// When one is broken.
+    /// If an invariant is violated.
     pub fn check(&self, reading: &Reading) -> Kept<usize> {
         let found = self.check_batches(reading)?;
         let last = self.last_committed(reading.start);
@@ -98,7 +99,7 @@ impl History {
         let unsound = |error| Violation(format!("a compacted log has an unsound batch: {error}"));
         let (mut found, mut next, mut decompressor) = (Vec::new(), 0, Decompressor::new());
         let (mut listed, mut aborting) = (reading.aborted.clone(), BTreeSet::new());
-        // For each producer, a record that waits for its marker, and whether that commits.
+        // For each producer, the first record that has no marker yet, and whether the marker must be a commit.
         let mut unmarked: BTreeMap<i64, (i64, bool)> = BTreeMap::new();
         for batch in batches(&reading.batches) {
             let batch = batch.map_err(unsound)?;

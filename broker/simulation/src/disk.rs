@@ -1,12 +1,11 @@
-//! A disk in memory that behaves as badly as disks may: what was not synced can be lost at a loss of power, in part and in
-//! any order; a sync can fail and what it should have written is then gone without another error; the disk can fill
-//! up, refuse, and return other bits than were written.
+//! An in-memory disk with the failure modes of real ones. A power loss can drop any part of the unsynced writes. A sync
+//! can fail and discard its data without a second error. The disk can fill up, return errors, and flip bits.
 //!
-//! Given a seed and a list of faults by operation, it does the same in every run. [`SimulatedDisk`] implements
-//! `commit-log`'s `Files`, so the log that runs on it is the one that runs on real disks.
+//! It is deterministic for a given seed and fault plan. [`SimulatedDisk`] implements the `Files` trait of `commit-log`,
+//! so it runs the same log code as real disks.
 //!
-//! Reading order: [`image`] what is on the disk and what of it is durable, [`fault`] what goes wrong when,
-//! [`files`](self::files) the seam.
+//! Reading order: [`image`] (contents and durability), [`fault`] (the faults), [`files`](self::files) (the `Files`
+//! implementation).
 
 pub mod fault;
 pub mod files;

@@ -1,10 +1,10 @@
-//! Laws that say which errors a client may be told: each names a code, the questions that may be answered with it, and what
-//! must have happened before.
+//! The laws that say which errors a client may get. Each names an error code, the requests that may fail with it, and
+//! the cause that must have preceded it.
 //!
-//! Given everything that the disk has refused since the process started, an error is a consequence of it or a bug: a log that
-//! cannot be read explains nothing about another one. The laws follow the node's own rules for disks that refuse. Where one is
-//! more lenient than these, it says what it lets pass. Errors that have nothing to do with disks, such as those of a group
-//! whose members come and go, are in [`check`](crate::check).
+//! An error is either a consequence of a disk failure since the process started, or a bug. For example, an unreadable
+//! log explains no error in another log. The laws mirror the node's own rules for disk failures, and a law that is more
+//! lenient says what it tolerates. Errors unrelated to disks, such as those of a rebalancing group, are handled in
+//! [`check`](crate::check).
 
 use std::path::Path;
 
@@ -27,7 +27,7 @@ use crate::world::{DIRECTORY, OFFSETS_PARTITIONS, World};
 /// The folder of the metadata log.
 const METADATA: &str = "__cluster_metadata-0";
 
-/// How many refusals a violation lists.
+/// The number of disk failures listed in a violation.
 const TOLD_MAX: usize = 5;
 
 impl World {
@@ -42,10 +42,10 @@ impl World {
         broken!("{question} is answered {}, and no law explains that: {}", code.name(), self.refused().told())
     }
 
-    /// Accepts that the connection is closed in place of an answer, which is how some errors are told.
+    /// Accepts a closed connection in place of a response, which is how some errors are reported.
     ///
     /// # Errors
-    /// When no law explains any of these.
+    /// If no law explains any of the errors that close a connection.
     pub(crate) fn close_excused(&self, question: &Question, close: &Close) -> Kept {
         let codes: &[ErrorCode] = match close {
             Close::NoController => &[ErrorCode::NotController],
@@ -63,18 +63,18 @@ impl World {
     fn is_explained(&self, question: &Question, code: ErrorCode) -> bool {
         let refused = self.refused();
         let had_its_time = TIMEOUT_MS as u64 <= self.waited_ms;
-        // A broker that was silent, or that cannot follow the metadata afterwards, leads nothing.
+        // A broker that was fenced, or that cannot follow the metadata afterwards, leads nothing.
         let may_lead_nothing = self.may_lead_nothing || refused.hides_metadata();
         let is_explained = match code {
             ErrorCode::RequestTimedOut => had_its_time && question.has_timeout(),
             ErrorCode::NotLeaderOrFollower => may_lead_nothing,
-            // There is nobody to lead a new partition.
+            // No broker is available to lead a new partition.
             ErrorCode::InvalidReplicationFactor => may_lead_nothing && matches!(question, Question::CreateTopic(..)),
-            // What a member asked for is not on disk in time.
+            // The member's write did not reach the disk in time.
             ErrorCode::CoordinatorNotAvailable if had_its_time => question.is_of_group(),
             ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress | ErrorCode::NotCoordinator => {
-                // A coordinator that has not answered yet may still read its groups. That this ends is demanded only once the
-                // world is healed.
+                // A coordinator that has not responded yet may still be loading. It must finish only once the world is
+                // healed.
                 may_lead_nothing || (question.is_of_group() && !self.known.is_coordinated)
             }
             _ => false,
@@ -82,22 +82,22 @@ impl World {
         is_explained || refused.explains(question, code, self.known.is_open)
     }
 
-    /// What the disk has refused, as seen from the question whose answer is being looked at.
+    /// Returns the disk failures, relative to the request whose response is being checked.
     pub(crate) fn refused(&self) -> Refused {
         Refused { all: self.disk.refusals(), before: self.known.refusals }
     }
 }
 
-/// The operations that the disk has refused since the process started.
+/// The disk operations that have failed since the process started.
 pub(crate) struct Refused {
     pub(crate) all: Vec<Refusal>,
-    /// How many refusals came before what is to be explained began.
+    /// The number of failures before the request or stop in question began.
     pub(crate) before: usize,
 }
 
 impl Refused {
-    /// Whether a refusal explains that a question is answered with this code. `is_open` says whether the partition's log was known
-    /// to be open when the question was asked.
+    /// Returns whether a disk failure explains this error code for a request. `is_open` says whether the partition's
+    /// log was known to be open when the request was sent.
     pub(crate) fn explains(&self, question: &Question, code: ErrorCode, is_open: bool) -> bool {
         match (question, code) {
             (
@@ -107,19 +107,19 @@ impl Refused {
             (Question::Fetch { partition, .. }, ErrorCode::KafkaStorageError) => {
                 self.stops_reads(partition) || (!is_open && self.keeps_closed(partition))
             }
-            // The ends of an open log are in memory.
+            // The start and end offsets of an open log are in memory.
             (Question::ListOffset { partition, .. }, ErrorCode::KafkaStorageError) => {
                 !is_open && self.keeps_closed(partition)
             }
-            // The controller has no room for a decision, and goes on.
+            // The controller has no space for the records, and keeps running.
             (Question::CreateTopic(..) | Question::DeleteTopic { .. }, ErrorCode::KafkaStorageError) => {
                 self.meanwhile(METADATA)
             }
             (Question::CreateTopic(..) | Question::DeleteTopic { .. }, ErrorCode::NotController) => {
                 self.ends_controller()
             }
-            // Clients share the wait for a block of ids, so the refusal may be older than the question. This lets pass that
-            // no id is given out long after the disk works again, until the world is healed.
+            // Clients share the wait for a block of ids, so the failure may be older than the request. This tolerates
+            // that no id is issued long after the disk has recovered, until the world is healed.
             (Question::InitProducerId, ErrorCode::CoordinatorLoadInProgress) => {
                 self.all.iter().any(|one| one.is_of(METADATA))
             }
@@ -131,47 +131,47 @@ impl Refused {
         }
     }
 
-    /// Whether a log accepts no records: the disk refused it something while the question was being handled, or the log or its
-    /// directory had failed before. After one lost write, nothing more is written to a directory, whichever partition it was for.
+    /// Returns whether a log may reject records: it had a disk failure during the request, or the log or its directory
+    /// had failed before. After one lost write, a directory accepts no more writes for any partition.
     ///
-    /// Reading for a client fails no log, and reading in order to append does. The refusals look the same, so this lets pass
-    /// that a log takes no more records after the former.
+    /// A failed read for a client does not fail a log, but a failed read during an append does. The two look the same
+    /// here, so this tolerates a log that rejects records after the former.
     fn stops_writes(&self, log: &str) -> bool {
         let fails_log = |one: &Refusal| one.is_of(log) && one.is_for_good();
         let fails_directory = |one: &Refusal| !one.is_of(METADATA) && fails_directory(&one.error);
         self.meanwhile(log) || self.all.iter().any(|one| fails_log(one) || fails_directory(one))
     }
 
-    /// Whether records of a log could not be read. What was refused before is no reason, nor are writes: an index that cannot be
-    /// made again is done without.
+    /// Returns whether a read of this log failed during the request. Earlier failures do not count, and neither do
+    /// writes: a log works without an index that it cannot rebuild.
     fn stops_reads(&self, partition: &Place) -> bool {
         let is_of_reading = |one: &Refusal| matches!(one.error.act, Act::Open | Act::Read | Act::Measure | Act::List);
         self.all.iter().skip(self.before).any(|one| one.is_of(&partition.to_string()) && is_of_reading(one))
     }
 
-    /// Whether a log could not be opened or made, for which its directory is needed too. It is tried again each second; that
-    /// it succeeds is demanded only once the world is healed.
+    /// Returns whether a log may have failed to open or be created, which also needs its directory. The node retries
+    /// every second, and must succeed only once the world is healed.
     fn keeps_closed(&self, partition: &Place) -> bool {
         self.all.iter().any(|one| one.is_of(&partition.to_string()) || one.log().is_none())
     }
 
-    /// Whether the node may not know who leads what.
+    /// Returns whether the node may have failed to read the metadata log.
     fn hides_metadata(&self) -> bool {
         self.all.iter().any(|one| one.is_of(METADATA) && matches!(one.error.act, Act::Open | Act::Read))
     }
 
-    /// Whether the metadata log takes no more records.
+    /// Returns whether the metadata log has failed permanently.
     fn ends_controller(&self) -> bool {
         self.all.iter().any(|one| one.is_of(METADATA) && one.is_for_good())
     }
 
-    /// Whether the controller may not let a broker go that wants to.
+    /// Returns whether the controller may be unable to grant a controlled shutdown.
     pub(crate) fn delays_leave(&self) -> bool {
         self.meanwhile(METADATA) || self.ends_controller()
     }
 
-    /// Whether a node may not start because of this. The logs of partitions keep none from starting, except that each
-    /// folder says of which topic it is.
+    /// Returns whether a disk failure explains this startup error. Partition logs never prevent a start, except through
+    /// the file that holds each folder's topic id.
     pub(crate) fn prevents_start(&self, error: &BootError) -> bool {
         match error {
             BootError::File(error)
@@ -187,17 +187,17 @@ impl Refused {
         }
     }
 
-    /// Whether an error is a refusal or the consequence of one: what could not be made is missing later.
+    /// Returns whether an error is a disk failure or follows from one, such as a missing file whose creation failed.
     pub(crate) fn leads_to(&self, error: &FileError) -> bool {
         self.all.iter().any(|one| one.log() == log_of(&error.path))
     }
 
-    /// Whether the disk refused an operation on a log while the question was being handled.
+    /// Returns whether an operation on a log failed during the request.
     fn meanwhile(&self, log: &str) -> bool {
         self.all.iter().skip(self.before).any(|one| one.is_of(log))
     }
 
-    /// The latest refusals, for a person.
+    /// Describes the latest failures, for a violation message.
     pub(crate) fn told(&self) -> String {
         if self.all.is_empty() {
             return "the disk refused nothing".to_owned();
@@ -209,13 +209,14 @@ impl Refused {
 }
 
 impl Refusal {
-    /// The folder of the partition whose log was concerned. `None` for what belongs to the whole directory, to which a
-    /// deleted partition's folder counts.
+    /// Returns the folder of the affected partition. `None` for files of the whole directory, which include the folders
+    /// of deleted partitions.
     pub(crate) fn log(&self) -> Option<&str> {
         log_of(&self.error.path)
     }
 
-    /// Whether this log was concerned. A failed sync of the directory may concern each: whoever makes a log syncs its name.
+    /// Returns whether this log was affected. A failed sync of the directory affects every log, because creating a log
+    /// syncs its name.
     fn is_of(&self, log: &str) -> bool {
         let is_of_names = self.error.act == Act::Sync && self.error.path == Path::new(DIRECTORY);
         self.log() == Some(log) || is_of_names
@@ -227,8 +228,8 @@ fn log_of(path: &Path) -> Option<&str> {
     TopicPartition::from_folder(folder).map(|_| folder)
 }
 
-/// Whether nothing more is written to a directory after this error. It repeats the rule of `node/directory_health.rs` on purpose:
-/// a law that asked the node could not find the node wrong.
+/// Returns whether this error stops all writes to a directory. It duplicates the rule in `node/directory_health.rs` on
+/// purpose: a law that used the node's code could not find a bug in it.
 fn fails_directory(error: &FileError) -> bool {
     match error.act {
         Act::Sync => true,
@@ -249,7 +250,7 @@ mod tests {
 
     const FULL: FileFault = FileFault::Full;
 
-    /// What a refusal explains: of questions about two partitions and others, while they are in work and later.
+    /// Lists the errors that one disk failure explains, for various requests during and after the failure.
     fn explained(act: Act, path: &str, fault: FileFault) -> Vec<String> {
         let error = FileError { act, path: PathBuf::from(path), fault };
         let refusals = vec![Refusal { at: Instant::from_millis(0), error }];

@@ -1,11 +1,15 @@
-//! A deterministic world for the broker's cores: everything that a machine can do to them, chosen by a seed, so that what
-//! went wrong once goes wrong again.
+//! Deterministic simulation of the broker's cores. A seed chooses every fault, so each failure can be reproduced.
 //!
-//! Reading order: [`random`] where all choices come from, [`disk`] a disk that loses, tears, fills up and fails;
-//! [`scenario`] what a seed's world is like, [`run`](crate::run::run) a run of it, [`world`] its steps and faults;
-//! [`workload`] what clients do, by [`question`] and `asking`; [`model`] what they know, which `check` holds every answer
-//! against and `restart` every new process; `laws` which errors have a cause; [`trace`] the story of it all. Several nodes
-//! and the network between them are in [`cluster`], and the laws of a compacted log in [`compacted`].
+//! Reading order:
+//! - [`random`]: the source of all choices.
+//! - [`disk`]: a disk that loses and tears writes, fills up and fails.
+//! - [`scenario`], [`run`](crate::run::run), [`world`]: the parameters of a single-node run, the run, and its steps.
+//! - [`workload`], [`question`], `asking`: the clients and their requests.
+//! - [`model`]: what the clients know. `check` verifies each response against it, and `restart` each new process.
+//! - `laws`: which errors have a legitimate cause.
+//! - [`trace`]: the log of a run.
+//! - [`cluster`]: several nodes and their network.
+//! - [`compacted`]: the invariants of a compacted log.
 
 mod asking;
 mod check;

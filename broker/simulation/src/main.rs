@@ -1,4 +1,4 @@
-//! `ottla-simulation`: runs worlds by their seeds, and says of each that fails what happened and how to see it again.
+//! `ottla-simulation`: runs simulations by seed. For each failure it prints what happened and how to reproduce it.
 
 #![allow(clippy::print_stdout, clippy::print_stderr)] // a command prints
 
@@ -20,27 +20,27 @@ struct Arguments {
     /// One seed.
     #[arg(long, conflicts_with = "seeds", required_unless_present = "seeds")]
     seed: Option<u64>,
-    /// Seeds from a first up to, and without, a last: `0..1000`.
+    /// A range of seeds with an exclusive end, such as `0..1000`.
     #[arg(long, value_parser = parse_range)]
     seeds: Option<Range<u64>>,
-    /// Begin no more seeds after so many minutes.
+    /// Start no more seeds after this many minutes.
     #[arg(long)]
     minutes: Option<u64>,
-    /// Tell all that happens.
+    /// Print every event.
     #[arg(long)]
     trace: bool,
-    /// Plant a bug that must be found; its name is one of those that a wrong one brings up.
+    /// Plant a bug that the run must find. An unknown name lists the valid ones.
     #[arg(long)]
     mutant: Option<String>,
-    /// Run clusters of several nodes, not one node.
+    /// Simulate clusters instead of a single node.
     #[arg(long)]
     cluster: bool,
-    /// Go on after a seed that failed.
+    /// Continue after a seed fails.
     #[arg(long)]
     keep_going: bool,
 }
 
-/// How often a long run says how far it is.
+/// How often a long run prints its progress.
 const PROGRESS: Duration = Duration::from_secs(10);
 
 fn parse_range(text: &str) -> Result<Range<u64>, String> {
@@ -131,7 +131,7 @@ fn in_trouble(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tall
     }
 }
 
-/// What all runs did together.
+/// The totals over all runs.
 #[derive(Default)]
 struct Totals {
     seeds: u64,

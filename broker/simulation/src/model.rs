@@ -1,17 +1,17 @@
-//! What the clients of a world know, and what follows from it: which records were acknowledged, at which offsets, and how
-//! long that must last. Every rule that a broker can break is a function here that fails with [`Violation`].
+//! The clients' model of a single node: which records were acknowledged at which offsets, and what they must survive.
+//! Every rule that a broker can break is a function here that fails with [`Violation`].
 //!
-//! What lasts, which is what Kafka promises with one replica, and where it says less, what we say:
-//! - a process that ends or is killed loses nothing that was acknowledged, with acks of 1 or all, whatever is flushed;
-//! - a loss of power takes what was not flushed, and that from the end of a log only. Flushed is: all before a clean stop; all that
-//!   was acknowledged in a topic with `flush.messages=1`, repeated batches too; groups' offsets where the broker's
-//!   configuration says `log.flush.interval.messages=1`; topics, their configurations and producer ids always;
-//! - a sync that failed is as bad for its log as a loss of power, since the kernel forgets what it could not write. From then on
-//!   the log takes nothing until the next start, and what was appended to it with that sync is not shown to anybody;
-//! - with acks of 0 nothing is promised, except that what is there is whole, in its place, and there once.
+//! The guarantees are Kafka's for one replica, and stricter in places:
+//! - A process that stops or is killed loses nothing that was acknowledged with acks=1 or acks=all, flushed or not.
+//! - A power loss may lose unflushed records, but only from the end of a log. These count as flushed: everything before
+//!   a clean stop; acknowledged batches, including duplicates, in a topic with `flush.messages=1`; group offsets if the
+//!   broker has `log.flush.interval.messages=1`; and always topics, their configurations and producer ids.
+//! - A failed sync is as bad for its log as a power loss, since the kernel drops the pages that it could not write. The
+//!   log then rejects writes until the next start, and the records of that sync are never exposed.
+//! - With acks=0, the only guarantee is that a batch in the log is intact, in order, and there once.
 //!
-//! Three fates of a batch are told apart: acknowledged, refused for good, and unknown. What is unknown may be in the log or not, but
-//! where it was seen once it stays, and it is never there twice.
+//! A batch is acknowledged, definitely rejected, or unknown. An unknown batch may or may not be in the log, but once
+//! seen it stays, and it never appears twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,11 +19,11 @@ use ottla_vocabulary::Uuid;
 
 use crate::scenario::Scenario;
 
-/// A promise that was broken.
+/// A violated guarantee.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation(pub String);
 
-/// Whether all promises were kept.
+/// The result of a check.
 pub type Kept<T = ()> = Result<T, Violation>;
 
 /// Fails with a formatted violation.
@@ -32,10 +32,10 @@ macro_rules! broken {
     ($($what:tt)*) => { return Err($crate::model::Violation(format!($($what)*))) };
 }
 
-/// What became of a batch.
+/// The outcome of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// No answer yet, or none that says.
+    /// There is no response yet, or it was inconclusive.
     Unknown,
     /// Acknowledged at this offset.
     Acknowledged(i64),
@@ -43,20 +43,20 @@ pub enum Fate {
     Refused,
 }
 
-/// A batch that was sent. Its values are its number and the place in it.
+/// A batch that was sent. Each value holds the batch's number and the record's index in it.
 #[derive(Clone, Debug)]
 pub struct Batch {
-    /// How many records it has.
+    /// The number of records.
     pub count: i64,
     /// The producer id and the first sequence.
     pub written_by: Option<(i64, i32)>,
-    /// What became of it.
+    /// Its outcome.
     pub fate: Fate,
-    /// Which process it was first sent to.
+    /// The number of the process that it was first sent to.
     pub life: u64,
 }
 
-/// A batch as it was read: where it begins, and its number.
+/// A batch that was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Found {
     /// Its first offset.
@@ -70,47 +70,47 @@ pub struct Found {
 pub enum End {
     /// It closed all its files.
     Clean,
-    /// It was killed; the machine lived on.
+    /// It was killed, and the machine kept running.
     Kill,
-    /// So did the machine.
+    /// The machine lost power.
     Power,
 }
 
-/// A log of which something is promised.
+/// A log with durability guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Log {
-    /// Of a topic by its place in the scenario, with the index.
+    /// A partition: the topic's index in the scenario, and the partition index.
     Partition(usize, i32),
-    /// Any of those that keep the groups' offsets.
+    /// Any partition of the offsets topic.
     Offsets,
 }
 
 /// One partition as its clients know it.
 #[derive(Clone, Debug)]
 pub struct Partition {
-    /// Its topic's place in the scenario.
+    /// Its topic's index in the scenario.
     pub topic: usize,
     /// Its index.
     pub index: i32,
-    /// Whether an acknowledgement promises that a loss of power is survived.
+    /// Whether acknowledged batches must survive a power loss.
     pub is_flushed: bool,
-    /// All that was sent.
+    /// All batches that were sent.
     pub batches: Vec<Batch>,
-    /// What is known to be in the log, by first offset.
+    /// The batches known to be in the log, by base offset.
     pub log: BTreeMap<i64, usize>,
-    /// What lies before survives a loss of power.
+    /// The offset below which records survive a power loss.
     pub durable_end: i64,
-    /// The log begins at least here, in this process' life.
+    /// The lower bound of the log start offset in the current process.
     pub start_min: i64,
-    /// The same in every process' life.
+    /// The lower bound of the log start offset after any restart.
     durable_start_min: i64,
-    /// Nobody asked for more to be deleted.
+    /// The upper bound of the log start offset: the highest deletion requested.
     pub start_max: i64,
-    /// A sync of this log failed in this process' life.
+    /// Whether a sync of this log failed in the current process.
     pub is_failed: bool,
-    /// This process has opened the log: from now on it reads.
+    /// Whether the current process has opened the log.
     pub is_open: bool,
-    /// Since it was last looked at, the power was lost, or a sync of this log failed: what was not flushed may be gone.
+    /// Whether unflushed records may be gone, because of a power loss or a failed sync since the log was last read.
     pub is_torn: bool,
 }
 
@@ -132,21 +132,21 @@ impl Partition {
         }
     }
 
-    /// Where the log ends at least.
+    /// Returns the lower bound of the log end offset.
     pub fn end(&self) -> i64 {
         self.log.last_key_value().map_or(0, |(base, batch)| base + self.batches[*batch].count)
     }
 
-    /// A batch is about to be sent.
+    /// Registers a batch that is about to be sent, and returns its number.
     pub fn send(&mut self, count: i64, written_by: Option<(i64, i32)>, life: u64) -> usize {
         self.batches.push(Batch { count, written_by, fate: Fate::Unknown, life });
         self.batches.len() - 1
     }
 
-    /// A batch was acknowledged.
+    /// Records an acknowledgement.
     ///
     /// # Errors
-    /// When another is known to be there, or this one elsewhere, or the log had failed.
+    /// If another batch is at that offset, this batch is elsewhere, or the log had failed.
     pub fn acknowledged(&mut self, batch: usize, base: i64) -> Kept {
         if self.is_failed {
             broken!("batch {batch} is acknowledged after a sync of its log failed");
@@ -159,10 +159,10 @@ impl Partition {
         Ok(())
     }
 
-    /// A batch was seen at an offset.
+    /// Records that a batch was seen at an offset.
     ///
     /// # Errors
-    /// When that is not its place, or not a place for it.
+    /// If that contradicts what is known of the batch or the offset.
     pub fn place(&mut self, found: Found) -> Kept {
         let Found { base, batch } = found;
         let Some(known) = self.batches.get(batch) else { broken!("a batch that nobody sent is at offset {base}") };
@@ -192,7 +192,7 @@ impl Partition {
 
     fn ended(&mut self, how: End, sync_failed: bool) {
         self.is_torn |= sync_failed || how == End::Power;
-        // A process syncs nothing of a log that it could not open, however cleanly it stops.
+        // Even a clean stop does not sync a log that the process could not open.
         if how == End::Clean && self.is_open {
             self.durable_end = self.durable_end.max(self.end());
             self.durable_start_min = self.start_min;
@@ -201,10 +201,10 @@ impl Partition {
         (self.is_failed, self.is_open) = (false, false);
     }
 
-    /// The log as a new process shows it, from its start to its end.
+    /// Checks the whole log as read after a restart, and updates the model.
     ///
     /// # Errors
-    /// When it lacks what it must have, or has what it must not.
+    /// If a durable batch is missing, or an impossible one is present.
     pub fn reopened(&mut self, start: i64, end: i64, found: &[Found]) -> Kept {
         self.check_start(start)?;
         self.is_open = true;
@@ -222,7 +222,7 @@ impl Partition {
                 broken!("batch {batch} at offset {base} is lost out of the middle: the log ends at {end}");
             }
         }
-        // What is gone is gone: its places may be given to others, but it must not come back.
+        // A lost batch must not come back, although its offsets may be reused.
         let lost = self.log.iter().filter(|(base, batch)| end < **base + self.batches[**batch].count);
         let lost: Vec<i64> = lost.map(|(base, _)| *base).collect();
         for base in lost {
@@ -240,10 +240,10 @@ impl Partition {
         self.check_sequences()
     }
 
-    /// What a read of the whole log shows.
+    /// Checks a read of the whole log.
     ///
     /// # Errors
-    /// When there is a gap, or something is not in its place.
+    /// If there is a gap, or a batch is at the wrong offset.
     pub fn read(&mut self, start: i64, end: i64, found: &[Found]) -> Kept {
         let mut expected = None;
         for one in found {
@@ -259,10 +259,10 @@ impl Partition {
         Ok(())
     }
 
-    /// Where the log begins.
+    /// Checks the log start offset.
     ///
     /// # Errors
-    /// When more or less is deleted than was asked for.
+    /// If more or fewer records were deleted than requested.
     pub fn check_start(&self, start: i64) -> Kept {
         if start < self.start_min || self.start_max < start {
             broken!("the log begins at {start}, not within {}..={}", self.start_min, self.start_max);
@@ -270,7 +270,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Records were deleted up to an offset.
+    /// Records an acknowledged deletion up to `low`.
     pub fn deleted(&mut self, low: i64) -> Kept {
         if self.start_max < low {
             broken!("records up to {low} are deleted, {} was asked for", self.start_max);
@@ -279,7 +279,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Each producer's sequences rise by one in the log.
+    /// Checks that each producer's sequence numbers are contiguous in the log.
     fn check_sequences(&self) -> Kept {
         let mut next: BTreeMap<i64, i32> = BTreeMap::new();
         for batch in self.log.values() {
@@ -293,14 +293,14 @@ impl Partition {
     }
 }
 
-/// What a group committed for one partition: offsets that rise with every commit.
+/// A group's committed offset for one partition. It increases with every commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Committed {
-    /// What is there at least.
+    /// The lower bound of the committed offset.
     pub floor: i64,
-    /// What survives a loss of power.
+    /// The lower bound after a power loss.
     pub durable: i64,
-    /// What was sent last.
+    /// The last offset sent.
     pub sent: i64,
 }
 
@@ -308,42 +308,42 @@ impl Committed {
     const NOTHING: Committed = Committed { floor: -1, durable: -1, sent: -1 };
 }
 
-/// What is known of a topic.
+/// The known state of a topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KnownTopic {
-    /// Its creation was acknowledged, or it was seen: it is there until somebody asks for its deletion.
+    /// Whether its creation was acknowledged or it was seen. It must then exist until its deletion is requested.
     pub exists: bool,
     /// Its id, once it was seen.
     pub id: Option<Uuid>,
-    /// Somebody asked for its creation since it was last known not to be there.
+    /// Whether its creation was requested since it was last known to be absent.
     pub may_exist: bool,
-    /// Somebody asked for its deletion, and was not told yet that it is gone.
+    /// Whether its deletion was requested and is not yet acknowledged.
     pub is_leaving: bool,
-    /// How many topics of its name there were before.
+    /// The number of earlier topics with this name.
     pub incarnation: u32,
 }
 
-/// All that is known.
+/// Everything that the clients know.
 #[derive(Clone, Debug)]
 pub struct Model {
-    /// By place in the scenario.
+    /// The topics, in the order of the scenario.
     pub topics: Vec<KnownTopic>,
-    /// The ids of topics that are gone.
+    /// The ids of deleted topics.
     pub former_ids: BTreeSet<Uuid>,
     /// All partitions of all topics.
     pub partitions: Vec<Partition>,
-    /// The group's offsets, by place in `partitions`.
+    /// The group's offsets, in the order of `partitions`.
     pub committed: Vec<Committed>,
-    /// Producer ids that were given out.
+    /// The producer ids issued so far.
     pub producer_ids: BTreeSet<i64>,
-    /// How many processes have ended.
+    /// The number of processes that have ended.
     pub life: u64,
-    /// The coordinator of this process has read its groups: from now on it answers.
+    /// Whether the coordinator in the current process has loaded its groups.
     pub is_coordinated: bool,
 }
 
 impl Model {
-    /// Nothing has happened yet.
+    /// Creates the model for the start of a scenario.
     pub fn new(scenario: &Scenario) -> Model {
         let partitions: Vec<Partition> = scenario
             .topics
@@ -364,7 +364,7 @@ impl Model {
         }
     }
 
-    /// A topic is about to be deleted: nothing is promised of it any more.
+    /// Drops all guarantees for a topic that is about to be deleted.
     pub fn begin_deletion(&mut self, topic: usize) {
         let known = &mut self.topics[topic];
         self.former_ids.extend(known.id.take());
@@ -378,16 +378,16 @@ impl Model {
         }
     }
 
-    /// A topic is gone.
+    /// Records that a topic has been deleted.
     pub fn deleted(&mut self, topic: usize) {
         let known = &mut self.topics[topic];
         (known.is_leaving, known.may_exist) = (false, false);
     }
 
-    /// A topic is there with this id.
+    /// Records that a topic exists with this id.
     ///
     /// # Errors
-    /// When it had another id, or nobody asked for it since it was deleted.
+    /// If it had another id, or was not created again since its deletion.
     pub fn topic_seen(&mut self, topic: usize, id: Uuid) -> Kept {
         let known = &mut self.topics[topic];
         if known.id.is_some_and(|known| known != id) {
@@ -400,14 +400,13 @@ impl Model {
         Ok(())
     }
 
-    /// What a fetch of a committed offset shows, in the same process that took the commits. `floor` is what was known to be
-    /// committed when it was asked for.
+    /// Checks a fetched offset. `floor` is the offset known to be committed when the request was sent.
     ///
     /// # Errors
-    /// When a commit was forgotten, or one is there that nobody made.
+    /// If a commit was lost, or the offset was never committed.
     pub fn offset_fetched(&mut self, partition: usize, offset: i64, floor: i64) -> Kept {
         let known = &mut self.committed[partition];
-        // A group whose topic was deleted meanwhile has committed nothing of the new one.
+        // If the topic was deleted in the meantime, the new one has no committed offset.
         let floor = floor.min(known.floor);
         if offset < floor || known.sent < offset {
             broken!("the committed offset is {offset}, not within {floor}..={}", known.sent);
@@ -416,8 +415,8 @@ impl Model {
         Ok(())
     }
 
-    /// The process ended: what is promised by the next. `sync_failed` says of which logs a sync failed: what the kernel
-    /// could not write it forgets, so a mere kill may now lose as much as a loss of power.
+    /// Updates the guarantees after the process ended. `sync_failed` says for which logs a sync failed. The kernel
+    /// drops the pages that it could not write, so for these logs a kill may lose as much as a power loss.
     pub fn ended(&mut self, how: End, sync_failed: impl Fn(&Log) -> bool) {
         self.life += 1;
         let is_open = std::mem::take(&mut self.is_coordinated);

@@ -1,4 +1,4 @@
-//! The requests of a world's clients: what they mean, and their frames.
+//! The requests of the single-node workload, and their encoding.
 
 use std::fmt;
 
@@ -24,7 +24,7 @@ use crate::asking::frame;
 use crate::scenario::Topic;
 use crate::workload::{GROUP, Place};
 
-/// The versions in which clients ask: each speaks of topics by name, and of one group at a time.
+/// The request versions used. They name topics instead of using ids, and address one group at a time.
 pub mod version {
     /// CreateTopics.
     pub const CREATE_TOPICS: i16 = 7;
@@ -56,7 +56,7 @@ pub mod version {
     pub const OFFSET_FETCH: i16 = 7;
 }
 
-/// How long a request lets the broker work at it.
+/// The timeout in requests that have one.
 pub const TIMEOUT_MS: i32 = 5000;
 
 /// How a batch is sent.
@@ -64,73 +64,73 @@ pub const TIMEOUT_MS: i32 = 5000;
 pub enum Write {
     /// For the first time.
     New,
-    /// Once more.
+    /// As a retry of the batch with this number.
     Again(usize),
-    /// With sequences that do not come next.
+    /// With a gap in the sequence numbers.
     Gap,
 }
 
 /// A request.
 #[derive(Clone, Debug)]
 pub enum Question {
-    /// CreateTopics; with the topic's place in the scenario.
+    /// CreateTopics, with the topic's index in the scenario.
     CreateTopic(Topic, usize),
     /// DeleteTopics.
     DeleteTopic {
         /// Its name.
         name: String,
-        /// Its place in the scenario.
+        /// Its index in the scenario.
         topic: usize,
-        /// Whether that was asked before.
+        /// Whether this is a retry.
         is_again: bool,
     },
     /// Metadata of all topics.
     Metadata,
     /// DeleteRecords.
     DeleteRecords {
-        /// Of which partition.
+        /// The partition.
         partition: Place,
-        /// Before which offset.
+        /// The offset before which records are deleted.
         before: i64,
     },
     /// InitProducerId.
     InitProducerId,
     /// Produce.
     Produce {
-        /// To which partition.
+        /// The partition.
         partition: Place,
         /// The number of the batch.
         batch: usize,
         /// How it is sent.
         write: Write,
-        /// Who must have it.
+        /// The required acknowledgements.
         acks: i16,
         /// The batch.
         bytes: Vec<u8>,
     },
     /// ListOffsets.
     ListOffset {
-        /// Of which partition.
+        /// The partition.
         partition: Place,
-        /// The end, or the beginning.
+        /// Whether the end offset is requested instead of the start offset.
         is_latest: bool,
     },
     /// Fetch.
     Fetch {
-        /// From which partition.
+        /// The partition.
         partition: Place,
-        /// From which offset on.
+        /// The fetch offset.
         offset: i64,
         /// How long to wait for records.
         wait_ms: i32,
-        /// How much.
+        /// The size limit.
         bytes_max: i32,
     },
     /// FindCoordinator of the group.
     FindCoordinator,
     /// JoinGroup.
     Join {
-        /// The member's id, or nothing.
+        /// The member's id; empty for a new member.
         member: String,
     },
     /// SyncGroup.
@@ -153,13 +153,13 @@ pub enum Question {
     Commit {
         /// The member's id.
         member: String,
-        /// The generation that it says.
+        /// The generation in the request.
         generation: i32,
-        /// Of which partition.
+        /// The partition.
         partition: Place,
-        /// What.
+        /// The offset.
         offset: i64,
-        /// Whether the generation is over, so that it must be refused.
+        /// Whether the generation is stale, so that the commit must be rejected.
         is_old: bool,
     },
     /// OffsetFetch.
@@ -194,7 +194,7 @@ impl fmt::Display for Question {
 }
 
 impl Question {
-    /// Of which partition it is, if it is of one.
+    /// Returns the partition, if the request is for a single one.
     pub fn place(&self) -> Option<&Place> {
         match self {
             Question::DeleteRecords { partition, .. }
@@ -206,7 +206,7 @@ impl Question {
         }
     }
 
-    /// Whether the request says how long it may take.
+    /// Returns whether the request has a timeout.
     pub fn has_timeout(&self) -> bool {
         matches!(
             self,
@@ -217,7 +217,7 @@ impl Question {
         )
     }
 
-    /// Whether the group's coordinator is asked, or asked for.
+    /// Returns whether the request goes to the group's coordinator or looks it up.
     pub fn is_of_group(&self) -> bool {
         matches!(
             self,
@@ -230,7 +230,7 @@ impl Question {
         )
     }
 
-    /// The request's frame, without its length.
+    /// Encodes the request frame without its length prefix.
     pub fn frame(&self, correlation: i32) -> Vec<u8> {
         match self {
             Question::CreateTopic(topic, _) => frame(&create(topic), version::CREATE_TOPICS, correlation),
@@ -371,7 +371,7 @@ fn create(topic: &Topic) -> CreateTopicsRequest<'_> {
     CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: TIMEOUT_MS, validate_only: false }
 }
 
-/// A fetch of one partition without a session.
+/// Builds a sessionless fetch of one partition.
 pub fn fetch(partition: &Place, offset: i64, wait_ms: i32, bytes_max: i32) -> FetchRequest<'_> {
     let asked = FetchPartition {
         partition: partition.index,

@@ -1,4 +1,4 @@
-//! Random numbers that a seed decides, the same on every machine and in every version: SplitMix64.
+//! Seeded random numbers (SplitMix64), identical on every machine and in every version.
 
 /// A stream of random numbers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -7,18 +7,18 @@ pub struct Random {
 }
 
 impl Random {
-    /// The stream of a seed.
+    /// Creates the stream for a seed.
     pub fn new(seed: u64) -> Random {
         Random { state: seed }
     }
 
-    /// A stream of its own for a part of the world, so that what one part draws changes nothing for another.
+    /// Creates an independent stream, so that the draws of one component do not affect another.
     #[must_use]
     pub fn fork(&mut self) -> Random {
         Random::new(self.number())
     }
 
-    /// Any number.
+    /// Returns a uniformly distributed number.
     pub fn number(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.state;
@@ -27,18 +27,18 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below a bound, which is above 0.
+    /// Returns a number below `bound`, which must be positive.
     pub fn below(&mut self, bound: u64) -> u64 {
-        // The product's high half: as even as 64 bits make it, and without a division.
+        // The high half of the product is nearly uniform and needs no division.
         ((u128::from(self.number()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// A place in something that has so many.
+    /// Returns an index into a collection of `count` items.
     pub fn index(&mut self, count: usize) -> usize {
         self.below(count as u64) as usize
     }
 
-    /// True in so many of a hundred cases.
+    /// Returns true with a probability of `percent` in 100.
     pub fn percent(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }

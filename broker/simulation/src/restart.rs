@@ -1,4 +1,5 @@
-//! What a new process shows of what the one before promised: every topic, and every log from its beginning to its end.
+//! Checks that a restarted node has kept the guarantees of its predecessor, by reading every topic and every log in
+//! full.
 
 use ottla_metadata::image::Resource;
 use ottla_wire::{ErrorCode, FetchResponse, ListOffsetsResponse, Records};
@@ -10,11 +11,11 @@ use crate::question::{Question, version};
 use crate::workload::{Role, Stage};
 use crate::world::World;
 
-/// Less than most logs here have, so that reading one takes several fetches.
+/// Smaller than most logs here, so that reading one takes several fetches.
 const READ_BYTES: i32 = 4000;
 
 impl World {
-    /// Looks at all that there is after a start.
+    /// Checks all topics and logs after a start.
     pub(crate) fn check_reopened(&mut self) -> Kept {
         for client in &mut self.clients {
             client.waits_for = None;
@@ -27,15 +28,15 @@ impl World {
         for number in 0..self.model.partitions.len() {
             let is_known = self.model.topics[self.model.partitions[number].topic].exists;
             if is_known && !self.reopen(number)? {
-                return Ok(()); // it died meanwhile; the next one is looked at
+                return Ok(()); // the process died; the next one is checked
             }
         }
         self.resume_producers();
         Ok(())
     }
 
-    /// Looks, now and then, at a log that may have lost records and could not be read after the start: the disk refused to
-    /// open it, which the node tries again.
+    /// Occasionally checks a log that may have lost records but failed to open at the start. The node keeps retrying to
+    /// open it.
     pub(crate) fn look_again(&mut self) -> Kept {
         if self.hangs() {
             return Ok(()); // no answer would come in time
@@ -52,7 +53,7 @@ impl World {
         Ok(())
     }
 
-    /// Holds the image of this process against that of the one before: what was committed is there, and nothing else.
+    /// Compares the new process's image with its predecessor's. It must have all committed metadata and nothing else.
     fn check_image(&mut self) -> Kept {
         let Some(node) = self.node() else { return Ok(()) };
         let (before, after) = (&self.last_image, node.image());
@@ -92,7 +93,7 @@ impl World {
         Ok(())
     }
 
-    /// Reads a whole log, or what the disk gives of it. False when the process died.
+    /// Reads and checks a whole log, as far as the disk allows. Returns false if the process died.
     fn reopen(&mut self, number: usize) -> Kept<bool> {
         let place = self.place(number);
         let mut ends = [0; 2];
@@ -133,7 +134,7 @@ impl World {
         Ok(true)
     }
 
-    /// A log cannot be read, which must have a cause. What is promised of it is asked later, or of the next process.
+    /// Checks that a read error has a cause. The log's contents are checked later, possibly in the next process.
     fn not_there(&mut self, question: &Question, code: i16) -> Kept {
         let (code, refused) = (ErrorCode::from_code(code), self.refused());
         if !refused.explains(question, code, false) {
@@ -147,7 +148,7 @@ impl World {
         Ok(())
     }
 
-    /// Asks what is answered at once. `None` when the process died or the disk does not give the records.
+    /// Sends a request and waits for the response. Returns `None` if the process died or the records are unreadable.
     fn ask_at_once(&mut self, question: &Question) -> Kept<Option<Vec<u8>>> {
         let Some(reply) = self.handle_at_once(question)? else { return Ok(None) };
         let bytes = crate::asking::whole(&reply)?;
@@ -157,7 +158,7 @@ impl World {
         Ok(bytes)
     }
 
-    /// Producers go on where their log does: one of whose batches some are lost has a gap, and begins anew.
+    /// Resumes the producers. One that has lost batches would have a sequence gap, so it gets a new producer id.
     fn resume_producers(&mut self) {
         for client in &mut self.clients {
             let Role::Producer(producer) = &mut client.role else { continue };

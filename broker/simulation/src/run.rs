@@ -1,7 +1,7 @@
-//! A run: a world of a seed from its first step to its healing, and what came of it.
+//! Runs a single-node simulation from a seed.
 //!
-//! After its steps the world is healed, and now something is demanded that no fault may excuse any more: every client must be
-//! served again within a bound of virtual time. Then come a clean stop and a loss of power, after which nothing is missing.
+//! After its steps, all faults stop, and every client must be served again within a limit of virtual time. A clean stop
+//! and a power loss follow, after which nothing may be missing.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -11,25 +11,25 @@ use crate::scenario::{Mutant, Scenario};
 use crate::trace::Trace;
 use crate::world::{Tally, World};
 
-/// Within what time a healed broker serves everybody. A member that was forgotten comes back after its session of 10 s,
+/// The time within which a healed broker must serve all clients. A removed member returns after its session of 10 s,
 /// and a rebalance waits as long for members that are gone.
 const SERVED_WITHIN_MS: u64 = 120_000;
 
-/// A run that kept all promises.
+/// The result of a successful run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Summary {
-    /// The sum over its trace.
+    /// The checksum of its trace.
     pub sum: u64,
-    /// How long the trace is.
+    /// The number of lines in the trace.
     pub lines: u64,
-    /// What was done.
+    /// Its counters.
     pub tally: Tally,
 }
 
 /// Runs a seed.
 ///
 /// # Errors
-/// What was broken, what led to it, and how to see it again.
+/// A report with the violation, the events before it, and the command that reproduces it.
 pub fn run(seed: u64, mutant: Option<Mutant>, is_shown: bool) -> Result<Summary, String> {
     let scenario = Scenario::of(seed, mutant);
     let mut trace = Trace::new(is_shown);

@@ -1,5 +1,5 @@
-//! What a seed's world is like: its topics, its clients, and which faults it knows. Each seed knows some of the faults only
-//! (a swarm): where everything goes wrong at once, the rare order of two faults never comes up.
+//! The topics, clients and faults that a seed chooses for a single node. Each seed enables only some of the faults
+//! (swarm testing), because with all of them at once a rare ordering of two faults would never occur.
 
 use crate::random::Random;
 
@@ -8,26 +8,26 @@ use crate::random::Random;
 pub struct Topic {
     /// Its name.
     pub name: String,
-    /// How many partitions it has.
+    /// The number of partitions.
     pub partitions: i32,
-    /// Whether it has `flush.messages=1`: what is acknowledged survives a loss of power.
+    /// Whether it has `flush.messages=1`, so that acknowledged records survive a power loss.
     pub is_flushed: bool,
     /// `segment.ms`: how soon its logs roll.
     pub segment_ms: u64,
 }
 
-/// How often each fault comes, in a thousand steps; most are 0 in most seeds.
+/// The rate of each fault per thousand steps. Most are 0 in most seeds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Faults {
     /// The process is killed between two requests.
     pub kill: u64,
-    /// The process is killed within some later operation of the disk.
+    /// The process is killed during a later disk operation.
     pub kill_midway: u64,
-    /// The power goes between two requests.
+    /// The power fails between two requests.
     pub power: u64,
-    /// The power goes within some later operation of the disk.
+    /// The power fails during a later disk operation.
     pub power_midway: u64,
-    /// The process is told to end, and ends.
+    /// The process shuts down gracefully.
     pub stop: u64,
     /// Syncs fail for a while.
     pub failing_syncs: u64,
@@ -41,31 +41,31 @@ pub struct Faults {
     pub clock: u64,
 }
 
-/// A bug that is planted at the seam between the node and its world, to see that the checkers find it.
+/// A bug planted between the node and its environment, to verify that the checks find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// Syncs are answered before anything is durable: acknowledgements come before what they promise.
+    /// Syncs report success without making anything durable.
     SyncsAreLies,
-    /// The same of the metadata log alone.
+    /// The same, only for the metadata log.
     MetadataUnsynced,
-    /// The same of folders: files are durable and their names are not.
+    /// The same, only for folders: file contents are durable, but their names are not.
     FoldersUnsynced,
-    /// Batches are acknowledged while they are in the memory of the process, and lost with it.
+    /// Batches are acknowledged while they are only in the memory of the process.
     AppendsBuffered,
-    /// A sync that failed is asked again, and then believed.
+    /// A failed sync is retried, and the retry is trusted.
     FailedSyncsRepeated,
-    /// Who wrote what is forgotten at a restart: a repeated batch is appended again.
+    /// Producer state is lost at a restart, so a retried batch is appended again.
     ProducersForgotten,
-    /// A batch that the disk refused is acknowledged.
+    /// A batch is acknowledged although its write failed.
     RefusalsAcknowledged,
-    /// A commit of a former generation of a group is taken for one of the present generation.
+    /// A commit from an earlier generation of a group is accepted.
     OldGenerationsCommit,
-    /// For some seconds after the disk refused something to one log, readers of another one are told of a failed disk.
+    /// For a few seconds after a disk failure in one log, readers of another log get storage errors.
     RefusalsMisdirected,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Mutant; 9] = [
         Mutant::SyncsAreLies,
         Mutant::MetadataUnsynced,
@@ -78,7 +78,7 @@ impl Mutant {
         Mutant::RefusalsMisdirected,
     ];
 
-    /// As it is named on the command line.
+    /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Mutant::SyncsAreLies => "syncs-are-lies",
@@ -93,46 +93,46 @@ impl Mutant {
         }
     }
 
-    /// The mutant of a name.
+    /// Returns the mutant with this name.
     pub fn named(name: &str) -> Option<Mutant> {
         Mutant::ALL.into_iter().find(|mutant| mutant.name() == name)
     }
 }
 
-/// A world before its first step.
+/// The parameters of a single-node run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scenario {
-    /// From which all else follows.
+    /// The seed from which everything else is derived.
     pub seed: u64,
-    /// The topics that the administrator makes.
+    /// The topics that the administrator creates.
     pub topics: Vec<Topic>,
-    /// How many producers there are; they take the partitions in turn.
+    /// The number of producers, assigned to the partitions round-robin.
     pub producers: usize,
-    /// How many consumers there are, likewise.
+    /// The number of consumers, assigned likewise.
     pub consumers: usize,
-    /// How many members the one group has.
+    /// The number of members in the group.
     pub members: usize,
     /// Steps before the world is healed.
     pub steps: u64,
-    /// What goes wrong.
+    /// The fault rates.
     pub faults: Faults,
-    /// For how long at most some work on a disk hangs.
+    /// The longest time for which disk work hangs.
     pub stall_ms: u64,
-    /// Whether the broker's configuration has every topic flushed, and so the groups' offsets too.
+    /// Whether the broker flushes every topic, including the group's offsets.
     pub flushes_all: bool,
-    /// Whether snapshots of the metadata are made all the time.
+    /// Whether metadata snapshots are taken frequently.
     pub makes_snapshots: bool,
-    /// How many of a thousand of the administrator's acts delete a topic.
+    /// The rate of topic deletions per thousand actions of the administrator.
     pub deletions: u64,
-    /// What is planted.
+    /// The planted bug.
     pub mutant: Option<Mutant>,
 }
 
-/// A stall that no session outlives.
+/// A stall that is longer than any session.
 pub const LONG_STALL_MS: u64 = 30_000;
 
 impl Scenario {
-    /// The scenario of a seed.
+    /// Derives the scenario of a seed.
     pub fn of(seed: u64, mutant: Option<Mutant>) -> Scenario {
         let mut random = Random::new(seed);
         let flushes_all = random.percent(20);

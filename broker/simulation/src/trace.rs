@@ -1,10 +1,9 @@
-//! What happened in a run, line by line: a sum over all of it, by which two runs are compared, and its end, which is
-//! shown when a run fails.
+//! The event log of a run. It keeps a checksum for comparing two runs, and the last lines for reporting a failure.
 
 use std::collections::VecDeque;
 use std::fmt;
 
-/// How many lines are kept to be shown: some seconds of a world's life.
+/// The number of lines kept for a failure report, which covers a few virtual seconds.
 const LINES_KEPT: usize = 80;
 
 /// A checksum over everything that happened in a run.
@@ -18,20 +17,20 @@ impl Default for Sum {
 }
 
 impl Sum {
-    /// Adds what happened next. FNV-1a: the same everywhere, and any byte that differs shows.
+    /// Adds bytes to the checksum. FNV-1a is portable and sensitive to every byte.
     pub fn add(&mut self, bytes: &[u8]) {
         for byte in bytes {
             self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
         }
     }
 
-    /// The checksum so far.
+    /// Returns the checksum so far.
     pub fn get(self) -> u64 {
         self.0
     }
 }
 
-/// The story of a run.
+/// The event log of a run.
 #[derive(Debug)]
 pub struct Trace {
     sum: Sum,
@@ -41,19 +40,19 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// A story that begins; `is_shown` lets it be told while it happens.
+    /// Creates an empty trace. With `is_shown`, lines are printed as they are added.
     pub fn new(is_shown: bool) -> Trace {
         Trace { sum: Sum::default(), lines: 0, last: VecDeque::new(), is_shown }
     }
 
-    /// Something happened.
+    /// Adds an event.
     pub fn tell(&mut self, what: fmt::Arguments<'_>) {
         let line = what.to_string();
         self.sum.add(line.as_bytes());
         self.sum.add(b"\n");
         self.lines += 1;
         if self.is_shown {
-            #[allow(clippy::print_stdout)] // asked for by who replays a run
+            #[allow(clippy::print_stdout)] // requested with --trace
             {
                 println!("{line}");
             }
@@ -64,12 +63,12 @@ impl Trace {
         self.last.push_back(line);
     }
 
-    /// Whether somebody reads along.
+    /// Returns whether lines are printed.
     pub fn is_shown(&self) -> bool {
         self.is_shown
     }
 
-    /// Tells what is no part of the story, to who reads along.
+    /// Prints details that are not part of the trace, if lines are printed.
     pub fn whisper(&self, lines: &[String]) {
         for line in lines.iter().filter(|_| self.is_shown) {
             #[allow(clippy::print_stdout)] // as above
@@ -79,17 +78,17 @@ impl Trace {
         }
     }
 
-    /// The sum over all lines.
+    /// Returns the checksum of all lines.
     pub fn sum(&self) -> u64 {
         self.sum.get()
     }
 
-    /// How many lines there were.
+    /// Returns the number of lines.
     pub fn lines(&self) -> u64 {
         self.lines
     }
 
-    /// The last lines.
+    /// Returns the last lines.
     pub fn tail(&self) -> impl Iterator<Item = &str> {
         self.last.iter().map(String::as_str)
     }

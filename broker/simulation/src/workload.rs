@@ -1,5 +1,5 @@
-//! What the clients of a world do: an administrator makes topics and deletes records, producers write, consumers read, and the
-//! members of a group join it and commit. Each has one request in work at a time, as a connection has.
+//! The clients of a single node. An administrator creates topics and deletes records, producers write, consumers read,
+//! and group members join and commit. Like a connection, each has one request in flight at a time.
 
 use std::fmt;
 
@@ -18,61 +18,61 @@ use crate::world::World;
 /// A client.
 #[derive(Debug)]
 pub struct Client {
-    /// What it does.
+    /// Its role and state.
     pub role: Role,
-    /// Its request that is not answered yet.
+    /// Its pending request.
     pub waits_for: Option<Waiting>,
-    /// What it did with success since the world was healed.
+    /// Whether it has made progress since the world was healed.
     pub is_served: bool,
 }
 
-/// A request that is not answered yet.
+/// A pending request.
 #[derive(Debug)]
 pub struct Waiting {
-    /// Its number.
+    /// Its correlation id.
     pub number: i32,
-    /// Where its answer appears.
+    /// The future response.
     pub answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
-    /// What was asked.
+    /// The request.
     pub question: Question,
-    /// When.
+    /// When it was sent.
     pub since: Instant,
-    /// What was known of the partition then: an answer may be older than what others were told meanwhile.
+    /// The knowledge when it was sent. Its response may be older than those that other clients got in the meantime.
     pub known: Known,
 }
 
-/// What is known at some time: of the partition that a request is about, and of the group.
+/// A snapshot of the model for one request's partition, and for the group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Known {
-    /// Where its log ends at least.
+    /// The lower bound of the log end offset.
     pub end: i64,
-    /// Where it begins at least.
+    /// The lower bound of the log start offset.
     pub start_min: i64,
-    /// What the group has committed at least, for each partition of the model.
+    /// The lower bound of the committed offset, for each partition of the model.
     pub committed: Vec<i64>,
-    /// The lowest offset that others were committing for the partition: of commits that are under way together, any can be
-    /// the last.
+    /// The lowest offset that other members were committing for the partition. Concurrent commits can apply in any
+    /// order.
     pub committing: Option<i64>,
-    /// How many operations the disk had refused.
+    /// The number of failed disk operations.
     pub refusals: usize,
     /// Whether this process had opened its log.
     pub is_open: bool,
-    /// Whether the group's coordinator had read its groups.
+    /// Whether the coordinator had loaded its groups.
     pub is_coordinated: bool,
 }
 
-/// What a client does.
+/// The role of a client.
 #[derive(Clone, Debug)]
 pub enum Role {
-    /// Makes topics, looks at them, deletes records.
+    /// Creates, describes and deletes topics, and deletes records.
     Administrator,
     /// Writes to one partition.
     Producer(Producer),
     /// Reads one partition.
     Consumer {
-        /// The place of the partition in the model.
+        /// The partition's index in the model.
         partition: usize,
-        /// What it reads next; `None` until it has looked where the log begins.
+        /// The next offset to read; `None` until the log start offset is known.
         position: Option<i64>,
     },
     /// Takes part in the group.
@@ -82,13 +82,13 @@ pub enum Role {
 /// A producer.
 #[derive(Clone, Debug)]
 pub struct Producer {
-    /// The place of the partition in the model.
+    /// The partition's index in the model.
     pub partition: usize,
-    /// Whether it numbers its batches.
+    /// Whether its batches have sequence numbers.
     pub is_idempotent: bool,
-    /// Its id, and the sequence that comes next.
+    /// Its producer id and next sequence number.
     pub id: Option<(i64, i32)>,
-    /// A batch that must be sent again until its fate is known.
+    /// A batch that must be retried until its outcome is known.
     pub again: Option<usize>,
     /// The batch that was acknowledged last.
     pub last: Option<usize>,
@@ -99,15 +99,15 @@ pub struct Producer {
 pub struct Member {
     /// Its id, once it has one.
     pub id: String,
-    /// Where it is.
+    /// Its stage in the group protocol.
     pub stage: Stage,
-    /// The generation that it is in.
+    /// Its generation.
     pub generation: i32,
     /// If it leads the group: the ids of all members.
     pub leads: Vec<String>,
 }
 
-/// Where a member is.
+/// A member's stage in the group protocol.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Stage {
     /// It looks for the coordinator.
@@ -117,7 +117,7 @@ pub enum Stage {
     Joining,
     /// It must ask for its assignment.
     Syncing,
-    /// It works.
+    /// It has its assignment.
     Stable,
 }
 
@@ -130,7 +130,7 @@ impl Client {
     }
 }
 
-/// The clients of a scenario.
+/// Creates the clients of a scenario.
 pub fn clients(scenario: &Scenario) -> Vec<Client> {
     let partitions: usize = scenario.topics.iter().map(|topic| topic.partitions as usize).sum();
     let producer = |number: usize| Producer {
@@ -149,7 +149,7 @@ pub fn clients(scenario: &Scenario) -> Vec<Client> {
 }
 
 impl World {
-    /// Lets a client do the next thing, unless it waits for an answer.
+    /// Sends a client's next request, unless one is pending.
     pub(crate) fn act(&mut self, client: usize) -> Kept {
         self.look_again()?;
         if self.clients[client].waits_for.is_some() {
@@ -190,7 +190,7 @@ impl World {
         }
         let partition = self.random.index(self.model.partitions.len());
         let known = &self.model.partitions[partition];
-        // Each producer keeps a batch: what is known of one whose batches are all deleted may be forgotten with them.
+        // Keep each producer's last batch, because the broker may forget a producer whose batches are all deleted.
         let mut end = known.end();
         for client in &self.clients {
             if let Role::Producer(producer) = &client.role
@@ -216,7 +216,7 @@ impl World {
         Question::DeleteTopic { name: self.scenario.topics[topic].name.clone(), topic, is_again }
     }
 
-    /// All begin anew with a topic that is about to be deleted.
+    /// Resets the model and the clients of a topic that is about to be deleted.
     fn forget_topic(&mut self, topic: usize) {
         self.model.begin_deletion(topic);
         let is_of_topic = |partition: usize| self.model.partitions[partition].topic == topic;
@@ -261,7 +261,7 @@ impl World {
             }
         };
         if write == Write::New && producer.is_idempotent {
-            // Nothing else is sent before its fate is known.
+            // Nothing else is sent until this batch's outcome is known.
             producer.again = Some(batch);
             producer.id = producer.id.map(|(id, sequence)| (id, sequence + known.batches[batch].count as i32));
             self.clients[client].role = Role::Producer(producer.clone());
@@ -326,13 +326,13 @@ impl World {
         }
     }
 
-    /// Whether clients may use a partition. Of one that lost records it must be known first which.
+    /// Returns whether clients may use a partition. One that may have lost records must be checked first.
     fn exists(&self, partition: usize) -> bool {
         let known = &self.model.partitions[partition];
         self.model.topics[known.topic].exists && !known.is_torn
     }
 
-    /// A partition as requests name it.
+    /// Returns the identity of a partition for requests.
     pub(crate) fn place(&self, partition: usize) -> Place {
         let known = &self.model.partitions[partition];
         Place {
@@ -344,16 +344,16 @@ impl World {
     }
 }
 
-/// A partition as requests name it, and its place in the model.
+/// A partition as requests name it, with its index in the model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// The place in the model.
+    /// The index in the model.
     pub number: usize,
     /// The topic's name.
     pub topic: String,
-    /// The index.
+    /// The partition index.
     pub index: i32,
-    /// Which of the topics of this name is meant.
+    /// The incarnation of the topic with this name.
     pub incarnation: u32,
 }
 

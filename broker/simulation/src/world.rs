@@ -1,10 +1,10 @@
-//! A world: one node on a simulated disk, its clients, and what goes wrong, all on one thread and in virtual time.
+//! A world: one node on a simulated disk, with its clients and faults, on one thread and in virtual time.
 //!
-//! A step lets time pass, lets a client ask, or lets a fault happen, and then lets the node do some of its work; the
-//! scenario's seed chooses. After each step the answers that came are handed to their clients, who hold them against the
-//! model.
-//! What goes wrong is in `faults`, how a process starts and ends in `process`, what clients do in
-//! [`workload`](crate::workload), what answers may say in [`check`](crate::check).
+//! Each step advances time, sends a client request or injects a fault, as the seed chooses, and then runs some of the
+//! node's work. The responses that have arrived are then checked against the model.
+//!
+//! The faults are in `faults`, starts and stops in `process`, the clients in [`workload`](crate::workload), and the
+//! checks of responses in [`check`](crate::check).
 
 mod faults;
 mod process;
@@ -29,16 +29,16 @@ use crate::trace::Trace;
 use crate::workload::{Client, Known, Question, Waiting};
 use crate::{asking, workload};
 
-/// What was counted, to see that runs do something.
+/// Counters of a run. They show that it tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     /// Requests that were answered.
     pub answers: u64,
     /// Batches that were acknowledged.
     pub acknowledged: u64,
-    /// Batches that the disk refused.
+    /// Batches that failed with a storage error.
     pub refused: u64,
-    /// Batches that were sent again and not appended again.
+    /// Retried batches that were acknowledged.
     pub repeated: u64,
     /// Offsets whose commit was acknowledged.
     pub commits: u64,
@@ -46,7 +46,7 @@ pub struct Tally {
     pub read: u64,
     /// Processes that were killed.
     pub kills: u64,
-    /// Losses of power.
+    /// Power losses.
     pub power_losses: u64,
     /// Clean stops.
     pub stops: u64,
@@ -69,40 +69,41 @@ pub struct World {
     pub(crate) clients: Vec<Client>,
     pub(crate) trace: Trace,
     pub(crate) tally: Tally,
-    /// The broker may lead nothing: it was told to end, or hangs for longer than its session.
+    /// Whether the broker may have lost its leaderships, because it is shutting down or stalls for longer than its
+    /// session.
     pub(crate) may_lead_nothing: bool,
     pub(crate) is_healed: bool,
-    /// How long the answer that is being looked at was waited for.
+    /// How long the response being checked took.
     pub(crate) waited_ms: u64,
-    /// What was known when the request was sent whose answer is being looked at.
+    /// The knowledge at the time when the request being checked was sent.
     pub(crate) known: Known,
     peer: Peer,
     next_number: i32,
-    /// Until when some work on a disk hangs.
+    /// When the current disk hang ends.
     hangs_until: Option<Instant>,
-    /// How the process ends when the disk reaches the operation that was planned for it.
+    /// How the process ends when the disk reaches the planned operation.
     planned_end: Option<End>,
     syncs_fail: bool,
     is_full: bool,
     reads_fail: bool,
-    /// How far off the wall clock is.
+    /// The offset of the wall clock.
     clock_ms: i64,
-    /// The image that the latest process showed.
+    /// The last image of the previous process.
     pub(crate) last_image: Arc<Image>,
 }
 
-/// What clients' timestamps count from, too.
+/// The initial wall clock time, which is also the base of the clients' timestamps.
 const WALL_AT_START: i64 = 1_700_000_000_000;
 
 impl Drop for World {
-    /// Its tasks hold the node, and the node holds what runs them.
+    /// Breaks the reference cycle between the runtime's tasks and the node.
     fn drop(&mut self) {
         self.runtime.kill();
     }
 }
 
 impl World {
-    /// A world before its first step.
+    /// Creates a world. Its node is not started yet.
     pub fn new(scenario: Scenario, trace: Trace) -> World {
         let mut random = Random::new(scenario.seed ^ 0x0771_a000_0771_a000);
         let disk = SimulatedDisk::new(random.number());
@@ -138,10 +139,10 @@ impl World {
         }
     }
 
-    /// One step.
+    /// Runs one step.
     ///
     /// # Errors
-    /// When a promise was broken.
+    /// If a guarantee is violated.
     pub fn step(&mut self) -> Kept {
         match self.random.below(100) {
             0..15 => self.pass_time(),
@@ -155,7 +156,7 @@ impl World {
                 }
             }
         }
-        // Sometimes all that there is to do is done, sometimes the next thing happens in the middle of it.
+        // Sometimes run the node until it is idle, and sometimes let the next event interrupt its work.
         for _ in 0..[3, 30, u64::MAX][self.random.index(3)] {
             if !self.disk.has_power() || !self.runtime.step() {
                 break;
@@ -166,7 +167,7 @@ impl World {
         self.bury_the_dead()
     }
 
-    /// Lets some work on a disk hang for a while; requests that need no disk go on.
+    /// Makes one kind of disk work hang for a while. Requests that need no disk continue.
     fn hang(&mut self) {
         if self.hangs_until.is_some() {
             return;
@@ -179,12 +180,12 @@ impl World {
         self.trace.tell(format_args!("{work:?} on {disk:?} hangs for {stall_ms} ms"));
     }
 
-    /// Whether some work on a disk hangs.
+    /// Returns whether some disk work is hanging.
     pub(crate) fn hangs(&self) -> bool {
         self.hangs_until.is_some()
     }
 
-    /// Tells what the disk did to who reads along.
+    /// Prints the disk's operations, if the trace is shown.
     fn whisper(&self) {
         if self.trace.is_shown() {
             self.trace.whisper(&self.disk.story());
@@ -214,12 +215,12 @@ impl World {
         self.trace.tell(format_args!("{} ms, {:x}", self.now.instant.as_millis(), self.runtime.fingerprint()));
     }
 
-    /// The node, while its process lives.
+    /// Returns the node, if its process is running.
     pub(crate) fn node(&self) -> Option<&Arc<Node<SimulatedDisk>>> {
         self.apis.as_ref().map(|apis| apis.node())
     }
 
-    /// Hands a request to the node; its answer comes to [`World::answered`] now or later.
+    /// Sends a request to the node. The response goes to [`World::answered`], now or later.
     pub(crate) fn ask(&mut self, client: usize, question: Question) -> Kept {
         let Some(apis) = &self.apis else { return Ok(()) };
         let number = self.next_number;
@@ -254,7 +255,7 @@ impl World {
             }
         };
         if !self.disk.has_power() {
-            return Ok(()); // nobody is there to answer
+            return Ok(()); // the process died before it could respond
         }
         self.take_answer(client, number, &question, answer)
     }
@@ -276,13 +277,13 @@ impl World {
         }
     }
 
-    /// Hands a request to the node and waits for its answer, while no client does anything. `None` when the node dies.
+    /// Sends a request and waits for its response while the clients are idle. Returns `None` if the node dies.
     ///
     /// # Errors
     /// When there is no answer.
     pub(crate) fn handle_at_once(&mut self, question: &Question) -> Kept<Option<Reply<DescriptorOf<SimulatedDisk>>>> {
         let Some(apis) = self.apis.clone() else { return Ok(None) };
-        self.known = Known::default(); // whatever was refused since the start may be why
+        self.known = Known::default(); // any disk failure since the start may explain an error
         let answer = self.runtime.start(apis.handle(self.now, &self.peer, &question.frame(0)).get());
         for _ in 0..100 {
             self.runtime.run();
@@ -311,7 +312,7 @@ impl World {
         }
     }
 
-    /// Hands the answers that have come to their clients.
+    /// Checks the responses that have arrived.
     pub(crate) fn hear(&mut self) -> Kept {
         for client in 0..self.clients.len() {
             if !self.disk.has_power() {
@@ -329,7 +330,7 @@ impl World {
         Ok(())
     }
 
-    /// A violation with what led to it.
+    /// Formats a violation with the events before it and the command that reproduces it.
     pub fn describe(&self, violation: &Violation) -> String {
         let mut told = String::new();
         for line in self.trace.tail() {

@@ -1,6 +1,6 @@
-//! A log directory over its whole life: partitions that come, go and come again, on a disk that refuses now and then.
+//! The life cycle of a log directory: partitions are created, deleted and recreated on a disk that sometimes fails.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by it")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::path::Path;
 use std::sync::Arc;
@@ -38,13 +38,13 @@ fn settings() -> Arc<LogSettings> {
     Arc::new(LogSettings::default())
 }
 
-/// What a checkpoint file says of each partition.
+/// Returns each partition's offset in a checkpoint file.
 fn told(disk: &SimulatedDisk, file: &str) -> Vec<(i32, i64)> {
     let offsets = read_offsets(disk, &Path::new("/data").join(file)).unwrap();
     offsets.iter().map(|(partition, offset)| (partition.partition.0, offset.0)).collect()
 }
 
-/// Appends so many records, each as a batch of its own.
+/// Appends `count` records, one per batch.
 fn append(log: &mut Log<SimulatedDisk>, count: usize) {
     for _ in 0..count {
         let mut builder = BatchBuilder::new(BatchOptions::default());
@@ -278,7 +278,7 @@ fn a_life_is_remembered_until_something_that_was_written_in_it_may_be_lost() {
     }
 }
 
-/// Else the cluster would take a killed broker for one that has lost its power, and others for the only ones with its records.
+/// Otherwise the cluster would treat the kill as a power loss, and assume that only other brokers have the records.
 #[test]
 fn a_broker_that_starts_again_on_a_full_disk_is_known_to_have_lost_nothing() {
     let disk = SimulatedDisk::new(1);

@@ -1,6 +1,6 @@
 //! Leader epochs of a log whose disk is full for a while.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by it")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
 
-/// Batches of one record each, from an offset on, as a leader sends them. The epochs are those of the leaders that took them.
+/// Builds single-record batches from offset `first` on, with these leader epochs, as a leader sends them.
 fn batches(first: i64, epochs: &[i32]) -> Vec<u8> {
     let batch = |(offset, epoch): (i64, &i32)| {
         let mut builder = BatchBuilder::new(BatchOptions::default());
@@ -24,7 +24,7 @@ fn batches(first: i64, epochs: &[i32]) -> Vec<u8> {
     (first..).zip(epochs).flat_map(batch).collect()
 }
 
-/// A follower that told a wrong end of an epoch would have others cut off what is committed.
+/// A replica that reported a wrong end offset for an epoch would make others truncate committed records.
 #[test]
 fn epochs_begin_where_they_began_after_a_full_disk_refused_the_next_ones() {
     let (disk, now) = (SimulatedDisk::new(1), Now::default());

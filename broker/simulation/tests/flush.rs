@@ -1,6 +1,6 @@
-//! A flush while the log goes on.
+//! Flushes that run concurrently with other operations on a log.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by it")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::path::Path;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ fn append_value(log: &mut Log<SimulatedDisk>, epoch: i32, value: &[u8]) {
     log.append(batch, LeaderEpoch(epoch), Origin::Client, Now::default()).unwrap();
 }
 
-/// A new log with one record that is not synced.
+/// Creates a log with one unsynced record.
 fn unsynced() -> (SimulatedDisk, Log<SimulatedDisk>) {
     let disk = SimulatedDisk::new(1);
     let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
@@ -37,7 +37,7 @@ fn unsynced() -> (SimulatedDisk, Log<SimulatedDisk>) {
     (disk, log)
 }
 
-/// Runs a flush whose syncs fail, and loses its outcome. As on Linux, later syncs succeed.
+/// Runs a flush whose syncs fail, and discards its outcome. As on Linux, later syncs succeed.
 fn fail_unheard(disk: &SimulatedDisk, work: FlushWork<SimulatedDisk>) {
     disk.set_syncs_fail(true);
     drop(work.run());
@@ -92,7 +92,7 @@ fn what_was_replaced_during_a_flush_is_synced_by_the_next() {
     }
 }
 
-/// Appends until the log wants to be written back, and returns after how many mebibytes.
+/// Appends until a write-back is due. Returns the number of mebibytes appended, and the work.
 fn append_until_write_back(log: &mut Log<SimulatedDisk>) -> (usize, FlushWork<SimulatedDisk>) {
     let mebibyte = vec![7; 1 << 20];
     for count in 1..100 {
@@ -122,7 +122,7 @@ fn a_busy_log_is_written_back_again_and_again_and_one_flush_at_a_time() {
     assert_eq!(append_until_write_back(&mut log).0, 64, "a flush that was given up does not stop the next");
 }
 
-/// The log that it was of has moved to another directory, and its folder is gone.
+/// The flushed log has moved to another directory, and its old folder is gone.
 #[test]
 fn a_flush_that_a_move_overtook_says_nothing_of_the_new_log() {
     let (disk, mut log) = unsynced();

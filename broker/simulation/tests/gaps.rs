@@ -1,6 +1,6 @@
-//! Offsets that no record has between two segments of a log that was not closed: lost, or never to be there.
+//! Offset gaps between the segments of a log that was not closed cleanly. They are either lost records or legitimate.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by it")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ fn flights() -> TopicPartition {
     TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0))
 }
 
-/// A batch of one record as a leader sends it.
+/// Builds a single-record batch as a leader sends it.
 fn batch(offset: i64) -> Vec<u8> {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp(1000), None, Some(b"a flight"), &[]);
@@ -26,7 +26,7 @@ fn batch(offset: i64) -> Vec<u8> {
     [&header.to_bytes()[..], batch.records_bytes()].concat()
 }
 
-/// A log with these records, two in a segment, of which nothing was synced.
+/// Creates an unsynced log with these records, two per segment.
 fn log_of(offsets: impl IntoIterator<Item = i64>) -> SimulatedDisk {
     let disk = SimulatedDisk::new(1);
     let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
@@ -79,7 +79,7 @@ fn a_log_goes_on_behind_a_leap_of_its_offsets() {
     let mut log = open(&disk);
     assert_eq!((log.log_end(), log.segment_count()), (Offset(FAR + 2), 2));
     log.append_replicated(&batch(FAR + 2), Now::default()).unwrap();
-    // And where only the new segment's name was there yet.
+    // The same if only the new segment's name survived.
     disk.file(&segment(FAR)).truncate(0).unwrap();
     let mut log = open(&disk.after_kill(3));
     assert_eq!(log.log_end(), Offset(FAR));

@@ -1,11 +1,11 @@
-//! Worlds by their seeds: a short run, two runs of one seed, and planted bugs that must be found.
+//! Single-node simulations: a short run of seeds, determinism, and planted bugs that must be found.
 //!
-//! `OTTLA_WORLDS=0..5000` runs other seeds; for a long run and to replay one seed there is the program of this crate.
+//! `OTTLA_WORLDS=0..5000` selects other seeds. For long runs and to replay a seed, use this crate's program.
 
 #![allow(
     clippy::unwrap_used,
     clippy::print_stdout,
-    reason = "a test fails by the one and tells its figures by the other"
+    reason = "tests fail by panicking and print their figures"
 )]
 
 use std::ops::Range;
@@ -16,7 +16,7 @@ use ottla_simulation::scenario::Mutant;
 /// Seeds of a quick run.
 const SEEDS: Range<u64> = 0..80;
 
-/// How many seeds may pass before a planted bug is found.
+/// The number of seeds within which a planted bug must be found.
 const FOUND_WITHIN: u64 = 60;
 
 fn seeds() -> Range<u64> {

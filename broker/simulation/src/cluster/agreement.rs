@@ -1,5 +1,6 @@
-//! Checks that nodes agree: on who leads the metadata log in each epoch, on the cluster's metadata at each offset, and on what is
-//! committed in the metadata log and in the topic that clients write to, by the laws of [`committed`](super::committed).
+//! Checks that nodes agree on the leader of each quorum epoch, on the metadata at each offset, and on the committed
+//! contents of the metadata log and the clients' topic. The replication invariants are in
+//! [`committed`](super::committed).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,19 +19,19 @@ use super::{Layout, Voting};
 use crate::broken;
 use crate::model::Kept;
 
-/// How many images are kept: a node that is further behind than this is not compared until it has caught up.
+/// The number of images kept. A node that is further behind is not compared until it has caught up.
 const IMAGES_MAX: usize = 1000;
 
-/// What the nodes of a cluster have shown so far.
+/// The history observed so far on the nodes of a cluster.
 pub(super) struct Agreement {
     leaders: BTreeMap<i32, NodeId>,
     images: BTreeMap<Offset, Arc<Image>>,
     checked: BTreeMap<i32, Offset>,
     metadata: Committed,
-    /// How many controllers must have what is committed in the metadata log.
+    /// The number of controllers that must have each committed metadata record.
     majority: usize,
     partitions: BTreeMap<PartitionIndex, Committed>,
-    /// Nodes that may have lost what they had not synced, and whether the process that wrote it has ended.
+    /// The nodes that may have lost unsynced writes, each with whether the writing process has ended.
     lossy: BTreeMap<i32, bool>,
 }
 
@@ -52,12 +53,12 @@ impl Agreement {
         self.majority = 1;
     }
 
-    /// How many epochs had a leader.
+    /// Returns the number of quorum epochs that had a leader.
     pub(super) fn leaders(&self) -> usize {
         self.leaders.len()
     }
 
-    /// The newest metadata that any node has shown.
+    /// Returns the newest image that any node has published.
     pub(super) fn newest(&self) -> Option<&Arc<Image>> {
         self.images.last_key_value().map(|(_, image)| image)
     }
@@ -72,7 +73,7 @@ impl Agreement {
         self.partitions.get(&PartitionIndex(partition)).map_or(0, |committed| committed.end_in(epoch))
     }
 
-    /// Forgets what was known of a node whose process ended.
+    /// Discards the observations of a node whose process ended.
     pub(super) fn on_end(&mut self, node: i32) {
         self.checked.remove(&node);
         self.lossy.entry(node).and_modify(|has_ended| *has_ended = true);
@@ -80,9 +81,9 @@ impl Agreement {
         self.partitions.values_mut().for_each(|committed| committed.forget(node));
     }
 
-    /// Lets a node lose what it has not synced, if no other node has lost something and another replica of each partition has what is
-    /// committed. So far goes the promise of KIP-966 for a minimum of two replicas in sync; without that feature there is none.
-    /// Returns whether it may.
+    /// Allows a node to lose its unsynced writes if no other node has, and another replica of each partition has all
+    /// committed records. That is the guarantee of KIP-966 with `min.insync.replicas=2`; without that feature there is
+    /// none. Returns whether the loss is allowed.
     pub(super) fn begin_loss(&mut self, node: i32) -> bool {
         let Some(image) = self.newest().filter(|image| image.features.elr_enabled()) else { return false };
         let lossy = self.lossy.keys().filter(|other| **other != node).count();
@@ -103,11 +104,11 @@ impl Agreement {
     /// Compares all nodes with each other and with what was seen before.
     ///
     /// # Errors
-    /// When one contradicts that.
+    /// If a node contradicts another node or the history.
     pub(super) fn check(&mut self, members: &[Member]) -> Kept {
         for member in members {
             self.check_node(member)?;
-            // The controller has heard what its former process lost.
+            // Once the node runs again, the controller knows about its unclean shutdown.
             let is_back = member.apis.as_ref().is_some_and(|apis| apis.node().stage() == Stage::Running);
             if is_back && self.lossy.get(&member.id) == Some(&true) {
                 self.lossy.remove(&member.id);
@@ -158,7 +159,7 @@ impl Agreement {
                 leads: quorum.is_active,
                 high_watermark: quorum.high_watermark.0,
             });
-            // Only some of the voters have to have everything, and an election finds out who.
+            // Only a majority of the voters must have everything, and an election picks one of those.
             let counts = member.is_controller();
             Replica { node: member.id, disk: &member.disk, belief, counts, is_candidate: false, is_lossy: false }
         });
@@ -197,7 +198,7 @@ fn candidates(partition: &Partition) -> impl Iterator<Item = NodeId> {
     partition.isr.iter().chain(&partition.elr).copied()
 }
 
-/// What a node believes of a partition, once anybody can ask it.
+/// Returns a node's view of a partition, once the node serves clients.
 fn belief(member: &Member, topic: TopicId, index: PartitionIndex) -> Option<Belief> {
     let node = member.apis.as_ref().filter(|_| member.serves())?.node();
     let measures = node.measure_partition(topic, index)?;
@@ -208,7 +209,7 @@ fn belief(member: &Member, topic: TopicId, index: PartitionIndex) -> Option<Beli
     })
 }
 
-/// Two nodes that know the metadata up to the same offset know the same.
+/// Checks that two images with the same end offset are equal.
 fn check_same(id: i32, first: &Image, image: &Image) -> Kept {
     if first == image {
         return Ok(());
@@ -231,7 +232,8 @@ fn check_same(id: i32, first: &Image, image: &Image) -> Kept {
     broken!("at offset {} two nodes know different metadata: {first:?} and, node {id}, {image:?}", image.end);
 }
 
-/// Removes at which offsets brokers registered and began to shut down: whoever reads a snapshot takes its end for those.
+/// Clears the offsets at which brokers registered and began to shut down. A node that loads a snapshot uses the
+/// snapshot's end for them.
 fn without_offsets(image: &Image) -> Image {
     let mut image = image.clone();
     for broker in Arc::make_mut(&mut image.cluster).brokers.values_mut() {
@@ -241,7 +243,7 @@ fn without_offsets(image: &Image) -> Image {
     image
 }
 
-/// Leaders are in sync, whoever is in sync is a replica, and no epoch falls.
+/// Checks that leaders are in the ISR, ISR members are replicas, and epochs never decrease.
 fn check_partitions_of(before: &Image, image: &Image) -> Kept {
     for (topic, index, partition) in image.topics.partitions() {
         let earlier = before.topics.get(topic.id).and_then(|topic| topic.partition(index));

@@ -1,11 +1,10 @@
-//! What is committed in a replicated log, and who must have it: the laws of replication, for the partitions of a topic as
-//! for the metadata log.
+//! The invariants of replication, for topic partitions and for the metadata log.
 //!
-//! Given after each step: where each replica's log lies, and what its process believes. The laws are:
-//! - an epoch has one leader, and its high watermark never falls;
-//! - the high watermark moves only over what enough replicas have;
-//! - logs agree up to every high watermark, and a follower knows of none that its leader did not have;
-//! - a leader has everything that was committed before its epoch, and so has each replica that could be elected next.
+//! They are checked after each step against each replica's log on disk and the state of its process:
+//! - An epoch has one leader, whose high watermark never decreases.
+//! - The high watermark only passes records that enough replicas have.
+//! - Logs agree up to every high watermark, and a follower's is never ahead of what a leader committed.
+//! - A leader has everything that was committed before its epoch, and so does every electable replica.
 
 use std::collections::BTreeMap;
 
@@ -20,28 +19,28 @@ pub(super) struct Replica<'a> {
     pub(super) node: i32,
     /// Its disk.
     pub(super) disk: &'a SimulatedDisk,
-    /// What its process believes, while it runs and has opened the log.
+    /// The state of its process, if that is running and has opened the log.
     pub(super) belief: Option<Belief>,
-    /// Whether it is one of those of which enough must have what is committed. Observers of the metadata log are not.
+    /// Whether it counts towards the required number of copies. Observers of the metadata log do not.
     pub(super) counts: bool,
     /// Whether it may be elected, and so must have everything that is committed.
     pub(super) is_candidate: bool,
-    /// Whether its disk may lack what it had, because its machine lost its power before that was synced.
+    /// Whether it may have lost unsynced writes, as in a power loss.
     pub(super) is_lossy: bool,
 }
 
-/// What the process of a replica believes.
+/// A replica's own view of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Belief {
     /// The epoch in which it leads or follows.
     pub(super) epoch: i32,
     /// Whether it leads.
     pub(super) leads: bool,
-    /// Up to where it takes the log for committed.
+    /// Its high watermark.
     pub(super) high_watermark: i64,
 }
 
-/// A replicated log, as far as it is committed.
+/// The committed history of a replicated log.
 #[derive(Debug)]
 pub(super) struct Committed {
     name: String,
@@ -52,11 +51,11 @@ pub(super) struct Committed {
     copies: BTreeMap<i32, Known>,
 }
 
-/// A replica's log, and how far it is known to agree with what is committed.
+/// A replica's log, and how far it is known to match the committed history.
 #[derive(Debug, Default)]
 struct Known {
     copy: Copy,
-    /// The operations of its disk, and what its process believed, when it was last looked at.
+    /// The disk's operation count, the belief and the electability at the last check.
     seen: Option<(u64, Option<Belief>, bool)>,
     /// The index of its first batch among the committed ones. It is above 0 if the log begins after a snapshot.
     first: usize,
@@ -93,10 +92,10 @@ impl Committed {
         self.copies.remove(&node);
     }
 
-    /// Checks the laws for all replicas. At least `copies_min` of them must have what is committed.
+    /// Checks the invariants for all replicas. At least `copies_min` of them must have each committed batch.
     ///
     /// # Errors
-    /// When one is broken.
+    /// If an invariant is violated.
     pub(super) fn check(&mut self, replicas: &[Replica<'_>], copies_min: usize) -> Kept {
         let mut is_news = false;
         for replica in replicas {
@@ -133,10 +132,10 @@ impl Committed {
         for replica in replicas {
             if let Some(belief) = replica.belief.filter(|belief| belief.leads) {
                 self.check_leader(replica.node, belief)?;
-                self.agree(); // another one may think that it leads
+                self.agree(); // a deposed leader may be checked next
             }
         }
-        // A leader may have committed more and be gone since the last look. Then others know of it, and have it.
+        // A leader may have committed more and died since the last check. Its followers then have those batches.
         for replica in replicas {
             if let Some(belief) = replica.belief.filter(|belief| self.end() < belief.high_watermark)
                 && self.commit(replica.node, belief)
@@ -150,7 +149,7 @@ impl Committed {
         self.check_copies(replicas)
     }
 
-    /// Finds how far each copy agrees with what is committed.
+    /// Advances the point up to which each copy matches the committed history.
     fn agree(&mut self) {
         for known in self.copies.values_mut() {
             let rest = known.copy.batches.get(known.agreed..).unwrap_or_default();

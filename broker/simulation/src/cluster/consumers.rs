@@ -1,8 +1,8 @@
-//! A group of consumers in a cluster in trouble. Its members speak either protocol, so the group migrates back and forth. They come, go,
-//! restart, pause, take their time to revoke, and commit offsets, also for partitions that they lost long ago.
+//! A consumer group in a cluster with faults. Its members use either protocol, so the group migrates back and forth.
+//! They join, leave, restart, pause, revoke slowly, and commit offsets, even for partitions that they lost long ago.
 //!
-//! Three laws hold (`ownership`): a partition has one owner at a time, offsets come only from their partition's owner, and the group
-//! settles when the trouble ends.
+//! Three invariants are checked (see `ownership`): a partition has one owner at a time, only its owner can commit
+//! offsets, and the group settles once the faults stop.
 
 mod classic;
 mod consumer;
@@ -38,16 +38,16 @@ pub(super) const SESSION: Duration = Duration::from_secs(6);
 /// Longer than a session, so that a member whose session is alive is never removed for being slow.
 const REBALANCE_TIMEOUT_MS: i32 = 12_000;
 
-/// How often the members look at their responses and timers.
+/// How often the members poll their responses and timers.
 const TICK_MS: u64 = 25;
 
-/// Members that gave up a request linger for a session, and may hold up a rebalance until its timeout.
+/// A member that abandoned a request lingers for a session, and may hold up a rebalance until its timeout.
 const SETTLED_WITHIN: Duration = Duration::from_secs(60);
 
 /// The indexes of some partitions of the topic.
 type Partitions = BTreeSet<i32>;
 
-/// What the group did. It shows that a run tested something.
+/// Counters of the group's activity. They show that a run tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct GroupTally {
     /// Partitions that members of the classic protocol took.
@@ -56,7 +56,7 @@ pub struct GroupTally {
     pub taken_by_consumer: u64,
     /// Partitions that went from a member of one protocol to a member of the other.
     pub migrated: u64,
-    /// Commits of former owners that were refused.
+    /// Commits by former owners that were rejected.
     pub stale_refused: u64,
 }
 
@@ -68,7 +68,7 @@ pub(super) struct Consumers {
     topic: Uuid,
     members: Vec<Member>,
     ownership: Ownership,
-    /// The share of new members that speak the classic protocol, in percent.
+    /// The percentage of new members that use the classic protocol.
     classic_percent: u64,
     names: u64,
     pub(super) tally: GroupTally,
@@ -95,7 +95,7 @@ impl Consumers {
         Ok(Consumers { random, brokers, topic, members, ownership, classic_percent, names: 0, tally })
     }
 
-    /// Lets something happen to the group, and then lets it work for a moment.
+    /// Applies a random event to the group, then runs it briefly.
     pub(super) fn step(&mut self, cluster: &mut Cluster) -> Kept {
         let (what, now) = (self.random.below(100), cluster.now().instant);
         let any = self.random.index(self.members.len().max(1));
@@ -169,7 +169,7 @@ impl Consumers {
         Ok(())
     }
 
-    /// Returns the coordinator as some broker knows it.
+    /// Returns the coordinator according to a random broker.
     fn coordinator(&mut self, cluster: &Cluster) -> Option<usize> {
         let image = cluster.image(self.brokers.start + self.random.index(self.brokers.len()))?;
         let offsets = image.topics.by_text(OFFSETS)?;
@@ -177,7 +177,7 @@ impl Consumers {
         usize::try_from(leader.0 - 1).ok()
     }
 
-    /// Commits an offset in the name of a partition's former owner, with the epoch in which it owned the partition.
+    /// Commits an offset as a partition's former owner, with the epoch in which it owned the partition.
     fn commit_stale(&mut self, cluster: &mut Cluster) -> Kept {
         let (Some(coordinator), Some(claim)) = (self.coordinator(cluster), self.ownership.any_stale(&mut self.random))
         else {

@@ -1,5 +1,5 @@
-//! The log of a replica as it is on its disk, read past its process and past all faults: what the laws of
-//! [`committed`](super::committed) compare.
+//! Reads a replica's log directly from its disk, bypassing the process and all faults, for the checks in
+//! [`committed`](super::committed).
 
 use std::path::{Path, PathBuf};
 
@@ -8,14 +8,14 @@ use ottla_records::{Decompressor, batches};
 use super::member::DIRECTORIES;
 use crate::disk::image::{Image, Inode, Name};
 
-/// A batch of a log, with enough of it to tell two logs apart.
+/// The fields of a batch that distinguish two logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Batch {
     /// The offset of its first record.
     pub(super) base: i64,
     /// The offset after its last record.
     pub(super) next: i64,
-    /// The epoch of the leader that took it.
+    /// The epoch of the leader that appended it.
     pub(super) epoch: i32,
     /// The checksum of its content.
     pub(super) crc: u32,
@@ -25,9 +25,9 @@ pub(super) struct Batch {
 #[derive(Debug, Default)]
 pub(super) struct Copy {
     segments: Vec<Segment>,
-    /// Where its first segment begins.
+    /// The base offset of its first segment.
     pub(super) start: i64,
-    /// All whole batches, in their order.
+    /// All complete batches, in order.
     pub(super) batches: Vec<Batch>,
 }
 
@@ -40,7 +40,7 @@ struct Segment {
 }
 
 impl Copy {
-    /// Reads what was written since the last call. Returns how many of the batches that were known are still there.
+    /// Reads what was written since the last call. Returns how many of the previously known batches remain.
     pub(super) fn read(&mut self, image: &Image, folder: &Path) -> usize {
         let segments = image.names_in(folder).filter_map(|(path, name)| {
             let base = path.file_name()?.to_str()?.strip_suffix(".log")?.parse::<i64>().ok()?;
@@ -70,7 +70,7 @@ impl Copy {
                 self.segments.push(Segment { inode: *inode, rewrites: image.rewrites(*inode), bytes: 0 });
             }
             let segment = &mut self.segments[place];
-            // What is not whole may be written in part, or torn: it is no part of the log yet, or no longer.
+            // An incomplete batch is partly written or torn, and so not part of the log.
             for batch in batches(&image.bytes(*inode)[segment.bytes..]).map_while(Result::ok) {
                 if batch.check_crc().is_err() {
                     break;
@@ -88,8 +88,9 @@ impl Copy {
     }
 }
 
-/// The folder of a partition, in whichever log directory it is. A broken disk keeps one that was deleted, beside that of the partition
-/// when it came back: then the one with the youngest file is in use. Times would not tell, because clocks jump.
+/// Returns the folder of a partition in either log directory. A failed disk may keep a deleted folder while the
+/// partition is recreated in the other directory, so the folder with the newest file wins. Inodes are compared because
+/// clocks jump.
 pub(super) fn folder(image: &Image, partition: &str) -> PathBuf {
     let [first, second] = DIRECTORIES.map(|directory| Path::new(directory).join(partition));
     let youngest = |folder: &Path| {
@@ -107,13 +108,13 @@ pub(super) fn folder(image: &Image, partition: &str) -> PathBuf {
 pub struct Stored {
     /// Its offset.
     pub offset: i64,
-    /// The epoch of the leader that took it.
+    /// The epoch of the leader that appended it.
     pub epoch: i32,
     /// Its value.
     pub value: Vec<u8>,
 }
 
-/// The records of a log as they are on its disk, committed or not.
+/// Returns the records of a log on disk, committed or not.
 pub(super) fn stored(image: &Image, folder: &Path) -> Vec<Stored> {
     let mut all = Vec::new();
     let mut decompressor = Decompressor::new();

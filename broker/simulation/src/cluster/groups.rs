@@ -1,5 +1,5 @@
-//! Offsets that a group of consumers commits: whoever coordinates it, the last one that was acknowledged is told, or one that was
-//! committed later and of which nobody knows whether that succeeded.
+//! Checks committed offsets across coordinator changes. A fetch must return the last acknowledged offset, or a later
+//! one whose commit has an unknown outcome.
 
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -14,7 +14,7 @@ use super::records::TOPIC;
 use crate::broken;
 use crate::model::Kept;
 
-/// The topic in which coordinators keep groups.
+/// The topic in which coordinators store groups.
 pub(super) const OFFSETS: &str = "__consumer_offsets";
 
 const GROUP: &str = "readers";
@@ -23,7 +23,7 @@ const GROUP: &str = "readers";
 #[derive(Debug, Default)]
 pub struct Commits {
     tried: i64,
-    /// The highest one that somebody was told of.
+    /// The highest offset that was acknowledged or fetched.
     told: i64,
 }
 
@@ -38,7 +38,7 @@ impl Commits {
         Ok(found.and_then(|found| usize::try_from(found.node_id - 1).ok()))
     }
 
-    /// Returns whether a broker knows of the latest leaders of the partitions with groups.
+    /// Returns whether a broker knows the latest leader epochs of the offsets topic.
     pub(super) fn knows_latest(cluster: &Cluster, broker: usize) -> bool {
         let (Some(node), Some(newest)) = (cluster.node(broker), cluster.newest_image()) else { return false };
         let Some(topic) = newest.topics.by_text(OFFSETS) else { return false };
@@ -48,10 +48,10 @@ impl Commits {
         })
     }
 
-    /// Sees to it that two replicas must have what coordinators write. Answers whether that is so.
+    /// Sets `min.insync.replicas=2` on the offsets topic. Returns whether that succeeded.
     ///
     /// # Errors
-    /// When a promise was broken.
+    /// If a guarantee is violated.
     pub fn begin(cluster: &mut Cluster, asked: usize) -> Kept<bool> {
         if Commits::coordinator(cluster, asked)?.is_none() {
             return Ok(false);
@@ -66,10 +66,10 @@ impl Commits {
         Ok(response.responses.iter().all(|one| one.error_code == 0))
     }
 
-    /// Commits the next offset. Answers whether that was acknowledged.
+    /// Commits the next offset. Returns whether that was acknowledged.
     ///
     /// # Errors
-    /// When a promise was broken.
+    /// If a guarantee is violated.
     pub fn commit(&mut self, cluster: &mut Cluster, asked: usize) -> Kept<bool> {
         let Some(coordinator) = Commits::coordinator(cluster, asked)? else { return Ok(false) };
         self.tried += 1;
@@ -100,10 +100,10 @@ impl Commits {
         Ok(is_committed)
     }
 
-    /// Asks for the group's offset. Answers whether it was told.
+    /// Fetches and checks the group's offset. Returns whether the coordinator returned it.
     ///
     /// # Errors
-    /// When it is another than it can be.
+    /// If the offset is outside the possible range.
     pub fn check(&mut self, cluster: &mut Cluster, asked: usize) -> Kept<bool> {
         let Some(coordinator) = Commits::coordinator(cluster, asked)? else { return Ok(false) };
         let topic = OffsetFetchRequestTopics {
@@ -123,7 +123,7 @@ impl Commits {
         let told = group.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
         let Some(told) = told.filter(|told| told.error_code == 0) else { return Ok(false) };
         let offset = told.committed_offset.max(0);
-        // One that has not heard of its successor tells what it knows, as in Kafka.
+        // A deposed coordinator that does not know it yet returns stale offsets, as in Kafka.
         if offset < self.told && !Commits::knows_latest(cluster, coordinator) {
             return Ok(false);
         }

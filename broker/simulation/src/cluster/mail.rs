@@ -1,4 +1,5 @@
-//! The network: letters with an answer each, which arrive late, in any order, twice, or never.
+//! The simulated network between nodes. Requests and responses can be delayed, reordered or lost, and requests
+//! duplicated.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,42 +22,42 @@ use crate::model::Kept;
 use crate::random::Random;
 use crate::trace::Sum;
 
-/// All that is under way.
+/// The state of the network, with all messages in flight.
 pub(super) struct Mail {
     random: Random,
     letters: Vec<Letter>,
-    /// Requests that a node is working on.
+    /// Requests that a node is handling.
     asked: Vec<Asked>,
     answers: Vec<Written>,
-    /// From whom to whom nothing goes.
+    /// The blocked directions, as (from, to).
     cuts: BTreeSet<(i32, i32)>,
-    /// The listeners that are open. Those for brokers open when the node serves, as in the server.
+    /// The open listeners. Broker listeners open when the node serves, as in the server.
     pub(super) listening: BTreeSet<(i32, ListenerRole)>,
-    /// Nobody ever hears of these, but whoever waits does not know that.
+    /// The reply channels of lost messages. They are kept open so that the sender keeps waiting.
     lost: Vec<oneshot::Sender<Vec<u8>>>,
     pub(super) faults: Faults,
-    /// Requests of this API arrive so much later.
+    /// An extra delay for the requests of one API.
     pub(super) held_api: Option<(ApiKey, Duration)>,
     votes: Votes,
     pub(super) mutant: Option<Mutant>,
     truncations: Cuts,
     pub(super) now: Instant,
-    /// Over all letters and answers, with who got them and when.
+    /// A checksum over all messages, with their endpoints and times.
     pub(super) trace: Sum,
 }
 
-/// What happens to letters on their way, in percent of them.
+/// The probabilities of network faults, in percent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Faults {
-    /// They are lost, or their answers are.
+    /// A request or its response is lost.
     pub lost: u64,
-    /// They are held back for up to a minute. Whoever waits has given up by then, and has perhaps sent another.
+    /// A request is delayed by up to a minute. Its sender may have timed out and retried by then.
     pub held: u64,
-    /// They arrive a second time, up to a minute later.
+    /// A request is delivered a second time, up to a minute later.
     pub repeated: u64,
 }
 
-/// How long a letter can be held back.
+/// The maximum delay of a held or repeated request.
 const HELD_MS_MAX: u64 = 60_000;
 
 struct Letter {
@@ -65,7 +66,7 @@ struct Letter {
     role: ListenerRole,
     due: Instant,
     frame: Vec<u8>,
-    /// Absent for a letter that was delivered already: nobody waits for the second answer.
+    /// `None` for a duplicate, whose response nobody waits for.
     reply: Option<oneshot::Sender<Vec<u8>>>,
 }
 
@@ -114,29 +115,29 @@ impl Mail {
     pub(super) fn heal(&mut self) {
         self.cuts.clear();
         self.faults = Faults::default();
-        // What was held back until now does not come later.
+        // Drop requests that are still held back.
         self.letters.retain(|letter| letter.due <= self.now + Duration::from_secs(1));
     }
 
-    /// A process ended: whoever waits for it learns that, for its machine says so.
+    /// Closes the listeners and connections of a process that ended.
     pub(super) fn forget(&mut self, node: i32) {
         self.listening.retain(|(open, _)| *open != node);
         self.letters.retain(|letter| letter.from != node && letter.to != node);
         self.asked.retain(|asked| asked.from != node && asked.to != node);
     }
 
-    /// A node has a new disk.
+    /// Forgets the votes of a node that got a new disk.
     pub(super) fn forget_votes(&mut self, node: i32) {
         self.votes.forget(node);
     }
 
-    /// When the next letter or answer arrives.
+    /// Returns when the next request or response is due.
     pub(super) fn next_due(&self) -> Option<Instant> {
         let letters = self.letters.iter().map(|letter| letter.due);
         letters.chain(self.answers.iter().map(|answer| answer.due)).min()
     }
 
-    /// Mostly a fraction of a millisecond, sometimes much longer.
+    /// Draws a latency: usually a few milliseconds, sometimes up to 300.
     fn delay(&mut self) -> Duration {
         let millis = if self.random.percent(5) { self.random.below(300) } else { self.random.below(4) };
         Duration::from_millis(millis)
@@ -148,7 +149,7 @@ impl Mail {
         self.trace.add(bytes);
     }
 
-    /// Sends an answer, with the length of its frame.
+    /// Sends a response. `bytes` includes the length prefix.
     fn answer(&mut self, (from, to): (i32, i32), mut bytes: Vec<u8>, reply: Option<oneshot::Sender<Vec<u8>>>) {
         self.note(from, to, &bytes);
         let Some(reply) = reply else { return };
@@ -161,7 +162,7 @@ impl Mail {
         self.answers.push(Written { due, bytes, reply });
     }
 
-    /// Lets a letter arrive again, now and then.
+    /// Schedules a duplicate of a request, with the configured probability.
     fn repeat(&mut self, letter: &Letter) {
         if letter.reply.is_some() && self.random.percent(self.faults.repeated) {
             let due = self.now + Duration::from_millis(self.random.below(HELD_MS_MAX));
@@ -170,7 +171,7 @@ impl Mail {
         }
     }
 
-    /// Lets the planted bug change a letter, or answer it in place of its receiver.
+    /// Lets the mutant alter a request, or respond in place of its receiver.
     fn plant(&mut self, letter: &mut Letter, members: &[Member]) -> Option<Vec<u8>> {
         let sender = members.iter().find(|member| member.id == letter.from)?;
         let mutant = self.mutant?;
@@ -191,7 +192,7 @@ impl Mail {
     }
 }
 
-/// Carries what is due.
+/// Delivers the requests and responses that are due.
 ///
 /// # Errors
 /// When voters contradict themselves.
@@ -227,7 +228,7 @@ pub(super) fn carry(mail: &Mutex<Mail>, members: &[Member]) -> Kept {
     Ok(())
 }
 
-/// Hands a letter to the node that it is for.
+/// Delivers a request to its node.
 fn deliver(mail: &mut Mail, members: &[Member], mut letter: Letter) -> Kept {
     let (from, to) = (letter.from, letter.to);
     if mail.loses(from, to) {
@@ -257,14 +258,14 @@ fn deliver(mail: &mut Mail, members: &[Member], mut letter: Letter) -> Kept {
     Ok(())
 }
 
-/// A node as others see it that it connects to.
+/// Returns the identity under which other nodes see a connection from this node.
 pub(super) fn peer(from: i32, role: ListenerRole) -> Peer {
     let name = if role == ListenerRole::Broker { "PLAINTEXT" } else { "CONTROLLER" };
     let listener = Arc::new(Listener { name: name.to_owned(), role });
     Peer::new(Principal::anonymous(), ([127, 0, 0, from as u8], 40_000).into(), listener)
 }
 
-/// The network as one node sees it.
+/// One node's access to the network.
 pub(super) struct Post {
     pub(super) from: i32,
     pub(super) mail: Arc<Mutex<Mail>>,
@@ -298,7 +299,7 @@ impl Network for Post {
                 )
             };
             if is_cut {
-                std::future::pending::<()>().await; // nobody says that nobody hears
+                std::future::pending::<()>().await; // a blocked connection attempt hangs
             }
             if listens { Ok(Box::new(way) as Box<dyn Link>) } else { Err(Lost("nobody listens there".to_owned())) }
         })

@@ -1,4 +1,4 @@
-//! A node of a cluster: its disk, which outlives its processes, and the process that runs now.
+//! A node of a cluster: its disk, which survives restarts, and its current process.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,20 +21,20 @@ use super::{Death, Layout, Voting};
 use crate::disk::{DishonestSyncs, SimulatedDisk};
 use crate::random::Random;
 
-/// Where brokers listen, and where controllers do: the node's id is added.
+/// The base ports of brokers and controllers. The node's id is added.
 const BROKERS: u16 = 9000;
 const CONTROLLERS: u16 = 9100;
 
-/// How long a process that ends by itself waits for the controller's leave, as in the server.
+/// How long a failing process waits for a controlled shutdown, as in the server.
 const LEAVE_MAX: Duration = Duration::from_secs(10);
 
 /// The log directories of a node. The first also has the metadata log.
 pub const DIRECTORIES: [&str; 2] = ["/data", "/more"];
 
-/// What work on the metadata log, and on the log directories, is done for.
+/// The work queues of the metadata log and of the two log directories.
 const DISKS: [Disk; 3] = [Disk(0), Disk(1), Disk(2)];
 
-/// The file in which a controller notes the epoch and its vote.
+/// The file in which a controller stores its epoch and its vote.
 const VOTES: &str = "/data/__cluster_metadata-0/quorum-state";
 
 pub(super) struct Member {
@@ -42,7 +42,7 @@ pub(super) struct Member {
     config: BrokerConfig,
     pub(super) disk: SimulatedDisk,
     pub(super) runtime: Simulated,
-    /// From when its directories are open: it answers other nodes.
+    /// Set once the directories are open. From then on the node answers other nodes.
     pub(super) apis: Option<Arc<Apis<SimulatedDisk>>>,
     opening: Option<Outcome<Result<Arc<Node<SimulatedDisk>>, BootError>>>,
     entering: Option<Outcome<Result<(), BootError>>>,
@@ -56,7 +56,7 @@ pub(super) struct Member {
     mail: Arc<Mutex<Mail>>,
 }
 
-/// The node at an address, and what listens there.
+/// Returns the node id and the listener role for an address.
 pub(super) fn node_of(address: &Address) -> Option<(i32, ListenerRole)> {
     match address.port {
         port @ CONTROLLERS.. => Some((i32::from(port - CONTROLLERS), ListenerRole::Controller)),
@@ -65,7 +65,7 @@ pub(super) fn node_of(address: &Address) -> Option<(i32, ListenerRole)> {
     }
 }
 
-/// The nodes of a cluster, formatted.
+/// Creates the nodes of a cluster, with formatted disks.
 pub(super) fn all(layout: Layout, mail: &Arc<Mutex<Mail>>, random: &mut Random, now: Now) -> Vec<Member> {
     let count =
         if layout.is_combined { layout.controllers.max(layout.brokers) } else { layout.controllers + layout.brokers };
@@ -113,7 +113,7 @@ pub(super) fn all(layout: Layout, mail: &Arc<Mutex<Mail>>, random: &mut Random, 
         .collect()
 }
 
-/// A new disk, formatted for a node.
+/// Returns a new disk, formatted for a node.
 fn formatted(config: &BrokerConfig, voters: InitialVoters, random: &mut Random, now: Now) -> SimulatedDisk {
     let disk = SimulatedDisk::new(random.number());
     disk.set_now(now);
@@ -168,7 +168,7 @@ fn config(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32], la
 }
 
 impl Drop for Member {
-    /// Its tasks hold the node, and the node holds what runs them.
+    /// Breaks the reference cycle between the runtime's tasks and the node.
     fn drop(&mut self) {
         self.runtime.kill();
     }
@@ -211,7 +211,7 @@ impl Member {
         self.lie();
     }
 
-    /// The node as a voter: its id, and the id of the directory with the metadata log.
+    /// Returns the node's voter key: its id and the id of its metadata directory.
     pub(super) fn voter(&self) -> (i32, Uuid) {
         let meta = meta_properties::read(&self.disk, Path::new(DIRECTORIES[0])).ok().flatten();
         (self.id, meta.and_then(|meta| meta.directory_id).unwrap_or(Uuid::ZERO))
@@ -233,7 +233,7 @@ impl Member {
         self.runtime.hang(DISKS[1 + directory], Work::Serve, hang);
     }
 
-    /// Whether the disk refused something to this process.
+    /// Returns whether this process has had a disk error.
     pub(super) fn was_refused(&self) -> bool {
         0 < self.disk.refusal_count()
     }
@@ -250,7 +250,7 @@ impl Member {
         self.disk.set_drops_markers(self.mutant == Some(Mutant::MarkersDropped));
     }
 
-    /// Notes the file with the votes, once a second.
+    /// Saves a copy of `quorum-state` once a second.
     fn remember_votes(&mut self, now: Instant) {
         if self.old_votes.0 + Duration::from_secs(1) <= now {
             let votes = read_whole(&self.disk, Path::new(VOTES), 1 << 16).ok().flatten();
@@ -258,7 +258,7 @@ impl Member {
         }
     }
 
-    /// Puts the file with the votes back to what it was up to a second ago.
+    /// Reverts `quorum-state` to the copy from up to a second ago.
     fn forget_votes(&mut self) {
         let path = Path::new(VOTES);
         let written = match &self.old_votes.1 {
@@ -268,7 +268,7 @@ impl Member {
         written.expect("this disk refuses nothing yet");
     }
 
-    /// Puts an empty disk in the place of the old one. The process must have ended.
+    /// Replaces the disk with a newly formatted one. The process must have ended.
     pub(super) fn lose_disk(&mut self, random: &mut Random, now: Now) {
         self.disk = formatted(&self.config, InitialVoters::Unknown, random, now);
     }
@@ -284,14 +284,14 @@ impl Member {
         self.disk.break_folder(Path::new(directory));
     }
 
-    /// Starts the process again after it could not start, as a supervisor does.
+    /// Restarts the process after a failed start, as a supervisor would.
     fn restart(&mut self) {
         self.end(Death::Kill, 1);
         self.mail.lock().forget(self.id);
         self.start(u64::from(self.runtime.fingerprint() as u32));
     }
 
-    /// Lets the process do what there is to do up to this time.
+    /// Runs the process up to this time.
     pub(super) fn pass(&mut self, until: Instant) {
         if self.is_frozen {
             self.runtime.pause(until);

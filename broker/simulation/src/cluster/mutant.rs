@@ -1,6 +1,5 @@
-//! Bugs that are planted at the seams between the nodes of a cluster and their world, to see that the laws and the workload
-//! find them. The nodes are as they are shipped: a letter says something else than its sender wrote, or a disk has
-//! something else than it was given, so that the cluster behaves as if a rule were missing.
+//! Planted bugs, which verify that the invariants and the workload detect real ones. The nodes' code is unchanged.
+//! Instead a message or a disk write is altered, so that the cluster behaves as if a rule were missing.
 
 use std::collections::BTreeSet;
 
@@ -19,19 +18,19 @@ const METADATA_TOPIC_ID: Uuid = Uuid::ONE;
 /// A planted bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// A follower of a new leader cuts its log back to its own high watermark (what KIP-101 mended).
+    /// A follower of a new leader truncates its log to its own high watermark (fixed by KIP-101).
     CutToHighWatermark,
-    /// A leader does not compare the epoch of the last record that a follower has (what KIP-320 mended).
+    /// A leader does not check a follower's last fetched epoch (fixed by KIP-320).
     LastEpochsIgnored,
-    /// A leader takes records with acks all while too few replicas are in sync.
+    /// A leader accepts records with acks=all while too few replicas are in sync.
     InSyncMinIgnored,
-    /// A leader acknowledges with acks all what only it has.
+    /// A leader acknowledges records with acks=all before its followers have them.
     FollowersNotAwaited,
-    /// The controller lets into the ISR a broker that was restarted since the leader asked (what KIP-903 mended).
+    /// The controller adds a broker to the ISR that restarted after the leader's request (fixed by KIP-903).
     BrokerEpochsIgnored,
-    /// The controller believes that a broker stopped cleanly which did not (what KIP-966 mended).
+    /// The controller treats an unclean shutdown as clean (fixed by KIP-966).
     UncleanStopsForgiven,
-    /// A new leader tells consumers an end that is before what they have read (what KIP-207 mended).
+    /// A new leader reports an end offset below what consumers have read (fixed by KIP-207).
     StaleEndsTold,
     /// A coordinator accepts the commits of a member whatever their generation or epoch.
     StaleCommitsAccepted,
@@ -39,20 +38,20 @@ pub enum Mutant {
     RevocationsNotAwaited,
     /// Voters answer before their vote is on disk.
     VotesUnsynced,
-    /// Voters vote for whoever asks first, whatever is missing in its log.
+    /// Voters vote for the first candidate, even if its log is behind.
     LogsNotCompared,
-    /// Voters say that they have records of the metadata log before these are on disk.
+    /// Voters acknowledge metadata records before they are on disk.
     MetadataUnsynced,
     /// Compaction drops the markers of transactions whose records it keeps (KAFKA-14055).
     MarkersDropped,
-    /// Brokers take the requests of a producer that a newer one has fenced.
+    /// Brokers accept the requests of a fenced producer.
     FencedEpochsAccepted,
-    /// A delayed EndTxn ends the transaction that is open when it arrives (what KIP-890 mended).
+    /// A delayed EndTxn ends the transaction that is open when it arrives (fixed by KIP-890).
     LateEndsAccepted,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Mutant; 15] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
@@ -71,7 +70,7 @@ impl Mutant {
         Mutant::LateEndsAccepted,
     ];
 
-    /// As it is named on the command line.
+    /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Mutant::CutToHighWatermark => "cut-to-high-watermark",
@@ -92,12 +91,12 @@ impl Mutant {
         }
     }
 
-    /// The mutant of a name.
+    /// Returns the mutant with this name.
     pub fn named(name: &str) -> Option<Mutant> {
         Mutant::ALL.into_iter().find(|mutant| mutant.name() == name)
     }
 
-    /// Changes a request between two nodes. `broker_epoch` is that of the sender's last registration.
+    /// Alters a request between two nodes. `broker_epoch` is that of the sender's last registration.
     pub(super) fn alter(self, frame: &mut Vec<u8>, broker_epoch: Option<i64>) {
         let api = api_of(frame);
         let altered = match (self, api) {
@@ -131,13 +130,13 @@ impl Mutant {
     }
 }
 
-/// Which followers cut their logs for which leader epochs already ([`Mutant::CutToHighWatermark`]).
+/// The followers, partitions and leader epochs that [`Mutant::CutToHighWatermark`] has already handled.
 #[derive(Debug, Default)]
 pub(super) struct Cuts(BTreeSet<(i32, Uuid, i32, i32)>);
 
 impl Cuts {
-    /// Answers a fetch in the leader's place when it is the follower's first one in a leader epoch: the histories part at the
-    /// follower's high watermark, which `high_watermark` looks up.
+    /// Responds in place of the leader to a follower's first fetch in a leader epoch. The response reports a divergence
+    /// at the follower's high watermark, which `high_watermark` looks up.
     pub(super) fn answer(
         &mut self,
         from: i32,

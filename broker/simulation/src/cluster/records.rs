@@ -1,5 +1,5 @@
-//! Records of a replicated topic: producers write numbered batches with acks all, and what they were told must stay true,
-//! whoever leads; and what a consumer once read at an offset is there for every later one.
+//! The workload on a replicated topic. Producers write numbered batches with acks=all. An acknowledged offset must stay
+//! valid across leader changes, and a record that was read once must be there for every later consumer.
 
 use std::collections::BTreeMap;
 
@@ -22,39 +22,38 @@ use super::mutant::Mutant;
 use crate::broken;
 use crate::model::Kept;
 
-/// The timestamp that stands for the end of a partition.
+/// The special timestamp for the end of a partition.
 const LATEST: i64 = -1;
 
 /// The topic's name.
 pub(super) const TOPIC: &str = "flights";
 
-/// What producers were told, and consumers read, of the topic's partitions.
+/// The acknowledgements and reads observed on the topic's partitions.
 #[derive(Default)]
 pub struct Ledger {
     next: u64,
-    /// By partition and offset.
+    /// The acknowledged batches, by partition and offset.
     told: BTreeMap<(i32, i64), u64>,
-    /// Offsets that somebody read.
+    /// The batches known to be committed, by partition and offset.
     read: BTreeMap<(i32, i64), u64>,
-    /// The sequence number of the next batch of the producer with an id, which writes to [`IDEMPOTENT`], and the batch that it has to
-    /// send again because it does not know what became of it.
+    /// The next sequence number of the producer that writes to [`IDEMPOTENT`], and the batch that it must resend
+    /// because its outcome is unknown.
     sequence: i32,
     pending: Option<u64>,
     /// Batches that were acknowledged.
     pub acknowledged: u64,
-    /// Batches of which nobody knows what became.
+    /// Batches with an unknown outcome.
     pub unknown: u64,
 }
 
-/// How many partitions the topic has.
+/// The number of partitions of the topic.
 pub const PARTITIONS: i32 = 2;
 
-/// The partition whose producer has an id, and sends a batch again until it is acknowledged.
+/// The partition whose producer is idempotent and resends a batch until it is acknowledged.
 const IDEMPOTENT: i32 = 1;
 
 impl Ledger {
-    /// Creates the topic: each partition on so many brokers, of which two must have what is acknowledged. Answers whether it
-    /// is there.
+    /// Creates the topic with `replicas` replicas and `min.insync.replicas=2`. Returns whether it exists.
     ///
     /// # Errors
     /// When the nodes contradict each other.
@@ -80,7 +79,8 @@ impl Ledger {
         Ok(matches!(code, Some(ErrorCode::None | ErrorCode::TopicAlreadyExists)))
     }
 
-    /// Moves a partition to these brokers, or without any cancels the move in progress. Returns whether that was acknowledged.
+    /// Reassigns a partition to these brokers, or with `None` cancels its reassignment. Returns whether that was
+    /// acknowledged.
     ///
     /// # Errors
     /// When the nodes contradict each other.
@@ -94,7 +94,7 @@ impl Ledger {
         Ok(told.is_some_and(|told| (response.error_code, told.error_code) == (0, 0)))
     }
 
-    /// Lets a broker move its replica of a partition to another log directory.
+    /// Asks a broker to move its replica of a partition to another log directory.
     ///
     /// # Errors
     /// When the nodes contradict each other.
@@ -115,13 +115,13 @@ impl Ledger {
         cluster.ask(broker, &request, 2, 1000).map(drop)
     }
 
-    /// Whether a node knows of a move of the topic's partitions that is in progress.
+    /// Returns whether a node's image has a reassignment of the topic in progress.
     pub fn is_reassigning(cluster: &Cluster, place: usize) -> bool {
         let topic = cluster.image(place).and_then(|image| image.topics.by_text(TOPIC).cloned());
         topic.is_some_and(|topic| topic.partitions.values().any(|partition| partition.is_reassigning()))
     }
 
-    /// Whom a client that knows what this node knows takes for the leader.
+    /// Returns the partition's leader and topic id according to this node.
     fn leader(cluster: &Cluster, place: usize, partition: i32) -> Option<(usize, Uuid)> {
         Ledger::leader_of(cluster, place, TOPIC, partition)
     }
@@ -133,10 +133,10 @@ impl Ledger {
         Some((usize::try_from(leader - 1).ok()?, topic.id.0))
     }
 
-    /// Produces a batch to the leader that this node names. Answers whether it was acknowledged.
+    /// Produces a batch to the leader according to the node `asked`. Returns whether it was acknowledged.
     ///
     /// # Errors
-    /// When a promise was broken.
+    /// If a guarantee is violated.
     pub fn produce(&mut self, cluster: &mut Cluster, asked: usize, partition: i32, millis_max: u64) -> Kept<bool> {
         let Some((leader, topic_id)) = Ledger::leader(cluster, asked, partition) else { return Ok(false) };
         let again = self.pending.filter(|_| partition == IDEMPOTENT);
@@ -184,7 +184,7 @@ impl Ledger {
         let end = cluster.agreement.committed_end(partition);
         let node = cluster.node(leader);
         let known = node.and_then(|node| node.measure_partition(TopicId(topic_id), PartitionIndex(partition)));
-        // Of what a leader committed last, others hear later if it is replaced.
+        // If the leader was replaced, the others learn of its last commits only later.
         if end <= told.base_offset && known.is_some_and(|known| known.high_watermark.0 <= told.base_offset) {
             broken!("batch {number} is acknowledged at {place:?}, and the partition is committed up to {end}");
         }
@@ -192,15 +192,15 @@ impl Ledger {
         Ok(true)
     }
 
-    /// Asks the leader for the end of a partition. Returns whether it told one.
+    /// Asks the leader for the end offset of a partition. Returns whether it returned one.
     ///
     /// # Errors
-    /// When that is before what somebody knows to be committed.
+    /// If the offset is below one that is known to be committed.
     pub fn list_end(&mut self, cluster: &mut Cluster, asked: usize, partition: i32) -> Kept<bool> {
         let Some((leader, topic_id)) = Ledger::leader(cluster, asked, partition) else { return Ok(false) };
         let measure =
             |cluster: &Cluster| cluster.node(leader)?.measure_partition(TopicId(topic_id), PartitionIndex(partition));
-        // One that does not know of its successor tells what it knows, as in Kafka.
+        // A deposed leader that does not know it yet returns a stale offset, as in Kafka.
         let Some(epoch) = measure(cluster).map(|measures| measures.leader_epoch.0) else { return Ok(false) };
         let known =
             self.read.range((partition, 0)..(partition + 1, 0)).next_back().map_or(0, |((_, last), _)| last + 1);
@@ -228,20 +228,20 @@ impl Ledger {
         Ok(told.error_code == 0)
     }
 
-    /// Reads a partition from an offset on, as far as it is committed. Answers up to where it read, if the leader answers.
+    /// Fetches committed records from the leader. Returns the next offset, if the leader responds.
     ///
     /// # Errors
-    /// When a record is another than before.
+    /// If a record differs from what was acknowledged or read before.
     pub fn consume(&mut self, cluster: &mut Cluster, asked: usize, partition: i32, from: i64) -> Kept<Option<i64>> {
         let Some((leader, _)) = Ledger::leader(cluster, asked, partition) else { return Ok(None) };
         self.consume_from(cluster, leader, partition, from, 0)
     }
 
-    /// Reads a partition from any replica, as consumers do that have one in their rack. The fetch waits up to `wait_ms` for records.
-    /// Returns the next offset, unless the broker does not answer or has no replica.
+    /// Fetches from any replica, like a rack-aware consumer, waiting up to `wait_ms` for records. Returns the next
+    /// offset, unless the broker does not respond or has no replica.
     ///
     /// # Errors
-    /// When a record is another than before.
+    /// If a record differs from what was acknowledged or read before.
     pub fn consume_from(
         &mut self,
         cluster: &mut Cluster,
@@ -290,10 +290,11 @@ impl Ledger {
         Ok(())
     }
 
-    /// Reads everything, and misses nothing that was acknowledged or read before.
+    /// Reads all partitions and checks that every acknowledged or read batch is there exactly once. Returns false if a
+    /// leader does not respond.
     ///
     /// # Errors
-    /// When something is missing.
+    /// If a batch is missing, changed or duplicated.
     pub fn audit(&mut self, cluster: &mut Cluster, asked: usize) -> Kept<bool> {
         for partition in 0..PARTITIONS {
             let mut next = 0;

@@ -1,41 +1,41 @@
-//! What a seed's cluster is like, and what goes wrong in it. Each seed knows some of the troubles only (a swarm): where
-//! everything goes wrong at once, little is ever acknowledged.
+//! The layout and the faults that a seed chooses for a cluster. Each seed enables only some of the faults (swarm
+//! testing), because with all of them at once few writes would be acknowledged.
 
 use super::{Layout, THREE, Voting};
 use crate::random::Random;
 
-/// Something that goes wrong.
+/// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trouble {
     /// A process is killed.
     Kill,
-    /// A machine loses its power, and of what was not synced some sectors.
+    /// A machine loses power, and with it some unsynced sectors.
     PowerLoss,
-    /// Nothing goes from one node to another, or in both directions.
+    /// The network between two nodes is blocked in one or both directions.
     Cut,
-    /// Nothing goes between a node and all others.
+    /// A node is cut off from all others.
     Isolation,
-    /// A process is paused, and resumed.
+    /// A process is paused or resumed.
     Freeze,
-    /// Letters are lost.
+    /// Messages are lost.
     LostLetters,
-    /// Letters arrive up to a minute late.
+    /// Requests arrive up to a minute late.
     HeldLetters,
-    /// Letters arrive again, up to a minute later.
+    /// Requests arrive again, up to a minute later.
     RepeatedLetters,
     /// Syncs of a disk hang, until all is healed or the process ends.
     HangingSyncs,
     /// Syncs of a disk fail.
     FailingSyncs,
-    /// The disk of a log directory finishes nothing that requests wait for, until all is healed or the process ends.
+    /// A log directory hangs on the work that requests wait for, until all is healed or the process ends.
     HangingDirectory,
-    /// The disk of a log directory refuses everything until the process ends.
+    /// A log directory fails all writes until the process ends.
     BrokenDirectory,
     /// A disk is full.
     FullDisk,
     /// The wall clock of a node jumps, back by minutes or forward by hours.
     ClockJump,
-    /// A controller stops or begins to vote.
+    /// A controller is added to or removed from the voters.
     VoterChange,
 }
 
@@ -59,22 +59,22 @@ impl Trouble {
     ];
 }
 
-/// A cluster before its first step.
+/// The parameters of a cluster run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scenario {
     /// Its nodes.
     pub layout: Layout,
-    /// Whether replicas sync records before they acknowledge them. If not, a loss of power may lose records, so the simulation causes one
-    /// only while another replica has them.
+    /// Whether replicas sync records before they acknowledge them. If not, a power loss may lose records, so the
+    /// simulation causes one only while another replica has them.
     pub syncs: bool,
     /// Steps before everything is healed.
     pub steps: u32,
-    /// What goes wrong.
+    /// The enabled faults.
     pub troubles: Vec<Trouble>,
 }
 
 impl Scenario {
-    /// The scenario of a seed.
+    /// Draws a scenario.
     pub fn of(random: &mut Random) -> Scenario {
         let layout = match random.below(6) {
             0 => Layout { voting: Voting::Static, ..THREE },

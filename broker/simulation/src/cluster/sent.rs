@@ -1,4 +1,4 @@
-//! A client's request that is on its way, for clients that wait for several responses at a time.
+//! A client request in flight, for workloads that wait for several responses at a time.
 
 use std::sync::{Arc, Weak};
 
@@ -21,7 +21,7 @@ pub(super) struct Sent {
 }
 
 impl Cluster {
-    /// Hands a request to a node. Returns `None` if the node does not serve.
+    /// Sends a request to a node. Returns `None` if the node is not serving.
     pub(super) fn send<'a, Request: Message<'a>>(&self, place: usize, request: &Request, version: i16) -> Option<Sent> {
         let frame = asking::frame(request, version, CORRELATION);
         let listener = match ApiKey::from_key(Request::KEY).is_some_and(|api| api.facts().on_broker) {
@@ -37,7 +37,7 @@ impl Cluster {
 }
 
 impl Sent {
-    /// Returns `None` while the node has not answered, and then the response, or `None` for a closed connection.
+    /// Returns `None` while the request is pending, `Some(None)` for a closed connection, and otherwise the response.
     pub(super) fn answered(&self) -> Kept<Option<Option<Vec<u8>>>> {
         match self.answer.take() {
             Some(Answer::Reply(reply)) => asking::whole(&reply).map(Some),

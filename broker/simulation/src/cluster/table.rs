@@ -1,8 +1,9 @@
-//! A compacted, replicated topic. One producer writes without transactions and two with, and every replica is held against the laws
-//! of [`crate::compacted`].
+//! The workload on a compacted, replicated topic. One producer writes without transactions and two with, and every
+//! replica is checked against the invariants of [`crate::compacted`].
 //!
-//! Each write is repeated until it is acknowledged, so the history is known exactly. For the same reason the producers have no
-//! coordinator, which could abort for them: they write their own markers, and brokers do not verify their transactions.
+//! Each write is retried until it is acknowledged, so the history is known exactly. For the same reason the producers
+//! have no coordinator, which could abort for them: they write their own markers, and brokers do not verify their
+//! transactions.
 
 use ottla_records::{BatchBuilder, BatchOptions, batches};
 use ottla_vocabulary::{Duration, ProducerEpoch, ProducerId, Sequence};
@@ -26,8 +27,8 @@ use crate::random::Random;
 /// The topic's name. It has one partition.
 pub(super) const TOPIC: &str = "table";
 
-/// Every record is synced, so any broker may lose its power at any time. Tombstones outlive a run: a replica that is away for longer
-/// than their retention may miss them.
+/// Every record is synced, so any broker may lose power at any time. Tombstones outlive a run, because a replica that
+/// is down for longer than their retention could miss them.
 const TOPIC_CONFIGS: [(&str, &str); 4] = [
     ("cleanup.policy", "compact"),
     ("max.compaction.lag.ms", "500"),
@@ -48,12 +49,12 @@ const KEYS: u64 = 10;
 /// The id of the producer without transactions. The other two follow it.
 const FIRST_PRODUCER: i64 = 900_000;
 
-/// What the producers of the topic know.
+/// The state of the topic's producers.
 #[derive(Default)]
 pub(super) struct Table {
     history: History,
     producers: [Producer; 3],
-    /// The write that is not acknowledged yet, and whose it is.
+    /// The unacknowledged write, with its producer.
     pending: Option<(usize, Write)>,
     /// The offset after the last acknowledged record.
     end: i64,
@@ -64,7 +65,7 @@ pub(super) struct Table {
 
 #[derive(Clone, Copy, Default)]
 struct Producer {
-    /// Rises with each transaction, which fences a marker that is delayed into the next one.
+    /// Increases with each transaction, which fences a marker that is delayed into the next one.
     epoch: i16,
     sequence: i32,
     is_open: bool,
@@ -105,7 +106,7 @@ impl Table {
         Ok(Table::default())
     }
 
-    /// Writes a few times, or has a replica checked or moved to another directory.
+    /// Writes a few times, checks a replica, or moves one to another directory.
     pub(super) fn act(&mut self, cluster: &mut Cluster, asked: usize, random: &mut Random) -> Kept {
         match random.below(20) {
             0 => return Ledger::relocate_of(cluster, asked, TOPIC, 0, super::DIRECTORIES[random.index(2)]),
@@ -189,7 +190,8 @@ impl Table {
         Ok(true)
     }
 
-    /// Reads the committed records of a broker's replica and checks the laws. Returns false if it does not serve them all.
+    /// Reads the committed records of a broker's replica and checks the invariants. Returns false if it does not serve
+    /// them all.
     fn check(&mut self, cluster: &mut Cluster, broker: usize) -> Kept<bool> {
         let (mut reading, mut next) = (Reading::default(), 0);
         while next < self.end {

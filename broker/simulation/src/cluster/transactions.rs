@@ -1,9 +1,10 @@
-//! Exactly once: copiers read a numbered input from their group's offset on, and write its copies and the new offset in
-//! transactions. They share a transactional id. A new one may start at any time, the old one goes on as a zombie, and their requests
-//! may arrive again much later.
+//! The exactly-once workload. Copiers read a numbered input from their group's offset, and write the copies and the new
+//! offset in transactions. They share a transactional id. A new copier may start at any time while the old one
+//! continues as a zombie, and their requests may be delivered again much later.
 //!
-//! A consumer with `read_committed` must see each input once and in order, and only from transactions that were asked to commit. After
-//! healing no transaction stays open, every acknowledged one is there as a whole, and the offset is the number of copies.
+//! A `read_committed` consumer must see each input once and in order, and only from transactions whose commit was
+//! requested. After healing, no transaction stays open, every acknowledged one is complete, and the offset equals the
+//! number of copies.
 
 mod call;
 mod output;
@@ -22,29 +23,29 @@ use crate::broken;
 use crate::model::Kept;
 use crate::random::Random;
 
-/// The topic in which coordinators keep transactions.
+/// The topic in which coordinators store transactions.
 pub(super) const TRANSACTIONS: &str = "__transaction_state";
 /// The topic of the copies. An input goes to the partition of its number modulo [`PARTITIONS`].
 pub(super) const OUTPUT: &str = "copies";
 const PARTITIONS: i64 = 2;
 
-/// How many requests are remembered to arrive again.
+/// The number of recent requests that are kept for redelivery.
 const DELAYED_MAX: usize = 12;
 /// How soon a healed cluster has ended all transactions: twice their timeout if clocks differ, the interval of the check, and the time
 /// for sessions to expire and replicas to catch up.
 const STABLE_WITHIN: Duration = Duration::from_secs(90);
 
-/// The copiers, and what they and the consumer were told.
+/// The copiers, and what they and the consumer have observed.
 #[derive(Debug)]
 pub(super) struct Copiers {
     random: Random,
     brokers: Range<usize>,
-    /// Whether they speak the protocol of KIP-890. Only that one withstands delayed requests.
+    /// Whether they use the protocol of KIP-890, the only one that is safe against delayed requests.
     bumps_epoch: bool,
     /// The newest copier is the last.
     running: Vec<Copier>,
     delayed: VecDeque<(Producer, Call)>,
-    /// The highest epoch that anybody was given.
+    /// The highest producer id and epoch issued so far.
     newest: Producer,
     transactions: Vec<Transaction>,
     /// The transaction in whose copy the consumer has seen each input.
@@ -61,7 +62,7 @@ struct Copier {
     position: i64,
     /// The number of its transaction.
     transaction: usize,
-    /// The requests that are left to do. The first is retried until it succeeds.
+    /// The remaining requests. The first is retried until it succeeds.
     calls: VecDeque<Call>,
 }
 
@@ -95,7 +96,7 @@ impl Copiers {
         }
     }
 
-    /// Has the topics created. Returns whether they are there.
+    /// Creates the topics. Returns whether they have leaders.
     pub(super) fn begin(&self, cluster: &mut Cluster) -> Kept<bool> {
         let config = CreatableTopicConfig { name: "min.insync.replicas".into(), value: Some("2".into()) };
         let topic = CreatableTopic {
@@ -121,7 +122,7 @@ impl Copiers {
         self.transactions.iter().filter(|one| one.fate == Fate::CommitAcknowledged).count()
     }
 
-    /// Lets copiers and the consumer make a few requests. Ends early when they are slow, so that the troubles keep their pace.
+    /// Runs a few requests of the copiers and the consumer. Stops early if they are slow, to keep the rate of faults.
     pub(super) fn step(&mut self, cluster: &mut Cluster) -> Kept {
         let until = cluster.now().instant + Duration::from_millis(300);
         for _ in 0..6 {
@@ -177,7 +178,7 @@ impl Copiers {
         self.transactions.push(Transaction { inputs, fate: Fate::NotCommitted });
     }
 
-    /// Lets a copier send its next request.
+    /// Sends a copier's next request.
     fn advance(&mut self, cluster: &mut Cluster, which: usize) -> Kept {
         if self.running[which].calls.is_empty() {
             self.plan(which);
@@ -189,7 +190,7 @@ impl Copiers {
             self.delayed.push_front((producer, call));
             self.delayed.truncate(DELAYED_MAX);
         }
-        // The write is stuck on its way, and the copier gives the transaction up.
+        // The write is stuck in the network, and the copier aborts the transaction.
         if self.bumps_epoch && is_write && self.random.percent(4) {
             copier.calls = [Call::End { commits: false }].into();
             return Ok(());
@@ -213,7 +214,8 @@ impl Copiers {
             ) => {
                 self.running.remove(which);
             }
-            // Its sequence number belongs to another epoch, which tells nothing of the bug that was planted.
+            // The mutant changed the epoch, so the sequence number is wrong. This error does not count as finding the
+            // bug.
             Err(ErrorCode::OutOfOrderSequenceNumber) if producer != self.running[which].producer => {
                 self.running.remove(which);
             }
@@ -240,7 +242,7 @@ impl Copiers {
         }
     }
 
-    /// Lets an earlier request arrive. Nobody waits for its response.
+    /// Redelivers an earlier request and ignores the response.
     fn repeat(&mut self, cluster: &mut Cluster) -> Kept {
         if self.delayed.is_empty() {
             return Ok(());
@@ -254,7 +256,7 @@ impl Copiers {
         Ok(())
     }
 
-    /// Reads on in a partition. Returns whether the consumer has reached its end.
+    /// Continues reading a partition. Returns whether the consumer has reached its end.
     fn consume(&mut self, cluster: &mut Cluster, broker: usize, partition: i64, bytes_max: i32) -> Kept<bool> {
         let (offset, expected) = &mut self.positions[partition as usize];
         let Some(fetched) = output::fetch(cluster, broker, partition, *offset, bytes_max)? else { return Ok(false) };
@@ -273,7 +275,7 @@ impl Copiers {
         Ok(fetched.is_all)
     }
 
-    /// Checks a healed cluster. The copiers are gone, and have left their transactions as they were.
+    /// Checks a healed cluster. The copiers have stopped without ending their transactions.
     pub(super) fn audit(&mut self, cluster: &mut Cluster) -> Kept {
         let until = cluster.now().instant + STABLE_WITHIN;
         let seen_before = std::mem::take(&mut self.seen);
@@ -300,7 +302,7 @@ impl Copiers {
         }
     }
 
-    /// Returns a transaction that was acknowledged or seen, and is not there as a whole.
+    /// Returns a transaction that was acknowledged or seen but is incomplete.
     fn lost(&self, seen_before: &BTreeMap<i64, i64>) -> Option<(i64, &Transaction)> {
         (0..).zip(&self.transactions).find(|(number, transaction)| {
             let is_in = |seen: &BTreeMap<i64, i64>, input| seen.get(&input) == Some(number);
@@ -312,7 +314,7 @@ impl Copiers {
     }
 }
 
-/// Returns whether a producer sends its request again after this error.
+/// Returns whether a producer retries after this error.
 fn is_retried(code: ErrorCode) -> bool {
     matches!(
         code,

@@ -1,9 +1,11 @@
-//! A run: what a seed does to a cluster, and what must be so afterwards.
+//! Runs a cluster from a seed and checks the outcome.
 //!
-//! While processes end, ways are cut and letters are lost, clients create topics, produce, consume and commit offsets, and an
-//! administrator moves partitions between brokers and between their disks. Then all of that ends, and within a bound every node must serve again, decide again, know
-//! every topic that somebody was told of, and have completed every move; and every batch that was acknowledged is where its
-//! producer was told. In some runs copiers also run transactions.
+//! While processes die and the network fails, clients create topics, produce, consume and commit offsets, and an
+//! administrator moves partitions between brokers and disks. Some runs add transactions, a consumer group or a
+//! compacted topic.
+//!
+//! Then the faults stop. Within a time limit every node must serve again and know every acknowledged topic, every
+//! reassignment must complete, and every acknowledged batch must be at its offset.
 
 use std::collections::BTreeSet;
 
@@ -28,16 +30,16 @@ use crate::random::Random;
 /// elections may fail.
 const SERVED_WITHIN_MS: u64 = 120_000;
 
-/// Every so many seeds have a group of consumers, and fewer steps, because each step gives the group time.
+/// One seed in this many has a consumer group. It has fewer steps, because each step also runs the group.
 const CONSUMERS_EVERY: u64 = 5;
 const CONSUMERS_STEPS: u32 = 80;
 
-/// One seed in so many also has a compacted topic. Its writes and passes make a run several times as expensive.
+/// One seed in this many has a compacted topic. Its writes and passes make a run several times as expensive.
 const COMPACTED_EVERY: u64 = 40;
 /// The first of these seeds. None of them has another workload, since their brokers do not verify transactions.
 const COMPACTED_FIRST: u64 = 15;
 
-/// Every so many seeds have copiers, and fewer steps, so that their runs take no longer than the others.
+/// One seed in this many has copiers. It has fewer steps, so that it takes no longer than the others.
 const COPIERS_EVERY: u64 = 5;
 const COPIERS_STEPS: u32 = 80;
 
@@ -54,9 +56,9 @@ pub struct Tally {
     pub transactions: u64,
     /// Moves of partitions to other brokers that were acknowledged.
     pub reassigned: u64,
-    /// What the group of consumers did.
+    /// The activity of the consumer group.
     pub group: GroupTally,
-    /// Requests that nobody answered in time.
+    /// Topic creations that timed out.
     pub unanswered: u64,
     /// Processes that ended.
     pub ends: u64,
@@ -72,10 +74,10 @@ pub struct Tally {
     pub trace: u64,
 }
 
-/// Runs a seed, perhaps with a planted bug.
+/// Runs a seed, optionally with a planted bug.
 ///
 /// # Errors
-/// What was broken.
+/// The first violation.
 pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
     let mut random = Random::new(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x7);
     let scenario = Scenario::of(&mut random);
@@ -135,11 +137,11 @@ struct Run {
     cluster: Cluster,
     scenario: Scenario,
     random: Random,
-    /// The topics whose creation somebody was told of.
+    /// The topics whose creation was acknowledged.
     told: BTreeSet<String>,
     mail: MailFaults,
     ledger: Ledger,
-    /// Absent where a loss of power may take from two replicas what coordinators write.
+    /// `None` if a power loss could destroy the coordinators' unsynced writes on two replicas.
     commits: Option<Commits>,
     table: Option<Table>,
     copiers: Option<Copiers>,
@@ -147,7 +149,7 @@ struct Run {
 }
 
 impl Run {
-    /// A cluster that serves, with a replicated topic.
+    /// Waits until the cluster serves, and creates the topics of the workloads.
     fn begin(&mut self) -> Kept {
         let serve = |cluster: &Cluster| (0..cluster.len()).all(|place| cluster.serves(place));
         if !self.cluster.until(30_000, serve)? {
@@ -239,7 +241,7 @@ impl Run {
         table.act(&mut self.cluster, asked, &mut self.random)
     }
 
-    /// Lets something go wrong.
+    /// Injects a fault.
     fn happen(&mut self, trouble: Trouble) -> Kept {
         let (place, other) = (self.random.index(self.cluster.len()), self.random.index(self.cluster.len()));
         tracing::info!(?trouble, node = place + 1, other = other + 1, "trouble");
@@ -268,7 +270,7 @@ impl Run {
             Trouble::HeldLetters => self.mail.held = self.random.below(10),
             Trouble::RepeatedLetters => self.mail.repeated = self.random.below(30),
             Trouble::HangingSyncs => self.cluster.hang_syncs(place, true),
-            // What a failed sync should have written may be lost, like by a loss of power.
+            // A failed sync may lose its writes, like a power loss.
             Trouble::FailingSyncs if self.cluster.begin_loss(place, self.scenario.syncs) => {
                 self.cluster.disk(place).set_syncs_fail(true);
             }
@@ -299,7 +301,7 @@ impl Run {
         Ok(())
     }
 
-    /// Adds a controller to the voters or removes it, if the cluster can do that.
+    /// Adds a controller to the voters or removes it, if the layout allows that.
     fn change_voters(&mut self, place: usize, votes: bool) -> Kept<bool> {
         if self.scenario.layout.controllers <= place || self.scenario.layout.voting == Voting::Static {
             return Ok(true);
@@ -317,7 +319,7 @@ impl Run {
 
     fn heal(&mut self) -> Kept {
         self.cluster.heal();
-        self.cluster.pass(100)?; // until nodes have heard what their disks refused
+        self.cluster.pass(100)?; // until the nodes have noticed their disk failures
         self.cluster.restart_refused();
         self.cluster.start_all();
         let serve = |cluster: &Cluster| (0..cluster.len()).all(|place| cluster.serves(place));
@@ -328,7 +330,7 @@ impl Run {
             broken!("{silent:?} of {layout:?} do not serve {SERVED_WITHIN_MS} ms after all trouble ended");
         }
         for broker in self.brokers() {
-            // Brokers that were silent for too long come back with their next heartbeats.
+            // Fenced brokers return with their next heartbeats.
             let until = self.cluster.now().instant + Duration::from_secs(30);
             while !self.create(broker, &format!("healed-{broker}"), 10_000)? {
                 if until <= self.cluster.now().instant {
@@ -357,7 +359,7 @@ impl Run {
         Ok(())
     }
 
-    /// Controllers that were removed from the voters become voters again.
+    /// Adds back the controllers that were removed from the voters.
     fn let_all_vote(&mut self) -> Kept {
         let until = self.cluster.now().instant + Duration::from_secs(60);
         for place in 0..self.scenario.layout.controllers {
@@ -376,7 +378,7 @@ impl Run {
         Ok(())
     }
 
-    /// Everything that was acknowledged is there, and more can be written.
+    /// Checks that everything acknowledged is there, and that new records can be written.
     fn audit(&mut self) -> Kept {
         let (asked, until) = (self.brokers().start, self.cluster.now().instant + Duration::from_secs(60));
         for partition in 0..PARTITIONS {
@@ -427,7 +429,7 @@ impl Run {
         self.random.below(PARTITIONS as u64) as i32
     }
 
-    /// Moves a partition to two or more of the brokers, as many as must have each record, or cancels the move in progress.
+    /// Reassigns a partition to at least two random brokers (`min.insync.replicas`), or cancels its reassignment.
     fn reassign(&mut self) -> Kept {
         let (asked, partition) = (self.any_broker(), self.any_partition());
         let mut left: Vec<i32> = self.brokers().map(|place| place as i32 + 1).collect();
@@ -438,7 +440,7 @@ impl Run {
         Ok(())
     }
 
-    /// Asks for a topic; answers whether somebody was told that it is there.
+    /// Creates a topic. Returns whether the response says that it exists.
     fn create(&mut self, place: usize, name: &str, millis_max: u64) -> Kept<bool> {
         let topic = CreatableTopic {
             name: name.to_owned().into(),
@@ -453,7 +455,7 @@ impl Run {
         };
         let response: CreateTopicsResponse<'_> = self.cluster.read(&bytes, 7)?;
         let code = response.topics.iter().next().map(|topic| ErrorCode::from_code(topic.error_code));
-        // What was asked for again, because the first answer was lost, is there already.
+        // A retry after a lost response finds that the topic exists.
         let is_there = matches!(code, Some(ErrorCode::None | ErrorCode::TopicAlreadyExists));
         if is_there {
             self.told.insert(name.to_owned());

@@ -1,5 +1,5 @@
-//! What the voters of the metadata quorum tell each other, and may not contradict after any end of their processes: an epoch
-//! that they told never falls, and in each epoch they vote for one candidate.
+//! The invariants of the metadata quorum's voters, which must hold across restarts: a voter's announced epoch never
+//! decreases, and it votes for at most one candidate per epoch.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::{asking, broken};
 /// The votes and epochs that nodes have announced so far.
 #[derive(Debug, Default)]
 pub(super) struct Votes {
-    /// By voter and epoch.
+    /// The candidate that got the vote, by voter and epoch.
     granted: BTreeMap<(i32, i32), i32>,
     /// The highest epoch that each node has announced.
     epochs: BTreeMap<i32, i32>,
@@ -20,7 +20,7 @@ pub(super) struct Votes {
     fresh: Vec<(i32, i32)>,
 }
 
-/// A question for a vote.
+/// A Vote request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Ballot {
     candidate: i32,
@@ -31,7 +31,7 @@ pub(super) struct Ballot {
 }
 
 impl Ballot {
-    /// The question in a request, if it is one.
+    /// Parses a request frame, if it is a Vote request.
     pub(super) fn of(frame: &[u8]) -> Option<Ballot> {
         if api_of(frame) != ApiKey::Vote {
             return None;
@@ -58,7 +58,7 @@ impl Votes {
     /// Records a request for votes.
     ///
     /// # Errors
-    /// When it voted for another candidate in this epoch.
+    /// If the candidate has voted for another node in this epoch.
     pub(super) fn asks(&mut self, ballot: &Ballot) -> Kept {
         // A candidate votes for itself first.
         if !ballot.is_pre_vote {
@@ -67,7 +67,7 @@ impl Votes {
         Ok(())
     }
 
-    /// Records the answer to such a request.
+    /// Records the response to a Vote request.
     ///
     /// # Errors
     /// When the node announced a higher epoch before, or voted for another candidate in this one.
@@ -82,7 +82,7 @@ impl Votes {
         if told.vote_granted && !ballot.is_pre_vote { self.grants(voter, ballot) } else { Ok(()) }
     }
 
-    /// Ends a step: lower epochs than those announced in it are wrong from now on.
+    /// Ends a step. From now on, an epoch below one announced in this step is a violation.
     pub(super) fn settle(&mut self) {
         for (voter, epoch) in self.fresh.drain(..) {
             let highest = self.epochs.entry(voter).or_insert(epoch);

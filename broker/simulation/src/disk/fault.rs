@@ -1,4 +1,4 @@
-//! What goes wrong on a simulated disk, and when.
+//! The faults of a simulated disk.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -8,60 +8,60 @@ use ottla_commit_log::{Act, FileError};
 use ottla_records::{BatchView, HEADER_BYTES};
 use ottla_vocabulary::{Instant, ProducerId};
 
-/// Something that goes wrong.
+/// A fault in one operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// The power goes: the operation is done in part or not at all, and everything after it fails until a restart.
+    /// The power fails. The operation may be partly done, and all later ones fail until a restart.
     PowerLoss,
-    /// The operation fails with an error of the disk. A write may have been done in part; of a sync, what it should have
-    /// made durable is lost, and no later sync says so.
+    /// An I/O error. A write may be partly done. A sync may lose its data, and later syncs do not report that.
     Io,
-    /// The disk is full: a write is done in part.
+    /// The disk is full. A write may be partly done.
     Full,
 }
 
-/// Which operation meets which fault, and how large the disk is.
+/// The active and planned faults of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Faults {
-    /// By the number of the operation, from 0.
+    /// The planned faults by operation number, counted from 0.
     pub(crate) planned: BTreeMap<u64, Fault>,
-    /// No more bytes than these fit.
+    /// The capacity in bytes.
     pub(crate) capacity: Option<u64>,
     /// Reads fail.
     pub(crate) reads_fail: bool,
-    /// This stretch of this file cannot be read, and whether somebody has found out.
+    /// An unreadable range of a file, and whether a read has hit it.
     pub(crate) spoiled: Option<(PathBuf, Range<u64>, bool)>,
-    /// What has a path that ends in this cannot be opened, and so neither be written nor synced.
+    /// Paths with this suffix cannot be opened, and so cannot be written or synced.
     pub(crate) unopenable: Option<&'static str>,
     /// Nothing below this folder can be changed or synced.
     pub(crate) broken: Option<PathBuf>,
     /// Syncs fail.
     pub(crate) syncs_fail: bool,
-    /// Syncs do not do what they say.
+    /// Syncs falsely report success.
     pub(crate) dishonest: Option<DishonestSyncs>,
-    /// What compaction writes loses its markers.
+    /// Compaction output loses its markers.
     pub(crate) drops_markers: bool,
 }
 
-/// An operation that the disk refused.
+/// A failed disk operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// When.
+    /// The time of the failure.
     pub at: Instant,
     /// The operation, its file or folder, and the reason.
     pub error: FileError,
 }
 
 impl Refusal {
-    /// Whether a log that met this refusal while it was written takes no more records. Lack of room and of descriptors pass,
-    /// except for a sync, which loses what it should have written, and for cutting off a part of a batch, which stays.
+    /// Returns whether a log that gets this error on a write fails permanently. A lack of space or descriptors is
+    /// transient, except in a sync, which loses its data, and in a truncation, which leaves a partial batch behind.
     pub fn is_for_good(&self) -> bool {
         !self.error.may_pass() || matches!(self.error.act, Act::Sync | Act::Truncate)
     }
 }
 
 impl Faults {
-    /// Takes the producer from each marker that is written to a compacted segment, so that it ends nothing and the file keeps its size.
+    /// Clears the producer id of each marker written to a compacted segment, so that it ends no transaction and the
+    /// file keeps its size.
     pub(crate) fn tamper(&self, path: &Path, bytes: &mut [u8]) {
         if !self.drops_markers || !path.to_string_lossy().ends_with(".log.cleaned") {
             return;
@@ -83,13 +83,13 @@ impl Faults {
     }
 }
 
-/// A disk, or what stands between it and the log, that lies about syncs: to see that the checkers of a world notice.
+/// Ways in which syncs falsely report success. They verify that the checks notice lost data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DishonestSyncs {
-    /// They do nothing and say that they did: those of paths that contain this.
+    /// Syncs of paths that contain this text do nothing.
     Skipped(&'static str),
-    /// Those of folders do nothing: new names are not durable.
+    /// Syncs of folders do nothing, so new names are not durable.
     OfFoldersSkipped,
-    /// Those that fail are asked again, and then report success, as Linux does.
+    /// A failed sync reports success, as a retried one does on Linux.
     FailuresHidden,
 }

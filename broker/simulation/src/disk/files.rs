@@ -1,4 +1,4 @@
-//! The simulated disk behind `commit-log`'s seam.
+//! The simulated disk, and its implementation of the `Files` trait of `commit-log`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -15,7 +15,7 @@ use super::fault::{DishonestSyncs, Fault, Faults, Refusal};
 use super::image::{Image, Inode, Name};
 use crate::random::Random;
 
-/// A disk in memory. All clones are one disk.
+/// An in-memory disk. Clones share the same state.
 #[derive(Clone)]
 pub struct SimulatedDisk {
     state: Arc<Mutex<State>>,
@@ -28,7 +28,7 @@ pub struct SimulatedFile {
     path: PathBuf,
 }
 
-/// An open file, whatever becomes of its name.
+/// An open file, which stays valid if the file is renamed or removed.
 #[derive(Clone, Debug)]
 pub struct SimulatedDescriptor {
     disk: SimulatedDisk,
@@ -48,32 +48,32 @@ struct State {
     image: Image,
     faults: Faults,
     random: Random,
-    /// Counts what changes or syncs something.
+    /// The number of operations that changed or synced something.
     operations: u64,
     is_without_power: bool,
-    /// Another one after each loss of power.
+    /// Identifies the page cache. It changes with each power loss.
     memory: u64,
     faults_met: u64,
-    /// In the order in which they happened.
+    /// The failed operations, in order.
     refusals: Vec<Refusal>,
-    /// Of which files and folders a sync failed.
+    /// The files and folders for which a sync failed.
     syncs_failed: Vec<PathBuf>,
     locks: BTreeSet<PathBuf>,
-    /// What new writes and refusals are dated.
+    /// The time given to new writes and failures.
     now: Now,
-    /// What was done, if somebody wants to know.
+    /// The log of operations, once it has been requested.
     story: Option<Vec<String>>,
 }
 
 impl fmt::Debug for SimulatedDisk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Not what is on it: every handle has one.
+        // Omit the contents, because every file handle includes the disk.
         f.debug_struct("SimulatedDisk").field("operations", &self.operations()).finish_non_exhaustive()
     }
 }
 
 impl SimulatedDisk {
-    /// An empty disk whose partial writes are chosen by this seed.
+    /// Creates an empty disk. The seed determines how writes are torn.
     pub fn new(seed: u64) -> SimulatedDisk {
         SimulatedDisk::of(Image::empty(), seed, seed, Now::default())
     }
@@ -96,43 +96,43 @@ impl SimulatedDisk {
         SimulatedDisk { state: Arc::new(Mutex::new(state)) }
     }
 
-    /// How many operations changed or synced something so far: the numbers that [`SimulatedDisk::plan`] takes.
+    /// Returns the number of operations that changed or synced something. [`SimulatedDisk::plan`] uses the same
+    /// numbering.
     pub fn operations(&self) -> u64 {
         self.state.lock().operations
     }
 
-    /// How many operations met a fault.
+    /// Returns the number of operations that hit a fault.
     pub fn faults_met(&self) -> u64 {
         self.state.lock().faults_met
     }
 
-    /// Everything that was refused since this disk was given to its process, in order. That there is nothing of a name is an
-    /// answer and no refusal.
+    /// Returns the operations that failed since the process started, in order. "Not found" does not count as a failure.
     pub fn refusals(&self) -> Vec<Refusal> {
         self.state.lock().refusals.clone()
     }
 
-    /// The number of refusals so far.
+    /// Returns the number of failed operations.
     pub fn refusal_count(&self) -> usize {
         self.state.lock().refusals.len()
     }
 
-    /// Which files and folders met one in a sync.
+    /// Returns the files and folders for which a sync failed.
     pub fn syncs_failed(&self) -> Vec<PathBuf> {
         self.state.lock().syncs_failed.clone()
     }
 
-    /// Whether the machine runs still.
+    /// Returns whether the machine still has power.
     pub fn has_power(&self) -> bool {
         !self.state.lock().is_without_power
     }
 
-    /// Lets an operation meet a fault.
+    /// Plans a fault for the operation with this number.
     pub fn plan(&self, operation: u64, fault: Fault) {
         self.state.lock().faults.planned.insert(operation, fault);
     }
 
-    /// Lets no more bytes fit than these, or any number.
+    /// Sets or removes the capacity limit.
     pub fn set_capacity(&self, capacity: Option<u64>) {
         self.state.lock().faults.capacity = capacity;
     }
@@ -143,81 +143,82 @@ impl SimulatedDisk {
         state.faults.capacity.map(|capacity| (capacity, capacity.saturating_sub(state.image.used())))
     }
 
-    /// Lets all reads fail, or none.
+    /// Sets whether all reads fail.
     pub fn set_reads_fail(&self, fail: bool) {
         self.state.lock().faults.reads_fail = fail;
     }
 
-    /// Lets a stretch of a file be unreadable, as where a sector of a disk is damaged.
+    /// Makes a range of a file unreadable, like a bad sector.
     pub fn spoil(&self, path: &Path, stretch: Range<u64>) {
         self.state.lock().faults.spoiled = Some((path.to_owned(), stretch, false));
     }
 
-    /// Lets the process have too many files open to open one whose path ends in this, or lets it have room again.
+    /// Makes opening paths with this suffix fail with "too many open files". `None` clears the fault.
     pub fn set_unopenable(&self, end: Option<&'static str>) {
         self.state.lock().faults.unopenable = end;
     }
 
-    /// Lets everything fail that changes or syncs something below a folder, as when that is a disk of its own and broke.
+    /// Makes every change and sync under a folder fail, as if it were a separate, broken disk.
     pub fn break_folder(&self, folder: &Path) {
         self.state.lock().faults.broken = Some(folder.to_owned());
     }
 
-    /// Whether a folder is broken.
+    /// Returns whether a folder is broken.
     pub fn is_broken(&self) -> bool {
         self.state.lock().faults.broken.is_some()
     }
 
-    /// Lets all syncs fail, or none.
+    /// Sets whether all syncs fail.
     pub fn set_syncs_fail(&self, fail: bool) {
         self.state.lock().faults.syncs_fail = fail;
     }
 
-    /// Lets syncs lie, or be honest.
+    /// Sets or clears a way in which syncs falsely report success.
     pub fn set_dishonest(&self, dishonest: Option<DishonestSyncs>) {
         self.state.lock().faults.dishonest = dishonest;
     }
 
-    /// Plants the bug that compaction drops markers, or takes it away.
+    /// Enables or disables the planted bug that makes compaction drop markers.
     pub fn set_drops_markers(&self, drops: bool) {
         self.state.lock().faults.drops_markers = drops;
     }
 
-    /// Sets the date of what is written or refused from now on.
+    /// Sets the time given to later writes and failures.
     pub fn set_now(&self, now: Now) {
         self.state.lock().now = now;
     }
 
-    /// What was done since the last call, one line each; from the first call on.
+    /// Returns the operations since the last call, one per line. The first call starts the recording.
     pub fn story(&self) -> Vec<String> {
         self.state.lock().story.replace(Vec::new()).unwrap_or_default()
     }
 
-    /// Turns one bit of a file; answers in which byte, if the file has any.
+    /// Flips a random bit of a file. Returns the position of the byte, unless the file is empty or missing.
     pub fn flip_bit(&self, path: &Path) -> Option<u64> {
         let state = &mut *self.state.lock();
         let inode = state.image.inode(path)?;
         state.image.flip_bit(inode, &mut state.random)
     }
 
-    /// Looks at what is on the disk, past all faults. For whoever judges the process that uses it.
+    /// Gives a checker access to the disk's contents, bypassing all faults.
     pub(crate) fn inspect<T>(&self, look: impl FnOnce(&Image) -> T) -> T {
         look(&self.state.lock().image)
     }
 
-    /// The bytes of all files that have a name.
+    /// Returns the total size of all linked files.
     pub fn used(&self) -> u64 {
         self.state.lock().image.used()
     }
 
-    /// The disk as the next process finds it when this one was killed: nothing is lost.
+    /// Returns the disk as the next process finds it after a kill, which loses nothing.
     #[must_use]
     pub fn after_kill(&self, seed: u64) -> SimulatedDisk {
         let state = self.state.lock();
         SimulatedDisk::of(state.image.clone(), seed, state.memory, state.now)
     }
 
-    /// The disk as the next process finds it when the power was lost, in one of the ways that the seed chooses from.
+    /// Returns the disk as the next process finds it after a power loss. The seed chooses which unsynced writes
+    /// survive.
     #[must_use]
     pub fn after_power_loss(&self, seed: u64) -> SimulatedDisk {
         let mut random = Random::new(seed);
@@ -227,7 +228,7 @@ impl SimulatedDisk {
         SimulatedDisk::of(image, seed, seed, state.now)
     }
 
-    /// Does something that changes or syncs; `act` is told whether it meets a fault that leaves it half done.
+    /// Runs an operation that changes or syncs something. `change` gets the fault that interrupts it, if any.
     fn change<T>(
         &self,
         act: Act,
@@ -251,7 +252,7 @@ impl SimulatedDisk {
             return Err(refuse(without_power()));
         }
         if state.faults.is_unopenable(path) && matches!(act, Act::Create | Act::Write | Act::Truncate | Act::Sync) {
-            // As on a real disk, a sync that could not be begun is not called one.
+            // As on a real disk, failing to open a file for a sync is not a failed sync.
             let act = if act == Act::Sync { Act::Open } else { act };
             return Err(FileError::new(act, path, FileFault::Descriptors));
         }
@@ -279,7 +280,7 @@ impl SimulatedDisk {
         let dishonest =
             state.faults.dishonest.filter(|_| act == Act::Sync && fault != Some(Fault::PowerLoss)).filter(lies);
         if dishonest.is_some_and(|dishonest| dishonest != DishonestSyncs::FailuresHidden) {
-            fault = Some(Fault::PowerLoss); // whose sync leaves all as it was
+            fault = Some(Fault::PowerLoss); // with this fault, a sync changes nothing
         }
         let changed = change(state, fault);
         if dishonest.is_some() {
@@ -296,7 +297,7 @@ impl SimulatedDisk {
         }
     }
 
-    /// Does something with names: whole, or with a fault whole or not at all.
+    /// Changes directory entries atomically. With a power loss, the change may or may not happen.
     fn change_names(&self, act: Act, path: &Path, change: impl FnOnce(&mut State)) -> Result<(), FileError> {
         self.change(act, path, |state, fault| {
             if fault.is_none() || (fault == Some(Fault::PowerLoss) && state.random.percent(50)) {
@@ -341,7 +342,7 @@ impl SimulatedDisk {
 }
 
 impl State {
-    /// Records what was refused.
+    /// Records a failed operation.
     fn note<T>(&mut self, done: &Result<T, FileError>) {
         if let Err(error) = done
             && !error.is_not_found()
@@ -350,7 +351,7 @@ impl State {
         }
     }
 
-    /// Writes all, or what fits, or with a fault a part.
+    /// Writes the bytes, or only a prefix if the disk is full or there is a fault.
     fn write(&mut self, inode: Inode, position: u64, bytes: &[u8], fault: Option<Fault>) -> Result<(), FileFault> {
         let grows = (position + bytes.len() as u64).saturating_sub(self.image.length(inode));
         let room = self.faults.capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(self.image.used()));

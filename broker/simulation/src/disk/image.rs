@@ -1,7 +1,7 @@
-//! What is on a simulated disk: names and contents as a program sees them, and what of both is durable.
+//! The names and contents on a simulated disk, both as a program sees them and as far as they are durable.
 //!
-//! A file's content is durable up to its last sync; later writes wait in a list. Names likewise: creating, renaming and
-//! removing is durable once the folder was synced. [`Image::after_power_loss`] chooses what of that which waits survives.
+//! A file's content is durable up to its last sync, and later writes are pending. Likewise, creating, renaming and
+//! removing are durable once the folder is synced. [`Image::after_power_loss`] chooses which pending changes survive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use ottla_vocabulary::Timestamp;
 
 use crate::random::Random;
 
-/// A file's content, whatever its names are.
+/// Identifies a file's content independently of its name.
 pub(crate) type Inode = u64;
 
 /// All names and contents.
@@ -18,13 +18,13 @@ pub(crate) type Inode = u64;
 pub(crate) struct Image {
     names: BTreeMap<PathBuf, Name>,
     durable_names: BTreeMap<PathBuf, Name>,
-    /// Changes of names that are not durable, in the order in which they were made.
+    /// The name changes that are not durable yet, in order.
     waiting: Vec<NameChange>,
     contents: BTreeMap<Inode, Content>,
     next_inode: Inode,
 }
 
-/// What a name stands for.
+/// The target of a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Name {
     Folder,
@@ -44,7 +44,7 @@ struct Content {
     durable: Vec<u8>,
     waiting: Vec<ContentChange>,
     modified: Timestamp,
-    /// Counts changes of bytes that were there before. Without one, the content has only become longer.
+    /// The number of changes to existing bytes. While it stays the same, the file has only grown.
     rewrites: u64,
 }
 
@@ -106,7 +106,7 @@ impl ContentChange {
 }
 
 impl Image {
-    /// A disk with nothing but its root.
+    /// Returns an image with only the root folder.
     pub(crate) fn empty() -> Image {
         let names = BTreeMap::from([(PathBuf::from("/"), Name::Folder)]);
         Image { durable_names: names.clone(), names, ..Image::default() }
@@ -116,7 +116,7 @@ impl Image {
         self.names.get(path).copied()
     }
 
-    /// The file of this name.
+    /// Returns the inode of a file.
     pub(crate) fn inode(&self, path: &Path) -> Option<Inode> {
         match self.name(path)? {
             Name::File(inode) => Some(inode),
@@ -149,7 +149,7 @@ impl Image {
         self.contents.get(&inode).map_or(0, |content| content.rewrites)
     }
 
-    /// Bytes of all files that have a name.
+    /// Returns the total size of all linked files.
     pub(crate) fn used(&self) -> u64 {
         self.names.values().map(|name| if let Name::File(inode) = name { self.length(*inode) } else { 0 }).sum()
     }
@@ -179,8 +179,8 @@ impl Image {
     }
 
     pub(crate) fn sync_folder(&mut self, folder: &Path) {
-        // A folder that took the place of one that is gone: the journal has that, and what was in it, before anything that
-        // came after.
+        // If a folder replaced one that was renamed or removed, the journal commits that change, and the changes inside
+        // the old folder, before any later one.
         let moves = |change: &NameChange| match change {
             NameChange::Rename { from: path, .. } | NameChange::Remove { path } => {
                 folder.starts_with(path) || (change.is_in(folder) && self.waiting.iter().any(|other| other.is_in(path)))
@@ -215,7 +215,7 @@ impl Image {
         }
     }
 
-    /// What a failed sync does: the pages count as clean, and nothing will write them any more.
+    /// Simulates a failed sync: the pages are marked clean, and some of them are never written.
     pub(crate) fn lose_waiting(&mut self, inode: Inode, random: &mut Random) {
         let content = self.contents.entry(inode).or_default();
         for change in std::mem::take(&mut content.waiting) {
@@ -225,7 +225,7 @@ impl Image {
         }
     }
 
-    /// Lets programs see what the disk has, and what waits to be written.
+    /// Drops the page cache, so that programs see only durable and pending data.
     pub(crate) fn forget_cached(&mut self, inode: Inode) {
         let content = self.contents.entry(inode).or_default();
         content.rewrites += 1;
@@ -235,7 +235,7 @@ impl Image {
         }
     }
 
-    /// Turns a bit of a file, on the platters and in what programs see.
+    /// Flips a bit of a file, both on the medium and in the page cache.
     pub(crate) fn flip_bit(&mut self, inode: Inode, random: &mut Random) -> Option<u64> {
         let content = self.contents.get_mut(&inode).filter(|content| !content.bytes.is_empty())?;
         let bit = random.below(content.bytes.len() as u64 * 8);
@@ -248,12 +248,12 @@ impl Image {
         Some(place as u64)
     }
 
-    /// The image as it is when the power is back.
+    /// Returns the image after a power loss.
     pub(crate) fn after_power_loss(&self, random: &mut Random) -> Image {
         let mut after = Image { next_inode: self.next_inode, ..Image::default() };
         after.names = self.surviving_names(random);
         let referenced: BTreeSet<Inode> = after.names.values().filter_map(|name| inode_of(*name)).collect();
-        // Some disks write in sectors of 512 bytes, some in 4 KiB, and file systems in pages.
+        // Some disks write sectors of 512 bytes, others of 4 KiB, and file systems write pages.
         let sector = if random.percent(50) { 512 } else { 4096 };
         let kept_percent = [0, 10, 50, 90, 100][random.index(5)];
         for inode in referenced {
@@ -276,11 +276,11 @@ impl Image {
             NameChange::Set { .. } => false,
         };
         if random.percent(50) || self.waiting.iter().any(is_moved) {
-            // A journal for the whole file system: a beginning of all changes survives.
+            // One journal for the whole file system: a prefix of all changes survives.
             let survive = random.index(self.waiting.len() + 1);
             self.waiting[..survive].iter().for_each(|change| change.apply(&mut names));
         } else {
-            // Each folder for itself.
+            // Otherwise a prefix of each folder's changes survives.
             let folders: BTreeSet<Option<PathBuf>> = self.waiting.iter().map(NameChange::folder).collect();
             for folder in folders {
                 let of_folder: Vec<_> = self.waiting.iter().filter(|change| change.folder() == folder).collect();
@@ -288,7 +288,7 @@ impl Image {
                 of_folder[..survive].iter().for_each(|change| change.apply(&mut names));
             }
         }
-        // What lies in a folder that did not survive did not either.
+        // The contents of a lost folder are lost too.
         let all = names.clone();
         names.retain(|path, _| {
             path.ancestors().skip(1).all(|above| above.parent().is_none() || all.contains_key(above))
@@ -311,8 +311,8 @@ impl Image {
 }
 
 impl Content {
-    /// What of the content is there after a loss of power: what was synced, and of each later write some sectors, in any
-    /// order; where the length was noted and the data was not, zeroes.
+    /// Returns the content after a power loss: the synced data, and any subset of the sectors of later writes. Where
+    /// the length was updated but the data was not, there are zeros.
     fn survive(&self, sector: usize, kept_percent: u64, random: &mut Random) -> Vec<u8> {
         let mut bytes = self.durable.clone();
         for change in &self.waiting {

@@ -1,4 +1,4 @@
-//! What goes wrong in a world. Which errors that explains is in [`laws`](crate::laws).
+//! The faults of a world. The errors that they explain are in [`laws`](crate::laws).
 
 use ottla_node::Stage;
 use ottla_vocabulary::Timestamp;
@@ -27,7 +27,7 @@ impl World {
         rates.into_iter().sum()
     }
 
-    /// Lets one of the scenario's faults happen, or one that lasts be over.
+    /// Injects one of the scenario's faults, or ends a lasting one.
     pub(super) fn fault(&mut self) -> Kept {
         let faults = self.scenario.faults;
         let mut chosen = self.random.below(self.fault_rate().max(1));
@@ -61,7 +61,8 @@ impl World {
             self.disk.set_capacity(self.is_full.then(|| self.disk.used() + room));
             self.trace.tell(format_args!("the disk is full: {}", self.is_full));
         } else if is_chosen(faults.clock) {
-            // No farther back than clients' timestamps may lie ahead, nor forward than producers are remembered.
+            // Jump back no further than clients' timestamps may be ahead, and forward no further than producers are
+            // remembered.
             self.clock_ms = self.random.below(740 * 60_000) as i64 - 20 * 60_000;
             let wall = super::WALL_AT_START + self.now.instant.as_millis() as i64 + self.clock_ms;
             self.runtime.set_wall(Timestamp(wall));
@@ -81,7 +82,7 @@ impl World {
         self.trace.tell(format_args!("{how:?} within operation {operation}"));
     }
 
-    /// Lets the disk work from now on, without a restart.
+    /// Clears the disk's faults without a restart.
     pub(crate) fn heal(&mut self) {
         (self.syncs_fail, self.is_full, self.reads_fail) = (false, false, false);
         self.disk.set_syncs_fail(false);
@@ -89,25 +90,25 @@ impl World {
         self.disk.set_reads_fail(false);
         self.hangs_until = None;
         self.runtime.hang_nothing();
-        // What was refused before is heard of before anybody asks whether something has failed.
+        // Let the node process earlier failures before `needs_restart` inspects it.
         self.runtime.run();
         self.is_healed = true;
         self.trace.tell(format_args!("the disk works again"));
     }
 
-    /// Whether something that happened is for good until the process starts anew.
+    /// Returns whether a failure has occurred that only a restart clears.
     pub(crate) fn needs_restart(&self) -> bool {
         let Some(node) = self.node() else { return true };
         let has_failed = node.measure().partitions.iter().any(|partition| partition.has_failed);
         self.planned_end.is_some()
-            || self.scenario.faults.input_output > 0 // may be planned still
+            || self.scenario.faults.input_output > 0 // a fault may still be planned
             || has_failed
             || self.disk.refusals().iter().any(Refusal::is_for_good)
             || node.failure().is_some()
             || node.stage() != Stage::Running
     }
 
-    /// Lets the disk fail during a start too, now and then.
+    /// Occasionally plans a disk fault for the next start.
     pub(super) fn spoil_start(&mut self) {
         let faults = self.scenario.faults;
         let planned = self.disk.operations() + self.random.below(60);
@@ -125,7 +126,7 @@ impl World {
         }
     }
 
-    /// The disk that a mutant has.
+    /// Configures the disk for the planted bug.
     pub(super) fn lie(&self) {
         self.disk.set_dishonest(match self.scenario.mutant {
             Some(Mutant::SyncsAreLies) => Some(DishonestSyncs::Skipped("")),

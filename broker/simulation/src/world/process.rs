@@ -1,4 +1,4 @@
-//! The process of a world's node: how it starts, ends and is told to end.
+//! Starts, kills and stops the process of a world's node.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use super::World;
 /// The log directory of the node.
 pub(crate) const DIRECTORY: &str = "/data";
 
-/// How many partitions `__consumer_offsets` has.
+/// The number of partitions of `__consumer_offsets`.
 pub(crate) const OFFSETS_PARTITIONS: i32 = 2;
 
 const BROKER: &str = "\
@@ -36,16 +36,16 @@ log.retention.check.interval.ms=2000
 log.initial.task.delay.ms=500
 ";
 
-/// How long a broker that is told to end waits for the controller's leave.
+/// How long a stopping broker waits for a controlled shutdown.
 const LEAVE_MAX: Duration = Duration::from_secs(10);
-/// How long closing its files may take on top of that.
+/// The additional time allowed for closing its files.
 const STOP_MAX: Duration = Duration::from_secs(10);
 
-/// How often a start is tried on a disk that may refuse, before the disk is made to work.
+/// The number of start attempts with disk faults, after which the disk works.
 const FAULTY_STARTS_MAX: usize = 3;
 
 impl World {
-    /// The first start, on an empty disk that works.
+    /// Formats an empty, working disk and starts the node for the first time.
     ///
     /// # Errors
     /// When the node does not start.
@@ -67,7 +67,7 @@ impl World {
         self.end(how)
     }
 
-    /// Ends the process at once, and starts another.
+    /// Ends the process immediately and starts a new one.
     pub(crate) fn end(&mut self, how: End) -> Kept {
         self.die(how);
         self.start()
@@ -112,7 +112,7 @@ impl World {
         self.lie();
     }
 
-    /// Tells the process to end, and starts another once it did.
+    /// Stops the process gracefully and starts a new one.
     pub(crate) fn stop(&mut self) -> Kept {
         self.trace.tell(format_args!("told to end"));
         self.may_lead_nothing = true;
@@ -146,7 +146,7 @@ impl World {
         }
     }
 
-    /// Starts a process; on a disk that may fail, as long as it takes.
+    /// Starts a process, retrying as long as disk faults prevent it.
     fn start(&mut self) -> Kept {
         for attempt in 0.. {
             let stalls = !self.is_healed && self.scenario.stall_ms == LONG_STALL_MS;

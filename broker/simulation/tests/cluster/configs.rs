@@ -1,4 +1,4 @@
-//! Configurations that a broker is asked to change while another node decides.
+//! Configuration changes sent to a broker that is not the active controller.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub(crate) const TOPIC: i8 = 2;
 pub(crate) const BROKER: i8 = 4;
 const LOGGER: i8 = 8;
 
-/// Sets a value for each of these resources by one request. Returns what became of each.
+/// Sets a value for each of these resources in one request. Returns their error codes.
 pub(crate) fn set(cluster: &mut Cluster, place: usize, asked: &[(i8, &str, &str, &str)]) -> Vec<ErrorCode> {
     let resources = asked.iter().map(|(kind, resource, name, value)| {
         let value = Some((*value).to_owned().into());
@@ -34,7 +34,7 @@ pub(crate) fn set(cluster: &mut Cluster, place: usize, asked: &[(i8, &str, &str,
     asked.iter().map(|(kind, resource, _, _)| told[&(*kind, (*resource).to_owned())]).collect()
 }
 
-/// Replaces what is set for these brokers by one value each. Returns what became of each.
+/// Replaces the configuration of each of these brokers with one value. Returns their error codes.
 fn replace(cluster: &mut Cluster, place: usize, brokers: &[&str], (name, value): (&str, &str)) -> Vec<ErrorCode> {
     let resources = brokers.iter().map(|broker| {
         let config = alter_configs_request::AlterableConfig {
@@ -56,7 +56,7 @@ fn replace(cluster: &mut Cluster, place: usize, brokers: &[&str], (name, value):
     brokers.iter().map(|broker| told[*broker]).collect()
 }
 
-/// Waits until a broker has taken up what was set for it, which it learns from the metadata log.
+/// Waits until a broker has applied a retention setting from the metadata log.
 fn await_retention(cluster: &mut Cluster, place: usize, millis: i64) {
     let has_it = |cluster: &Cluster| cluster.node(place).unwrap().config().topic_defaults.retention_ms == millis;
     assert!(cluster.until(5000, has_it).unwrap());

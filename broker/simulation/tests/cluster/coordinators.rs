@@ -1,4 +1,4 @@
-//! A transaction coordinator whose broker comes back before the controller has missed it.
+//! A transaction coordinator whose broker restarts before the controller notices that it died.
 
 use std::path::Path;
 
@@ -65,7 +65,7 @@ fn a_restarted_coordinator_does_not_end_a_transaction_by_a_log_that_lost_its_end
     cluster.ask(COORDINATOR, &begin, 3, 5000).unwrap().unwrap();
     assert_eq!(markers(&cluster), 1);
 
-    // As after a loss of power, the log loses its end, and the controller sees no connection close.
+    // As in a power loss, the log loses its tail, and the controller sees no connection close.
     assert!(cluster.begin_loss(COORDINATOR, false));
     cluster.freeze(CONTROLLER, true);
     cluster.end(COORDINATOR, Death::Kill);

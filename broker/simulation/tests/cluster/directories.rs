@@ -1,4 +1,4 @@
-//! A log directory fails in a replicated cluster, and others lead its partitions.
+//! A log directory fails in a replicated cluster, and other brokers take over its partitions.
 
 use ottla_metadata::Image;
 use ottla_metadata::image::Partition;
@@ -6,7 +6,7 @@ use ottla_simulation::cluster::records::{Ledger, PARTITIONS};
 use ottla_simulation::cluster::{Cluster, DIRECTORIES, Death, Layout, THREE};
 use ottla_vocabulary::{Duration, NodeId, PartitionIndex};
 
-/// A cluster with a topic of which each node has all partitions, and syncs each record.
+/// Starts three nodes with a topic that is replicated on all of them and syncs each record.
 fn started(seed: u64) -> (Cluster, Ledger) {
     started_with(seed, true)
 }
@@ -27,7 +27,7 @@ pub(crate) fn started_with(seed: u64, syncs: bool) -> (Cluster, Ledger) {
     (cluster, ledger)
 }
 
-/// Three controllers, and three other nodes as brokers, with such a topic that is not synced.
+/// Starts three controllers and three separate brokers, with a replicated topic that is not synced.
 pub(crate) fn started_apart(seed: u64) -> (Cluster, Ledger) {
     let (mut cluster, mut ledger) = (Cluster::new(Layout { is_combined: false, ..THREE }, seed), Ledger::default());
     cluster.start_all();
@@ -41,7 +41,7 @@ pub(crate) fn partition(image: &Image, index: i32) -> &Partition {
     image.topics.by_text("flights").and_then(|topic| topic.partition(PartitionIndex(index))).unwrap()
 }
 
-/// Which of its log directories a broker has a partition in, as the node `asked` knows it.
+/// Returns the index of the log directory in which a broker has a partition, according to the node `asked`.
 fn directory(cluster: &Cluster, asked: usize, index: i32, broker: usize) -> Option<usize> {
     let (image, id) = (cluster.image(asked)?, NodeId(broker as i32 + 1));
     let topic = image.topics.by_text("flights")?;
@@ -72,7 +72,7 @@ fn a_failed_directory_takes_its_replicas_away_and_no_others() {
         let (failed, lost) = seconds.find(is_sought).unwrap();
         let (broker, asked) = (NodeId(failed as i32 + 1), (failed + 1) % 3);
         cluster.break_directory(failed, DIRECTORIES[1]);
-        // The next checkpoint finds out.
+        // The next checkpoint detects the failure.
         let is_told = |cluster: &Cluster| !partition(&cluster.image(asked).unwrap(), lost).isr.contains(&broker);
         assert!(cluster.until(15_000, is_told).unwrap(), "the controller is told");
         // Without new records, the lost replica is still at the end of the leader's log.

@@ -1,4 +1,4 @@
-//! Disks that hang, and disks that lose what they had promised to keep: others have the records, and lead.
+//! Disks that hang or lose synced data. Other replicas have the records and take over.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! A broker that lost its metadata log, and not its data, reads the history of the cluster again.
+//! A broker that lost its metadata log but not its data replays the cluster's history.
 
 use ottla_simulation::cluster::records::Ledger;
 use ottla_simulation::cluster::{Cluster, Layout, Voting};

@@ -1,9 +1,9 @@
-//! Several nodes in one virtual time.
+//! Tests of simulated clusters.
 
 #![allow(
     clippy::unwrap_used,
     clippy::print_stdout,
-    reason = "a test fails by the one and tells its figures by the other"
+    reason = "tests fail by panicking and print their figures"
 )]
 
 mod configs;

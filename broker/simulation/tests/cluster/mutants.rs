@@ -1,4 +1,4 @@
-//! Planted bugs are found, each by a seed that found it first. After a change of what seeds mean,
+//! Checks that each planted bug is found, starting from the seed that first found it. If seeds change their meaning,
 //! `ottla-simulation --cluster --mutant NAME --seeds 0..10000` finds another.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -15,7 +15,8 @@ use crate::directories::{partition, started_apart, write};
 /// Any change to a node shifts what a seed does, so the seeds after the named one may find its bug instead.
 const FOUND_WITHIN: u64 = 50;
 
-/// The seed that finds a bug. Three of them take coincidences that seeds hardly ever meet: the tests below bring those about.
+/// Returns the seed that finds a bug. Three bugs need coincidences that seeds rarely hit, so the tests below arrange
+/// them.
 fn seed(mutant: Mutant) -> Option<u64> {
     match mutant {
         Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored | Mutant::StaleEndsTold => None,
@@ -42,8 +43,8 @@ fn every_planted_bug_is_found_and_nothing_without_it() {
     }
 }
 
-/// Two of five voters lose their power right after they elected a leader, and the one that did not hear of the election asks them for their
-/// votes. Answers whether that one is elected.
+/// Two of five voters lose power right after electing a leader, and the node that missed the election asks for their
+/// votes. Returns whether another leader is elected.
 fn lose_votes(mutant: Option<Mutant>) -> Kept<bool> {
     let mut cluster = Cluster::new(Layout { controllers: 5, ..THREE }, 5);
     if let Some(mutant) = mutant {
@@ -60,7 +61,7 @@ fn lose_votes(mutant: Option<Mutant>) -> Kept<bool> {
     let first = cluster.active()[0];
     let aside = (first + 1) % 5;
     isolate(&mut cluster, aside, true);
-    // Nobody must hear who was elected, and write that down.
+    // No voter may learn the result, because it would persist that.
     cluster.hold(ApiKey::BeginQuorumEpoch, 60_000);
     cluster.end(first, Death::Kill);
     assert!(cluster.until(10_000, |cluster| !cluster.active().is_empty())?);
@@ -74,7 +75,8 @@ fn lose_votes(mutant: Option<Mutant>) -> Kept<bool> {
     cluster.until(20_000, |cluster| cluster.active().iter().any(|active| *active != elected))
 }
 
-/// A follower that is about to join the ISR loses its power, and what it had not synced, while the leader's request is on its way.
+/// A follower that is about to join the ISR loses power and its unsynced records while the leader's request is in
+/// flight.
 fn restart_while_joining(seed: u64, mutant: Option<Mutant>) -> Kept<bool> {
     let (mut cluster, mut ledger) = started_apart(seed);
     if let Some(mutant) = mutant {

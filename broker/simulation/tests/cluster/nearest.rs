@@ -19,7 +19,7 @@ fn a_fetch_that_waits_on_a_follower_is_answered_when_records_are_committed() {
     for offset in 0..20 {
         assert!(ledger.produce(&mut cluster, 0, 0, 5000).unwrap());
         for broker in 0..3 {
-            // It waits for longer than anybody asks.
+            // The fetch's wait is longer than the test's timeout.
             let next = ledger.consume_from(&mut cluster, broker, 0, offset, 100_000).unwrap();
             assert_eq!(next, Some(offset + 1), "broker {broker}");
         }

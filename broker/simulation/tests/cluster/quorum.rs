@@ -1,4 +1,4 @@
-//! Three controllers agree on one history, whoever of them is there.
+//! The controllers agree on one history while they fail, join and leave.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use ottla_wire::{
     RemoveRaftVoterRequest, RemoveRaftVoterResponse, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
 
-/// Creates a topic by asking this node. `None` when there is no answer in time.
+/// Creates a topic through this node. Returns `None` on a timeout.
 fn create(cluster: &mut Cluster, place: usize, name: &str) -> Kept<Option<ErrorCode>> {
     let topic =
         CreatableTopic { name: name.into(), num_partitions: 1, replication_factor: 1, ..CreatableTopic::default() };
@@ -82,7 +82,7 @@ fn controllers_join_the_first_one_and_again_when_they_lost_their_disks() {
     let mut cluster = started(Layout { voting: Voting::Joining, ..THREE }, 3);
     for round in 0..4 {
         assert!(cluster.until(30_000, all_vote).unwrap(), "round {round}: not all vote");
-        // The first one too, which began alone: by now the others do without it.
+        // This includes the first controller, which started alone: by now the others have a quorum without it.
         let place = round % 3;
         cluster.lose_disk(place);
         let created = create(&mut cluster, (place + 1) % 3, &format!("round-{round}")).unwrap();
@@ -101,7 +101,7 @@ fn describe(cluster: &mut Cluster, asked: usize) -> Vec<u8> {
     cluster.ask(asked, &DescribeQuorumRequest { topics: vec![topic].into() }, 2, 5000).unwrap().unwrap()
 }
 
-/// Removes a controller from the voters by asking a broker, again while the change before is not committed.
+/// Removes a controller from the voters through a broker. Retries while the previous change is uncommitted.
 fn remove_voter(cluster: &mut Cluster, asked: usize, place: usize) -> ErrorCode {
     let bytes = describe(cluster, asked);
     let described: DescribeQuorumResponse<'_> = cluster.read(&bytes, 2).unwrap();
@@ -154,7 +154,7 @@ fn controllers_say_by_themselves_where_they_are_reached() {
         let described: DescribeQuorumResponse<'_> = cluster.read(&bytes, 2).unwrap();
         let partition = described.topics.iter().next().unwrap().partitions.iter().next().unwrap();
         let voter = partition.current_voters.iter().find(|voter| voter.replica_id == place as i32 + 1).unwrap();
-        // As if the address had changed since.
+        // Pretend that the address has changed.
         let update = |current_leader_epoch: i32, name: &'static str| UpdateRaftVoterRequest {
             cluster_id: None,
             current_leader_epoch,
@@ -174,7 +174,7 @@ fn controllers_say_by_themselves_where_they_are_reached() {
         assert_eq!(asked(epoch, "CONTROLLER"), ErrorCode::None);
         cluster.pass(2000).unwrap();
     }
-    // Neither of the others could ask the other for its vote at that address.
+    // With the wrong addresses, the other two could not have reached each other for votes.
     cluster.end(leader, Death::Kill);
     assert!(cluster.until(10_000, |cluster| cluster.active().iter().any(|place| *place != leader)).unwrap());
 }
@@ -199,7 +199,7 @@ fn a_node_that_hears_of_no_leader_leaves_the_snapshot_of_formatting_alone() {
     };
     let mut cluster = started(THREE, 5);
     let before = first(&cluster);
-    // Enough for a snapshot, which nobody has time to make.
+    // Enough records for a snapshot, but the nodes are killed before they take one.
     let topic = |number| CreatableTopic {
         name: format!("topic-{number}").into(),
         num_partitions: 1,

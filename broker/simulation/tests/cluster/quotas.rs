@@ -1,4 +1,4 @@
-//! The mutation quota is one for the whole cluster: the controller charges it, whichever broker a client asks.
+//! The mutation quota is cluster-wide: the controller charges it, whichever broker a client uses.
 
 use ottla_wire::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use ottla_wire::create_topics_request::CreatableTopic;

@@ -1,8 +1,8 @@
-//! Replication as scripts: each file in `scenarios/` is commands to a cluster (`> …`) and, below each, what came of it. They
-//! explain the protocol by example, and they are run: a line that differs is a failure, and
-//! `OTTLA_ACCEPT=1 cargo test -p ottla-simulation --test cluster scenarios` writes what happened, to be read as a diff.
+//! Replication scenarios as scripts. Each file in `scenarios/` has commands to a cluster (`> …`), each followed by its
+//! outcome. The scripts explain the protocol by example and run as tests.
+//! `OTTLA_ACCEPT=1 cargo test -p ottla-simulation --test cluster scenarios` rewrites the outcomes; review the diff.
 //!
-//! All laws of the simulation hold while they run.
+//! All invariants of the simulation are checked while they run.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -40,7 +40,7 @@ fn scenarios_come_out_as_written() {
     }
 }
 
-/// Runs the commands of a script and gives the script with what came of them.
+/// Runs the commands of a script and returns the script with the actual outcomes.
 fn run(script: &str) -> String {
     let mut stage = Stage::new();
     let mut text = String::new();
@@ -58,7 +58,7 @@ fn run(script: &str) -> String {
     text
 }
 
-/// A cluster of three controllers and four brokers, and what was told of it.
+/// A cluster of three controllers and four brokers, with the state last reported.
 struct Stage {
     cluster: Cluster,
     controller: Option<(i32, usize)>,
@@ -109,7 +109,7 @@ impl Stage {
         }
     }
 
-    /// Lets time pass, and tells what changes meanwhile.
+    /// Advances time and reports the changes.
     fn wait(&mut self, millis: u64) {
         let end = self.cluster.now().instant + Duration::from_millis(millis);
         while self.cluster.now().instant < end {
@@ -140,7 +140,7 @@ impl Stage {
         let topic = image.and_then(|image| image.topics.by_text(TOPIC));
         let partition = topic.and_then(|topic| topic.partition(PartitionIndex(0))).cloned();
         let tell = |partition: &Option<Arc<Partition>>| partition.as_ref().map(|partition| told(partition));
-        // The script leaves out some fields, such as the directories, so a change of those is no news.
+        // The script omits some fields, such as the directories, so changes to those are not reported.
         self.happened.extend(tell(&partition).filter(|now| Some(now) != tell(&self.partition).as_ref()));
         self.partition = partition;
     }
@@ -204,8 +204,7 @@ impl Stage {
         }
     }
 
-    /// Each replica's records with the epochs of the leaders that took them. What is committed as far as the replica knows is
-    /// before the bar.
+    /// Shows each replica's records with their leader epochs. The bar marks the replica's high watermark.
     fn show_logs(&mut self) {
         for place in 0..4 {
             let stored = self.cluster.stored(place, PARTITION);

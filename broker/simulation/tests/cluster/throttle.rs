@@ -1,4 +1,4 @@
-//! A broker that comes back copies what it lacks no faster than `follower.replication.throttled.rate` allows.
+//! A restarted broker catches up no faster than `follower.replication.throttled.rate` allows.
 
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_simulation::cluster::{Cluster, Death};
@@ -9,7 +9,7 @@ use ottla_wire::{ErrorCode, ProduceRequest, Records};
 use crate::configs::{BROKER, TOPIC, set};
 use crate::directories::{partition, started_with};
 
-/// Writes 500 kB to partition 0, whoever has them.
+/// Writes 500 kB to partition 0 with acks=1.
 fn write_much(cluster: &mut Cluster) {
     let image = cluster.image(0).unwrap();
     let leader = partition(&image, 0).leader.unwrap().0 - 1;

@@ -1,4 +1,5 @@
-//! A tombstone expires on every replica of a compacted topic, and takes its key from one that was away when it was written.
+//! A tombstone expires on every replica of a compacted topic, and deletes its key on a replica that was down when it
+//! was written.
 
 use ottla_records::{BatchBuilder, BatchOptions, Decompressor, batches};
 use ottla_simulation::cluster::{Cluster, Death};
@@ -12,7 +13,7 @@ use crate::directories::started_with;
 const TOPIC: &str = "table";
 const CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "compact"), ("max.compaction.lag.ms", "500"), ("delete.retention.ms", "40000")];
-/// The places of the leader, and of the replica that is away for a while.
+/// The places of the leader, and of the replica that is down for a while.
 const LEADER: usize = 0;
 const ABSENT: usize = 2;
 

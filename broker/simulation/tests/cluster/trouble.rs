@@ -1,4 +1,4 @@
-//! Clusters in trouble, by their seeds. `OTTLA_CLUSTERS=0..5000` runs other seeds.
+//! Runs clusters with random faults. `OTTLA_CLUSTERS=0..5000` selects other seeds.
 
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_simulation::cluster::trouble::run;
 
-/// Seeds of the tests of every change: about three virtual hours. `cargo xtask long simulation --clusters` runs thousands.
+/// The default seeds, about three virtual hours. `cargo xtask long simulation --clusters` runs thousands.
 const SEEDS: Range<u64> = 0..250;
 
 fn seeds() -> Range<u64> {
@@ -15,7 +15,7 @@ fn seeds() -> Range<u64> {
     from.parse().unwrap()..to.parse().unwrap()
 }
 
-/// What happened to clusters in trouble.
+/// The totals over several runs.
 #[derive(Default)]
 struct Sum {
     created: u64,
@@ -77,7 +77,7 @@ fn a_seed_does_the_same_twice() {
     assert_eq!(run(3, None).unwrap(), run(3, None).unwrap());
 }
 
-/// The laws of groups prove little unless partitions change hands, within and between the protocols.
+/// The group invariants prove little unless partitions change owners, within and between the protocols.
 #[test]
 fn the_members_of_a_group_do_something() {
     let covers_all = |seed| {

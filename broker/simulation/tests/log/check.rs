@@ -1,4 +1,4 @@
-//! Compares a log that was found on a disk with what must be there.
+//! Compares a recovered log with the model.
 
 use ottla_commit_log::{EpochHistory, Log, ReadLimits, TimestampOffset};
 use ottla_records::{BatchHeader, BatchView, ControlRecordType, Decompressor, batches};
@@ -8,7 +8,7 @@ use ottla_vocabulary::{Map, Offset, Timestamp};
 use crate::model::{Model, ModelBatch};
 use crate::script::Machine;
 
-/// Opens the log and checks all that was promised of it; then goes on with it, stops cleanly and looks again.
+/// Opens the log and checks all guarantees. Then stops it cleanly, reopens it and checks again.
 pub(crate) fn check(disk: &SimulatedDisk, model: &Model, what: &str) {
     let mut machine = Machine::start(disk).unwrap_or_else(|| panic!("{what}: does not start"));
     let found = contents(&mut machine.log, what);
@@ -26,13 +26,13 @@ pub(crate) fn check(disk: &SimulatedDisk, model: &Model, what: &str) {
     check_derived(&mut again.log, &found, model, what);
 }
 
-/// Only that what was acknowledged can be read after a restart.
+/// Checks only that acknowledged batches are readable after a restart.
 pub(crate) fn check_readable(disk: &SimulatedDisk, model: &Model, what: &str) {
     let mut machine = Machine::start(disk).unwrap_or_else(|| panic!("{what}: does not start"));
     let found = contents(&mut machine.log, what);
     let is_all = model.histories().iter().any(|history| {
         let expected = from(history, machine.log.log_start());
-        // Nothing that was acknowledged is missing, but after a truncation that failed, or a sync.
+        // Acknowledged batches may be missing only after a failed truncation or sync.
         let may_be_less = !model.alternatives.is_empty() || model.sync_failed;
         found == expected || (may_be_less && expected.starts_with(&found))
     });
@@ -40,7 +40,7 @@ pub(crate) fn check_readable(disk: &SimulatedDisk, model: &Model, what: &str) {
     assert!(is_all, "{what}: found {:?}, not one of {histories:?}", offsets(&found));
 }
 
-/// All batches from the log's start on, as a reader gets them.
+/// Reads all batches from the log start offset on.
 pub(crate) fn contents(log: &mut Log<SimulatedDisk>, what: &str) -> Vec<ModelBatch> {
     let mut found: Vec<ModelBatch> = Vec::new();
     let mut next = log.log_start();
@@ -80,14 +80,14 @@ fn check_promises(log: &Log<SimulatedDisk>, found: &[ModelBatch], model: &Model,
     assert!(log.recovery_point() <= end, "{what}");
 }
 
-/// Each offset and each time is found by the indexes where it is.
+/// Checks that lookups by offset and by time find the right batches.
 pub(crate) fn check_lookups(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], what: &str) {
     let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: 1, at_least_one: true };
     for batch in found {
         let offset = batch.header.last_offset();
         let span = log.read(offset, limits).unwrap().unwrap_or_else(|| panic!("{what}: nothing at {offset}"));
         assert_eq!(span.read().unwrap(), batch.bytes, "{what}: at {offset}");
-        // What lies below a bound is all that is read.
+        // A read stops at its upper bound.
         let below = ReadLimits { upper_bound: batch.header.base_offset, bytes_max: 1 << 20, at_least_one: true };
         if let Some(span) = log.read(log.log_start(), below).unwrap() {
             for batch in batches(&span.read().unwrap()) {
@@ -113,9 +113,9 @@ pub(crate) fn check_lookups(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], 
     assert_eq!(log.offset_of_max_timestamp().unwrap(), latest, "{what}");
 }
 
-/// Leader epochs, producers and aborted transactions are those of the batches.
+/// Checks that leader epochs, producers and aborted transactions match the batches.
 fn check_derived(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], model: &Model, what: &str) {
-    // What was deleted once may have come back without those who wrote it.
+    // Deleted records may have reappeared without their producers' state.
     let was_never_cut = log.log_start() == Offset(0) && model.log_start == Offset(0);
     let mut epochs = EpochHistory::default();
     let mut producers: Map<i64, (BatchHeader, Option<Offset>)> = Map::default();
@@ -142,7 +142,7 @@ fn check_derived(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], model: &Mod
     }
     let found_epochs = log.epochs().entries().to_vec();
     let mut expected = epochs.entries().to_vec();
-    // An epoch may be known before the log's start where the log does not tell it any more.
+    // The first epoch may start before the log start offset, which the batches no longer show.
     if let (Some(first), Some(known)) = (expected.first_mut(), found_epochs.first())
         && first.epoch == known.epoch
     {
@@ -164,7 +164,7 @@ fn check_derived(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], model: &Mod
         assert_eq!(state.epoch, last.producer_epoch, "{what}");
         assert_eq!(state.last_sequence(), last.last_sequence(), "{what}: producer {producer}");
         assert_eq!(state.last_batch().map(|batch| batch.last_offset), Some(last.last_offset()), "{what}");
-        // A transaction that began before the log's start shows its first batch here later.
+        // For a transaction that began before the log start offset, the first batch found here is a later one.
         if was_never_cut {
             assert_eq!(state.transaction_start, *open, "{what}: producer {producer}");
         }

@@ -1,5 +1,5 @@
-//! Compaction on a simulated disk: its [`rules`] by example, its [`laws`] under random acts and faults, single [`faults`],
-//! and the comparison with [`kafka`].
+//! Compaction on a simulated disk: its [`rules`] by example, its [`laws`] under random operations and faults, single
+//! [`faults`], and the comparison with [`kafka`].
 
 mod faults;
 mod kafka;
@@ -41,7 +41,7 @@ fn settings() -> LogSettings {
     }
 }
 
-/// Who writes a batch.
+/// The kind of producer that writes a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Writer {
     Anonymous,
@@ -65,7 +65,7 @@ impl Table {
         Table::open(&SimulatedDisk::new(1), settings, History::default(), 0).unwrap()
     }
 
-    /// Returns `None` when the disk refuses.
+    /// Opens or creates the log. Returns `None` on a disk error.
     fn open(disk: &SimulatedDisk, settings: LogSettings, history: History, millis: u64) -> Option<Table> {
         let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).ok()?;
         let log = match directory.partitions() {
@@ -140,7 +140,7 @@ impl Table {
         self.directory.recovery_points().begin_compaction(&partition(), &mut self.log, self.limits, wall).unwrap()
     }
 
-    /// Does one step of a pass, and returns whether there is another.
+    /// Runs one step of a pass, and returns whether there is another.
     fn step(&mut self, pass: &mut Compaction<SimulatedDisk>) -> Result<bool, CompactionError> {
         let advanced = self.log.advance_compaction(pass);
         let stepped = advanced.and_then(|has_more| if has_more { pass.work().map(|()| true) } else { Ok(false) });
@@ -162,7 +162,7 @@ impl Table {
         self.check("after compaction");
     }
 
-    /// Checks the laws, and returns how many records there are.
+    /// Checks the invariants, and returns the number of records.
     fn check(&mut self, what: &str) -> usize {
         let start = self.log.log_start();
         let batches = contents(&mut self.log, what).into_iter().flat_map(|batch| batch.bytes).collect();

@@ -1,10 +1,10 @@
-//! The log on a simulated disk: whatever the disk does, what was promised holds.
+//! Crash tests of the log on a simulated disk.
 //!
-//! [`script`] makes random acts from a seed and does them to a log and to [`model`], which only remembers what must be
-//! there; [`check`] compares the two. `OTTLA_CRASH_SEEDS=0..10000` makes the run a long one, `7..8` does one
-//! seed alone. [`compaction`] has scripts and a model of its own.
+//! [`script`] derives random operations from a seed and applies them to a log and to a [`model`] of its required
+//! contents. [`check`] compares the two. `OTTLA_CRASH_SEEDS=0..10000` selects a long run, and `7..8` a single seed.
+//! [`compaction`] has its own scripts and model.
 
-#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test fails by the one and tells its seed by the other")]
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
 mod check;
 mod compaction;
@@ -18,7 +18,7 @@ use crate::check::{check, check_readable};
 use crate::model::Model;
 use crate::script::{Machine, run};
 
-/// Seeds of a quick run; each is a script of acts that is stopped at every operation of the disk.
+/// The number of seeds in a quick run. Each seed's script is interrupted at every disk operation.
 const SEEDS: u64 = 12;
 
 fn seeds() -> std::ops::Range<u64> {
@@ -27,7 +27,7 @@ fn seeds() -> std::ops::Range<u64> {
     from.parse().unwrap()..to.parse().unwrap()
 }
 
-/// Runs a seed's script with a fault at one operation; answers the disk and what must be on it.
+/// Runs a seed's script, optionally with a fault at one operation. Returns the disk and the model.
 fn run_with(seed: u64, fault: Option<(u64, Fault)>) -> (SimulatedDisk, Model) {
     let disk = SimulatedDisk::new(seed);
     if let Some((operation, fault)) = fault {
@@ -61,7 +61,7 @@ fn a_loss_of_power_at_any_moment_loses_nothing_that_was_flushed() {
     assert!(images >= 300, "only {images}: the scripts do too little");
 }
 
-/// Half of the time the power goes again while the log is being recovered.
+/// Cuts the power again during recovery, half of the time.
 fn interrupt_recovery(disk: &SimulatedDisk, random: &mut Random) -> SimulatedDisk {
     if random.percent(50) {
         return disk.after_kill(random.number());

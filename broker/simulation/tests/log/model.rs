@@ -1,30 +1,30 @@
-//! What must be in the log, remembered in the simplest way.
+//! A minimal model of a log's required contents.
 
 use ottla_records::BatchHeader;
 use ottla_vocabulary::Offset;
 
-/// A batch as it lies in the log.
+/// A batch as stored in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ModelBatch {
     pub(crate) header: BatchHeader,
     pub(crate) bytes: Vec<u8>,
 }
 
-/// What a log must contain.
+/// The required contents of a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Model {
-    /// The batches as they were last seen to be.
+    /// The current batches.
     pub(crate) batches: Vec<ModelBatch>,
-    /// What they were before truncations that may not have reached the disk, and would be with what an append was to add
-    /// that was answered by an error.
+    /// Other possible contents: the batches before a truncation that may not be durable, or with those of a failed
+    /// append.
     pub(crate) alternatives: Vec<Vec<ModelBatch>>,
-    /// Whether a sync failed: what was not flushed before may be gone.
+    /// Whether a sync failed, so that unflushed batches may be gone.
     pub(crate) sync_failed: bool,
-    /// Where the log began at last.
+    /// The latest log start offset.
     pub(crate) log_start: Offset,
-    /// Where it must begin at least.
+    /// The lower bound of the log start offset after a crash.
     pub(crate) durable_start: Offset,
-    /// Up to where it must go.
+    /// The lower bound of the log end offset after a crash.
     pub(crate) flushed: Offset,
 }
 
@@ -33,7 +33,7 @@ impl Model {
         self.batches.last().map_or(self.log_start, |batch| batch.header.next_offset())
     }
 
-    /// What lies between the last batch and the log's end, where something was cut off, need not survive.
+    /// Returns the end of the last batch. A gap after it, left by a truncation, need not survive.
     fn batches_end(&self) -> Offset {
         self.batches.last().map_or(Offset::ZERO, |batch| batch.header.next_offset())
     }
@@ -42,12 +42,12 @@ impl Model {
         self.batches.push(batch);
     }
 
-    /// An append was answered by an error: the batches may be there after a restart.
+    /// Records a failed append, whose batches may still appear after a restart.
     pub(crate) fn append_failed(&mut self, batches: Vec<ModelBatch>) {
         self.alternatives.push(self.batches.iter().cloned().chain(batches).collect());
     }
 
-    /// A truncation begins that leaves the batches before this offset.
+    /// Records the start of a truncation to this offset.
     pub(crate) fn truncating(&mut self, offset: Offset) {
         self.alternatives.push(self.batches.clone());
         self.batches.retain(|batch| batch.header.next_offset() <= offset);
@@ -58,12 +58,12 @@ impl Model {
         self.flushed = self.flushed.max(offset.min(self.batches_end()));
     }
 
-    /// The whole log as it is now is on disk.
+    /// Marks the whole log as durable.
     pub(crate) fn everything_is_flushed(&mut self) {
         self.flushed = self.batches_end();
     }
 
-    /// All sequences of batches that a restart may find a beginning of.
+    /// Returns the possible histories. A restart must find a prefix of one of them.
     pub(crate) fn histories(&self) -> Vec<Vec<ModelBatch>> {
         let mut all = vec![self.batches.clone()];
         all.extend(self.alternatives.iter().rev().cloned());

@@ -1,4 +1,4 @@
-//! Random acts on a log, done to it and to its model.
+//! Random operations, applied to a log and to its model.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    /// Opens what is on a disk; `None` when the disk refuses.
+    /// Opens or creates the log. Returns `None` on a disk error.
     pub(crate) fn start(disk: &SimulatedDisk) -> Option<Machine> {
         let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).ok()?;
         let exists = directory.partitions().iter().any(|found| found.partition == partition());
@@ -60,7 +60,7 @@ impl Machine {
         self.directory.checkpoint([(&partition(), self.log.positions())]).is_ok()
     }
 
-    /// A clean stop; `None` when it was none.
+    /// Stops cleanly. Returns `None` if that fails.
     pub(crate) fn stop(self) -> Option<()> {
         let Machine { directory, mut log, .. } = self;
         let end = log.log_end();
@@ -75,7 +75,7 @@ pub(crate) fn now(millis: u64) -> Now {
     Now { instant: Instant::from_millis(millis), wall: Timestamp(1_000_000 + millis as i64) }
 }
 
-/// Does a seed's acts until they are done or the disk is without power.
+/// Runs a seed's operations until they are done or the power fails.
 pub(crate) fn run(disk: &SimulatedDisk, model: &mut Model, seed: u64) {
     let mut random = Random::new(seed);
     let mut world = World { random: random.fork(), producers: Map::default(), epoch: 0, generation: 0, millis: 0 };
@@ -150,13 +150,13 @@ impl World {
         Some(machine)
     }
 
-    /// Starts on the same disk: a process that was stopped or killed loses nothing.
+    /// Restarts on the same disk. A process that was stopped or killed loses nothing.
     fn restart(&mut self, disk: &SimulatedDisk, model: &mut Model) -> Option<Machine> {
         let mut machine = Machine::start(disk)?;
         let start = machine.log.log_start();
         let found = contents(&mut machine.log, "restart");
         let is_as_left = model.batches.iter().filter(|batch| batch.header.next_offset() > start).eq(&found);
-        // After a fault the log may be one of several, and which one only the check at the end finds out.
+        // After a fault there are several possible logs, and only the final check decides among them.
         assert!(is_as_left || disk.faults_met() > 0, "a restart finds another log");
         model.log_start = model.log_start.max(start);
         is_as_left.then_some(machine)
@@ -207,7 +207,7 @@ impl World {
         self.forget_producers();
     }
 
-    /// What producers wrote last is not known any more, so from now on others write.
+    /// Switches to new producer ids, because the last sequence numbers of the old ones are now unknown.
     fn forget_producers(&mut self) {
         self.generation += 1;
         self.producers.clear();
@@ -257,7 +257,7 @@ impl World {
         model.log_start = log.log_start();
     }
 
-    /// A batch of a random kind, and who writes it.
+    /// Builds a random kind of batch, and returns it with its origin.
     fn batch(&mut self) -> (Vec<u8>, Origin) {
         let producer = self.random.below(4) as i64;
         let timestamp = 1_000_000 + self.millis as i64 - self.random.below(20) as i64;

@@ -1,4 +1,4 @@
-//! The cleaner of a node: which logs it compacts when, and what an error does to it.
+//! The cleaner of a node: which logs it compacts when, and how it handles errors.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! A process that has too many files open for a while.
+//! A process that temporarily runs out of file descriptors.
 
 use ottla_api::Answer;
 use ottla_simulation::SimulatedDisk;
@@ -18,7 +18,7 @@ fn a_controller_goes_on_when_there_are_descriptors_again() {
     let code = |answer: &Answer<SimulatedDescriptor>| {
         read::<CreateTopicsResponse<'_>>(answer, 7).topics.iter().next().unwrap().error_code
     };
-    // Appended while there are descriptors, and to be synced when there are none.
+    // The records are appended while descriptors are available, and synced after they have run out.
     world.runtime.hang(Disk(0), Work::Sync, true);
     let flights = world.create("flights", FLUSHED);
     world.disk.set_unopenable(Some(""));

@@ -1,6 +1,6 @@
-//! One node on a simulated disk, for faults that need an exact order of events: the worlds of a seed meet them too rarely.
+//! One node on a simulated disk, for faults that need an exact order of events, which random seeds rarely produce.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by it")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod cleaner;
 mod descriptors;

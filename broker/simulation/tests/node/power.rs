@@ -1,4 +1,4 @@
-//! What a loss of power must leave: records that were synced, and those whose `flush.ms` is over.
+//! Records that must survive a power loss: synced ones, and those older than `flush.ms`.
 
 use ottla_simulation::SimulatedDisk;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -10,7 +10,7 @@ use ottla_wire::{
 
 use crate::world::{World, batch, produced, read};
 
-/// How the power goes: each seed loses other parts of what was not synced.
+/// Each seed loses different parts of the unsynced data.
 const SEEDS: std::ops::Range<u64> = 0..10;
 
 impl World {

@@ -1,4 +1,4 @@
-//! A disk without room.
+//! A full disk.
 
 use ottla_simulation::{Fault, SimulatedDisk};
 use ottla_wire::{CreateTopicsResponse, ErrorCode};

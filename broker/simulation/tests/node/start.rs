@@ -1,4 +1,4 @@
-//! Starts on a disk that refuses something.
+//! Starting a node while a disk operation fails.
 
 use std::sync::Arc;
 
@@ -9,11 +9,11 @@ use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
 use crate::world::{World, batch, produced, read};
 
-/// More than a start does.
+/// More disk operations than a start needs.
 const OPERATIONS: u64 = 120;
 
 impl World {
-    /// Up to where readers see the first partition of a topic.
+    /// Returns the end offset that consumers see in the first partition of a topic.
     fn latest(&self, topic: &str) -> Result<i64, ErrorCode> {
         let partition = ListOffsetsPartition { partition_index: 0, current_leader_epoch: -1, timestamp: -1 };
         let topic = ListOffsetsTopic { name: topic.to_owned().into(), partitions: vec![partition].into() };

@@ -32,7 +32,7 @@ pub(crate) struct World {
     pub(crate) apis: Arc<Apis<SimulatedDisk>>,
 }
 
-/// The answer to a request, once there is one.
+/// The future response to a request.
 pub(crate) type Coming = Outcome<Answer<SimulatedDescriptor>>;
 
 impl World {
@@ -40,7 +40,7 @@ impl World {
         World::start(disk).unwrap()
     }
 
-    /// Opens a node on a disk that may refuse.
+    /// Starts a node on a disk that may fail.
     pub(crate) fn start(disk: SimulatedDisk) -> Result<World, BootError> {
         World::start_in(disk, "/data")
     }
@@ -75,7 +75,7 @@ impl World {
         coming
     }
 
-    /// Asks for a topic with one partition.
+    /// Requests a topic with one partition.
     pub(crate) fn create(&self, name: &str, configs: &[(&str, &str)]) -> Coming {
         let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
             name: (*name).to_owned().into(),
@@ -103,7 +103,7 @@ impl World {
         self.send(&request, 13)
     }
 
-    /// Where the log of a topic's partition ends.
+    /// Returns the log end offset of a topic's partition.
     pub(crate) fn log_end(&self, topic: &str) -> i64 {
         let measures = self.apis.node().measure();
         measures.partitions.iter().find(|partition| partition.topic.as_str() == topic).unwrap().log_end.0
@@ -116,7 +116,7 @@ impl Drop for World {
     }
 }
 
-/// A batch of one record that an idempotent producer sends with this sequence.
+/// Builds a single-record batch of an idempotent producer with this sequence number.
 pub(crate) fn batch(sequence: i32, value: &[u8]) -> Vec<u8> {
     let mut builder = BatchBuilder::new(BatchOptions {
         producer_id: ProducerId(7),
@@ -135,7 +135,7 @@ pub(crate) fn read<'a, M: Message<'a>>(answer: &'a Answer<SimulatedDescriptor>, 
     M::read(&mut reader, version).unwrap()
 }
 
-/// What a produce was told.
+/// Returns the error code of a Produce response.
 pub(crate) fn produced(coming: &Coming) -> ErrorCode {
     let answer = coming.take().expect("it is answered");
     let response = read::<ProduceResponse<'_>>(&answer, 13);

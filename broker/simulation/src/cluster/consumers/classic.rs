@@ -1,4 +1,4 @@
-//! A member that speaks the classic protocol. Dynamic members rebalance cooperatively (KIP-429), and static ones eagerly.
+//! A member that uses the classic protocol. Dynamic members rebalance cooperatively (KIP-429), and static ones eagerly.
 
 use ottla_vocabulary::{Duration, Instant};
 use ottla_wire::join_group_request::JoinGroupRequestProtocol;
@@ -48,7 +48,7 @@ impl Member {
                     assignments,
                     ..Default::default()
                 };
-                // Whatever goes wrong with it, the member joins again.
+                // If the sync fails for any reason, the member rejoins.
                 self.next = None;
                 self.send(turn, sync, &request, SYNC);
             }
@@ -142,7 +142,7 @@ impl Member {
     }
 }
 
-/// Deals the partitions in turn, but withholds those that another member still reports.
+/// Assigns the partitions round-robin, but withholds those that another member still reports.
 fn assign(members: &[(String, Partitions)]) -> Vec<(String, Partitions)> {
     let share = |place: usize| {
         let is_free = |partition: &i32| {

@@ -1,4 +1,5 @@
-//! A member that speaks the consumer protocol (KIP-848). Every heartbeat carries all fields, so every response has the assignment.
+//! A member that uses the consumer protocol (KIP-848). Every heartbeat carries all fields, so every response has the
+//! assignment.
 
 use ottla_vocabulary::{Duration, Instant};
 use ottla_wire::consumer_group_heartbeat_request::TopicPartitions;

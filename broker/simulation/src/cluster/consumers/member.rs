@@ -16,7 +16,7 @@ use crate::cluster::{Cluster, Sent};
 use crate::model::Kept;
 use crate::random::Random;
 
-/// How long a response is waited for. A join may wait for a whole rebalance timeout.
+/// The response timeout. A join may take a whole rebalance timeout.
 const PATIENCE: Duration = Duration::from_secs(15);
 
 const RETRY: Duration = Duration::from_millis(100);
@@ -27,7 +27,7 @@ pub(super) enum Protocol {
     Consumer,
 }
 
-/// What a member works with during one tick.
+/// The context in which a member acts during one tick.
 pub(super) struct Turn<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) coordinator: Option<usize>,
@@ -62,7 +62,7 @@ pub(super) enum Life {
     Running,
     Stopping,
     Stopped,
-    /// It gave up a request, which may still arrive. So it must not use its member id or instance id again.
+    /// It abandoned a request that may still arrive, so it must not reuse its member id or instance id.
     GaveUp,
 }
 
@@ -171,7 +171,8 @@ impl Member {
             self.in_flight = Some(in_flight);
             return Ok(());
         };
-        // A coordinator that has not heard of its successor still answers heartbeats, as in Kafka. No client can tell.
+        // A deposed coordinator that does not know it yet still answers heartbeats, as in Kafka. No client can detect
+        // that.
         let response = response.filter(|_| Commits::knows_latest(turn.cluster, in_flight.sent.place));
         match (in_flight.asked, response) {
             (Asked::Leave, _) => self.life = Life::Stopped,
@@ -191,12 +192,12 @@ impl Member {
         Ok(())
     }
 
-    /// Notes that the coordinator has started the session again, not before `sent_at`.
+    /// Records that the coordinator has renewed the session, no earlier than `sent_at`.
     pub(super) fn renew_session(&mut self, sent_at: Instant) {
         self.session_end = sent_at + SESSION;
     }
 
-    /// Takes an assignment: at once if it only adds partitions, and otherwise after a while.
+    /// Applies an assignment: immediately if it only adds partitions, and otherwise after a delay.
     pub(super) fn assign(&mut self, turn: &mut Turn<'_>, assignment: Partitions) {
         let now = turn.cluster.now().instant;
         if self.owned.is_subset(&assignment) {

@@ -1,4 +1,4 @@
-//! The laws of a group: one owner for each partition, and offsets only from owners.
+//! The invariants of a group: each partition has one owner, and only owners commit offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ pub(super) struct Ownership {
     last: BTreeMap<i32, (Claim, Protocol)>,
     /// The claims of former owners, whose partitions another member has taken since.
     stale: Vec<Claim>,
-    /// Each commit has a higher offset than all before it.
+    /// The last offset used. Each commit has a higher offset than all before it.
     offsets: i64,
     /// The partitions and offsets that owners have tried to commit.
     tried: BTreeSet<(i32, i64)>,
@@ -38,7 +38,7 @@ pub(super) struct Ownership {
 }
 
 impl Ownership {
-    /// Checks and notes the partitions of a member that has just acted. `before` are those that it owned until then.
+    /// Checks and records the partitions of a member that has just acted. `before` has those that it owned until then.
     pub(super) fn observe(
         &mut self,
         members: &[Member],
@@ -89,7 +89,7 @@ impl Ownership {
         *known = offset.max(*known);
     }
 
-    /// Checks an offset that the coordinator tells; −1 means that there is none.
+    /// Checks an offset returned by the coordinator; −1 means that there is none.
     pub(super) fn check_offset(&self, partition: i32, offset: i64) -> Kept {
         let acknowledged = self.acknowledged.get(&partition).copied().unwrap_or(-1);
         if offset < acknowledged {

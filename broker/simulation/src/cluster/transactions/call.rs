@@ -62,7 +62,8 @@ pub(super) type Answer = Result<Response, ErrorCode>;
 
 const UNANSWERED: Kept<Answer> = Ok(Err(ErrorCode::RequestTimedOut));
 
-/// Returns the broker that leads a partition according to the node `asked`.
+/// Returns the leader of a partition according to the node `asked`. Without a partition, returns the coordinator of
+/// [`NAME`].
 pub(super) fn leader(cluster: &Cluster, asked: usize, topic: &str, partition: Option<i32>) -> Option<usize> {
     let image = cluster.image(asked)?;
     let topic = image.topics.by_text(topic)?;
@@ -70,17 +71,17 @@ pub(super) fn leader(cluster: &Cluster, asked: usize, topic: &str, partition: Op
     usize::try_from(topic.partition(index)?.leader?.0 - 1).ok()
 }
 
-/// Sends calls in the name of a producer.
+/// Sends calls on behalf of a producer.
 pub(super) struct Caller<'c> {
     pub(super) cluster: &'c mut Cluster,
-    /// The node whose metadata says where a request goes.
+    /// The node whose metadata is used to route requests.
     pub(super) asked: usize,
     pub(super) producer: Producer,
     /// Whether the protocol is that of KIP-890.
     pub(super) bumps_epoch: bool,
 }
 
-/// Sends a request and makes an [`Answer`] of the response.
+/// Sends a request and converts the response to an [`Answer`].
 macro_rules! exchange {
     ($caller:ident, $to:expr, $request:expr, $version:expr, |$response:ident: $type:ty| $read:expr) => {{
         let Some(bytes) = $caller.cluster.ask($to, &$request, $version, PATIENCE_MS)? else { return UNANSWERED };
@@ -120,7 +121,7 @@ impl Caller<'_> {
     }
 
     fn fetch_offset(&mut self, to: usize) -> Kept<Answer> {
-        // A coordinator that has not heard of its successor tells what it knows, as in Kafka.
+        // A deposed coordinator that does not know it yet returns stale offsets, as in Kafka.
         if !Commits::knows_latest(self.cluster, to) {
             return UNANSWERED;
         }

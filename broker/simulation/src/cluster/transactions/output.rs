@@ -22,7 +22,8 @@ pub(super) struct Fetched {
     pub(super) is_all: bool,
 }
 
-/// Fetches from any replica, and leaves out aborted transactions as a consumer does. Returns `None` if the broker does not serve it.
+/// Fetches from any replica and skips aborted transactions, as a consumer does. Returns `None` if the broker does not
+/// serve the partition.
 pub(super) fn fetch(
     cluster: &mut Cluster,
     broker: usize,

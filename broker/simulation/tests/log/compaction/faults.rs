@@ -1,4 +1,4 @@
-//! Lack of space or of descriptors, which a log must outlive without a trace.
+//! A temporary lack of space or descriptors must leave a log undamaged.
 
 use ottla_commit_log::{CompactionError, Files, NewBatch, Origin};
 use ottla_records::control::control_batch;

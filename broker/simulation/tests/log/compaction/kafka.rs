@@ -1,4 +1,4 @@
-//! Apache Kafka's own classes read what we compacted, and it is what their cleaner makes of the same log.
+//! Apache Kafka's classes read the logs that we compact, and its cleaner produces the same result.
 
 use std::io::Write;
 use std::path::Path;
@@ -21,7 +21,7 @@ fn export(table: &Table, to: &Path) {
         let bytes = read_whole(&disk, &folder.join(&entry.name), 1 << 20).unwrap().unwrap();
         let mut file = std::fs::File::create(to.join(entry.name)).unwrap();
         file.write_all(&bytes).unwrap();
-        // Kafka takes the file's time for that of an empty segment, and the records here are from 1970.
+        // Kafka uses the file's modification time for an empty segment, and the records here are from 1970.
         file.set_modified(std::time::UNIX_EPOCH).unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! The laws of [`ottla_simulation::compacted`] hold whatever happens to a log while it is compacted, and whatever its disk does.
+//! The invariants of [`ottla_simulation::compacted`] hold under any concurrent operation and any disk fault.
 
 use ottla_commit_log::{CompactionError, LogSettings};
 use ottla_records::{Codec, Compression};
@@ -31,14 +31,14 @@ impl Table {
         self.write(writer, &records);
     }
 
-    /// Checks the laws, and that the indexes lead to every batch and time.
+    /// Checks the invariants, and that the indexes find every batch and time.
     fn check_all(&mut self, what: &str) {
         self.check(what);
         let found = contents(&mut self.log, what);
         check_lookups(&mut self.log, &found, what);
     }
 
-    /// Ends all transactions and lets all horizons pass: one record for each key is left, and only the markers of those.
+    /// Ends all transactions and passes all delete horizons. Only one record per key and their markers may remain.
     fn check_converges(&mut self, what: &str) {
         TRANSACTIONAL.into_iter().for_each(|producer| self.end(producer, true, true));
         for _ in 0..4 {
@@ -117,7 +117,7 @@ fn the_laws_hold_between_any_two_steps_on_the_leader_and_on_a_new_follower() {
     assert!(100 < passes, "only {passes} passes");
 }
 
-/// A log that is due for a pass which merges, empties and skips segments, and removes tombstones and markers.
+/// Builds a log whose next pass merges, empties and skips segments, and removes tombstones and markers.
 pub(super) fn due(seed: u64) -> Table {
     let (mut table, mut random) = (Table::new(settings()), Random::new(seed));
     for round in 0..3 {
@@ -157,7 +157,7 @@ fn a_fault_at_any_operation_of_a_pass_loses_nothing_and_the_next_pass_completes_
                     table.check(&what);
                     table.pass().unwrap();
                 }
-                // The power goes again while the next start completes or discards the swap.
+                // The power fails again while the next start completes or discards the swap.
                 let crashed = table.disk.after_power_loss(random.number());
                 crashed.plan(random.below(16), Fault::PowerLoss);
                 drop(table.reopen(&crashed));

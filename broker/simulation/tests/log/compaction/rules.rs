@@ -44,7 +44,7 @@ impl Table {
         shown
     }
 
-    /// Makes the log dirty by a record of the key `z`, and compacts it. Shows the batches before that record.
+    /// Dirties the log with a record for the key `z`, and compacts it. Returns the batches before that record.
     fn again(&mut self) -> String {
         self.put(Anonymous, "z=0");
         self.compact();
