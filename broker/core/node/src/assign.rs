@@ -1,7 +1,7 @@
-//! Tells the controller in which log directory each replica of this broker lies (AssignReplicasToDirs, KIP-858), so that a
-//! directory that fails takes only its own replicas out of service.
+//! Reports the log directory of each local replica to the controller (AssignReplicasToDirs, KIP-858), so that a failed
+//! directory takes only its own replicas offline.
 //!
-//! A broker with one directory has nothing to tell, because the controller knows where its replicas go.
+//! A broker with a single directory has nothing to report, because the controller already knows where its replicas are.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,15 +20,15 @@ use crate::partition::Partition;
 use crate::peers::PeerAnswer;
 use crate::ranks;
 
-/// How many replicas one request names, as in Kafka: the controller's answer and its records must not grow without limit.
+/// The maximum number of replicas in one request, as in Kafka. It bounds the controller's response and records.
 const REQUEST_MAX: usize = 2250;
 
-/// How long after a refusal the next attempt is made.
+/// The delay before a failed request is retried.
 const BACKOFF: Duration = Duration::from_millis(500);
 
 type Places = BTreeMap<(TopicId, PartitionIndex), Uuid>;
 
-/// The replicas that lie in another directory than the controller knows, with the right one.
+/// The replicas whose directory differs from the one in the metadata, with their actual directory.
 #[derive(Debug)]
 pub(crate) struct Assignments(Watched<Places>);
 
@@ -43,13 +43,14 @@ impl Assignments {
 }
 
 impl<F: Files> Broker<F> {
-    /// Compares where a replica lies with what the image says.
+    /// Queues a report if a replica's directory differs from the one in the image.
     pub(crate) fn check_assigned(&self, image: &Image, topic: TopicId, replica: &Partition<F>, described: &Described) {
         let own = self.identity.node_id;
         let known = described.directory_of(own);
         let actual = match replica.directory().id {
             Some(id) => id,
-            // Without a directory that could be opened, the replica counts as online only if nobody ever said where it is.
+            // The directory could not be opened. A replica that was never assigned a directory would still count as
+            // online.
             None => match known {
                 Some(directory::UNASSIGNED | directory::MIGRATING) => directory::LOST,
                 _ => return,
@@ -62,7 +63,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Compares it for all replicas, once `metadata.version` has directories.
+    /// Checks all replicas when `metadata.version` first supports directories.
     pub(crate) fn check_all_assigned(&self, before: &Image, image: &Image) {
         let has_directories = |image: &Image| image.features.metadata_version().has_directories();
         if has_directories(before) || !has_directories(image) {
@@ -75,7 +76,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Tells the controller until the task is dropped.
+    /// Sends the queued reports to the controller until the task is dropped.
     pub(crate) async fn keep_assigned(self: Arc<Self>) {
         loop {
             let epoch = self.life.until(Offset::ZERO, |life, _| life.epoch).await;
@@ -85,7 +86,7 @@ impl<F: Files> Broker<F> {
             });
             let places = places.await;
             match self.assign(epoch, &places).await {
-                // Also those that it refused: their topics are gone, or the replicas went to other brokers.
+                // Rejected replicas are dropped too: their topics were deleted, or they moved to other brokers.
                 Ok(()) => self.assignments.change(|waiting| {
                     waiting.retain(|key, id| places.get(key) != Some(id));
                 }),

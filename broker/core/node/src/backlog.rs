@@ -1,25 +1,26 @@
-//! Bounds the memory of what waits for a disk: batches for a log directory, and requests for the controller.
+//! Bounds the memory of work that is queued for a disk: batches for a log directory, and requests for the controller.
 //!
-//! A batch is written from the frame in which it came, whose memory is counted there. Only where the disk is too slow for
-//! that it is copied, and counted here, so that a disk that hangs cannot fill the memory while producers try again. A request for the
-//! controller is always copied.
+//! A batch is normally written straight from its request frame, whose memory is already accounted for. If the disk is
+//! too slow for that, the batch is copied and counted here, so that retrying producers cannot exhaust memory while a
+//! disk hangs. Requests for the controller are always copied.
 
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// How much may wait for one disk: as much as all frames may have by default.
+/// The limit for one disk. It equals the default limit for all request frames together.
 const BACKLOG_BYTES_MAX: u64 = 256 << 20;
-/// Requests up to this size may always wait. A connection has one request at a time, which bounds their number.
+/// Requests up to this size are always accepted. Their number is bounded, because a connection has one request at a
+/// time.
 const SMALL_BYTES_MAX: usize = 64 << 10;
 
-/// How much waits for one disk.
+/// The number of bytes queued for one disk.
 #[derive(Debug, Default)]
 pub struct Backlog {
     bytes: AtomicU64,
 }
 
-/// Bytes that wait.
+/// A copy of queued bytes, which counts against the backlog until it is dropped.
 #[derive(Debug)]
 pub struct Waiting {
     bytes: Vec<u8>,
@@ -36,7 +37,7 @@ impl Backlog {
         Some(Waiting { bytes: frame.to_vec(), backlog: Arc::clone(self) })
     }
 
-    /// Copies what must wait. `None` when so much waits already that this must come again.
+    /// Copies bytes that must wait. Returns `None` if the backlog is full, in which case the client has to retry.
     pub fn hold(self: &Arc<Backlog>, bytes: &[u8]) -> Option<Waiting> {
         let length = bytes.len() as u64;
         let before = self.bytes.fetch_add(length, Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! Opening a node: directories, controller, logs, in the order in which one needs the other; and closing it.
+//! Opens a node (directories, controller and logs, in dependency order) and closes it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,26 +30,26 @@ use crate::replicas::Replicas;
 use crate::transactions::Transactions;
 use crate::upkeep::keep_up;
 
-/// Why a node does not start, or cannot go on.
+/// Why a node cannot start or continue.
 #[derive(Debug, thiserror::Error)]
 pub enum BootError {
     /// A log directory cannot be used.
     #[error(transparent)]
     Directory(#[from] DirectoryError),
-    /// The disk refused.
+    /// A file operation failed.
     #[error(transparent)]
     File(#[from] FileError),
     /// A directory was never formatted.
     #[error("log directory {} is not formatted: `ottla-broker format` does it", .0.display())]
     Unformatted(PathBuf),
-    /// A directory of another node or cluster.
+    /// A directory belongs to another node or cluster.
     #[error("log directory {} belongs to node {node} of cluster {cluster}", path.display())]
     Foreign {
         /// The directory.
         path: PathBuf,
-        /// The cluster that its file names.
+        /// The cluster id in its `meta.properties`.
         cluster: String,
-        /// The node that its file names.
+        /// The node id in its `meta.properties`.
         node: NodeId,
     },
     /// No directory of `log.dirs` can be opened.
@@ -61,40 +61,40 @@ pub enum BootError {
     /// A file of the metadata log is damaged.
     #[error("{} is damaged: {}", .0.display(), .1)]
     Damaged(PathBuf, String),
-    /// The disk does not give what is committed in the metadata log.
+    /// Committed records of the metadata log cannot be read.
     #[error("what is committed in {} cannot be read", .0.display())]
     Unreadable(PathBuf),
     /// The metadata log cannot be written, so nothing can be decided.
     #[error("the metadata log cannot be written: {0}")]
     MetadataLog(String),
-    /// The controller does not take the broker in.
+    /// The broker was not registered and unfenced in time.
     #[error(
         "no active controller took the broker into service within initial.broker.registration.timeout.ms: check that most \
          controllers run, and that one of them is found at controller.quorum.bootstrap.servers"
     )]
     NotTakenIn,
-    /// Something ended the node first.
+    /// The node was stopped during startup.
     #[error("the node was stopped before it was in service")]
     Stopped,
 }
 
-/// What a node is opened with.
+/// The dependencies and configuration of a node.
 pub struct Setup<F: Files> {
-    /// The disk.
+    /// The file system.
     pub files: F,
     /// The configuration.
     pub config: BrokerConfig,
-    /// From which ids and waiting times are drawn.
+    /// The seed for random ids and timeouts.
     pub seed: u64,
-    /// Measures volumes, where the shell can.
+    /// Measures the size of volumes, if the shell supports that.
     pub volumes: Option<Volumes>,
-    /// Time, tasks, and threads for disks.
+    /// The clock, the task executor and the disk threads.
     pub runtime: Arc<dyn Runtime>,
-    /// The way to other nodes.
+    /// Connects to other nodes.
     pub network: Arc<dyn Network>,
 }
 
-/// The directory of the metadata log.
+/// Returns the directory of the metadata log.
 pub(crate) fn metadata_directory(config: &BrokerConfig) -> PathBuf {
     match config.quorum.metadata_log_dir.as_str() {
         "" => PathBuf::from(config.log.dirs.first().map_or("", String::as_str)),
@@ -103,8 +103,8 @@ pub(crate) fn metadata_directory(config: &BrokerConfig) -> PathBuf {
 }
 
 impl<F: Files> Node<F> {
-    /// Opens a node on formatted directories. From then on it can answer other controllers, without whom it may know nobody
-    /// who leads; [`Node::enter_service`] comes next.
+    /// Opens a node on formatted directories. It can then answer other controllers, which may be necessary to elect a
+    /// leader. Call [`Node::enter_service`] next.
     ///
     /// # Errors
     /// When a directory cannot be used.
@@ -130,7 +130,7 @@ impl<F: Files> Node<F> {
             let config = Arc::clone(&broker.config);
             disks.runtime().spawn(Box::pin(keep_up(Arc::clone(&node.replicas), config, place)));
         }
-        // Does what the controller wanted done when it was opened: syncs what it appended, sends what it wrote.
+        // Runs the work that the controller queued while it was opened: syncing its appends and sending its requests.
         controller.ask(|_, _, _| ()).await;
         Ok(node)
     }
@@ -145,10 +145,10 @@ impl<F: Files> Node<F> {
         Ok(node)
     }
 
-    /// Waits until the node serves: its broker is taken into the cluster, or as a mere controller it knows who leads.
+    /// Waits until the node is in service: its broker is unfenced or, on a controller-only node, a leader is known.
     ///
     /// # Errors
-    /// When the broker is not taken in, or the metadata log fails.
+    /// When the broker is not unfenced in time, or the metadata log fails.
     pub async fn enter_service(self: &Arc<Self>) -> Result<(), BootError> {
         let fails = self.controller.term.until(Offset::ZERO, |term, _| term.failure.is_some().then_some(()));
         match before(fails, self.be_taken_in()).await {
@@ -166,7 +166,7 @@ impl<F: Files> Node<F> {
             self.runtime().spawn(Box::pin(Arc::clone(broker).keep_controller_registered()));
         }
         if !config.roles.broker {
-            // It waits for a majority of controllers as long as that takes.
+            // Waits for a majority of controllers without a timeout.
             self.controller.is_led().await;
             self.runtime().spawn(Box::pin(Arc::clone(broker).register_controller()));
             broker.change(|life| life.stage = Stage::Running);
@@ -175,10 +175,10 @@ impl<F: Files> Node<F> {
         let timeout = config.session.initial_registration_timeout;
         let knows_metadata = broker.life.until(Offset::ZERO, |_, end| (Offset::ZERO < end).then_some(()));
         before(broker.disks.sleep(timeout), knows_metadata).await.ok_or(BootError::NotTakenIn)?;
-        // Nobody is led to a broker that still recovers its logs. After a crash that takes as long as reading what was
-        // written last; a start that was given up would begin it anew, and never end.
+        // Register only after recovery, so that no client is sent to a broker that is still recovering. There is no
+        // timeout: an aborted start would repeat the same recovery and never finish.
         self.replicas.opened().await;
-        // Before topics can be made that take the names of what lies here.
+        // This must happen before new topics can reuse the names of folders on disk.
         self.replicas.sort_out_strays();
         broker.resume_relocations();
         if config.roles.controller {
@@ -202,17 +202,17 @@ impl<F: Files> Node<F> {
         }
     }
 
-    /// Ends the broker cleanly: with the controller's leave, for which it waits no longer than this, and with everything on
-    /// disk. Requests that come later are refused.
+    /// Stops the node cleanly: waits at most `leave_max` for the controlled shutdown, then syncs and closes all logs.
+    /// Later requests are refused.
     ///
     /// # Errors
-    /// When something could not be written; the stop is then not a clean one.
+    /// When something could not be written, which makes the stop unclean.
     pub async fn stop(self: &Arc<Self>, leave_max: Duration) -> Result<(), FileError> {
         let config = self.config();
         if config.roles.broker && config.session.controlled_shutdown {
             self.broker.change(|life| life.stage = life.stage.max(Stage::PendingControlledShutdown));
             let leave = self.broker.life.until(Offset::ZERO, |life, _| life.may_stop.then_some(()));
-            // A controller that cannot write its log gives no leave, and does not learn who leads after it.
+            // A controller that cannot write its log can neither approve the shutdown nor learn of its successor.
             let is_hopeless = |term: &mut Term, _| {
                 let is_alone = !matches!(term.active, ActiveController::At(_));
                 (term.failure.is_some() && is_alone).then_some(())
@@ -230,20 +230,20 @@ impl<F: Files> Node<F> {
         if let Err(error) = &metadata {
             tracing::error!("close the metadata log: {error}");
         }
-        // An image that is just being published opens logs, which are to be closed too. After this none is opened.
+        // An image that is being published may still open logs, which must be closed too. None is opened after this.
         self.replicas.refuse_more();
         let (disks, broker) = (self.replicas.disks.clone(), Arc::clone(&self.broker));
         disks.later(METADATA_DISK, Work::Arrange, move || broker.replayed.with(|_| ())).await;
         self.replicas.close(epoch, metadata.is_ok()).await.and(metadata)
     }
 
-    /// Has a stop that is under way wait for the controller's leave no longer, because the other nodes stop, too.
+    /// Makes a stop in progress skip the controlled shutdown, because the other nodes are stopping too.
     pub fn stop_without_leave(&self) {
         self.broker.change(|life| life.may_stop = true);
     }
 }
 
-/// Opens the metadata log, and makes a node of everything. May take as long as the disk does.
+/// Opens the metadata log and assembles the node. May block on the disk.
 fn assemble<F: Files>(
     setup: Setup<F>,
     disks: Disks,
@@ -252,7 +252,7 @@ fn assemble<F: Files>(
 ) -> Result<Arc<Node<F>>, BootError> {
     let Setup { files, config, seed, volumes, network, .. } = setup;
     let now = disks.runtime().now();
-    // Nobody knows how it ended for a directory that could not be opened.
+    // If a directory could not be opened, it is unknown how the previous process ended.
     let entropy = Arc::new(Entropy::new(seed));
     let incarnation = entropy.uuid();
     let begin_life = |directory: &FoundDirectory<F>| {
@@ -311,7 +311,7 @@ fn assemble<F: Files>(
     }))
 }
 
-/// What coordinators of groups are configured with.
+/// Returns the settings of the group coordinators.
 fn group_settings(config: &BrokerConfig) -> ottla_groups::Settings {
     ottla_groups::Settings {
         session_timeout_min: config.groups.session_timeout_min,
@@ -327,7 +327,7 @@ fn group_settings(config: &BrokerConfig) -> ottla_groups::Settings {
     }
 }
 
-/// What Kafka before 4.4 wrote beside the metadata log; a larger file is none.
+/// The bootstrap file that Kafka before 4.4 wrote next to the metadata log, and a sanity limit for its size.
 const BOOTSTRAP: &str = "bootstrap.checkpoint";
 const BOOTSTRAP_BYTES_MAX: u64 = 16 << 20;
 
@@ -344,7 +344,7 @@ fn metadata_settings(config: &BrokerConfig) -> LogSettings {
     LogSettings {
         segment_bytes: config.quorum.segment_bytes,
         segment_ms: i64::try_from(config.quorum.segment_age.as_millis()).unwrap_or(i64::MAX),
-        // Its beginning goes only when a snapshot has taken it up, which is decided elsewhere.
+        // Segments are deleted only when a snapshot covers them, not by retention.
         cleanup_deletes: false,
         retention_ms: -1,
         retention_bytes: -1,

@@ -1,8 +1,7 @@
-//! This node's broker in the cluster: it registers, says again and again that it lives, and asks before it goes; and the
-//! metadata as it knows it.
+//! The broker's lifecycle in the cluster (registration, heartbeats, controlled shutdown) and its view of the metadata.
 //!
-//! It speaks to whoever decides by Kafka's own requests: to this node's controller in process, to another over the network.
-//! Following the metadata log is in `follow`.
+//! The broker sends Kafka's requests to the active controller: in process if that is this node's, otherwise over the
+//! network. `follow` replays the metadata log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -34,50 +33,50 @@ use crate::replicas::Replicas;
 use crate::telemetry::Telemetry;
 use crate::transactions::TransactionParts;
 
-/// After a refusal the registration is tried again this much later.
+/// The delay before a failed registration is retried.
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(200);
 
-/// How soon a broker that is not served yet asks again, if nothing that it waits for happens before.
+/// The heartbeat interval of a broker that is still fenced at startup. New metadata triggers a heartbeat sooner.
 const STARTING_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How soon a broker that wants to go asks again.
+/// The heartbeat interval during a controlled shutdown.
 const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(10);
 
-/// How long a broker's own requests wait for a commit; they are repeated.
+/// How long the broker's own requests wait for a commit before they are retried.
 const OWN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Where a broker is in its life. The numbers are those of Kafka's BrokerState metric.
+/// The lifecycle state of a broker. The numbers are those of Kafka's BrokerState metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
-    /// Before anything.
+    /// The broker has not started.
     NotRunning = 0,
-    /// It registers and catches up with the metadata.
+    /// The broker is registering and catching up with the metadata.
     Starting = 1,
-    /// It serves.
+    /// The broker serves requests.
     Running = 3,
-    /// It hands its leaderships over.
+    /// The broker is handing over its leaderships.
     PendingControlledShutdown = 6,
-    /// It closes its files.
+    /// The broker is closing its files.
     ShuttingDown = 7,
 }
 
-/// What the broker knows of its standing in the cluster.
+/// The broker's lifecycle state.
 #[derive(Clone, Debug)]
 pub(crate) struct Life {
     pub(crate) stage: Stage,
-    /// While it is registered.
+    /// Set while the broker is registered.
     pub(crate) epoch: Option<BrokerEpoch>,
-    /// The controller has nothing against its going.
+    /// The controller has approved the shutdown.
     pub(crate) may_stop: bool,
-    /// Why what is committed cannot be followed.
+    /// Why the committed metadata cannot be replayed, if it cannot.
     pub(crate) failure: Option<String>,
-    /// The log directories that failed since the start, and whether the controller was told.
+    /// The log directories that have failed since startup, and whether the controller has acknowledged each.
     pub(crate) offline: BTreeMap<Uuid, bool>,
-    /// Why the broker has to end, if so.
+    /// Why the broker must terminate, if it must.
     pub(crate) ending: Option<String>,
-    /// The numbers of the log directories whose disks finish no work.
+    /// The indexes of the log directories whose disks hang.
     pub(crate) hanging: BTreeSet<usize>,
-    /// Whether the controller of this node has yet to become a voter. Until then the cluster can lose fewer of the others.
+    /// Whether this node's controller has yet to become a voter. Until then the quorum tolerates fewer failures.
     pub(crate) is_joining: bool,
 }
 
@@ -86,14 +85,14 @@ pub(crate) struct Life {
 pub(crate) struct Broker<F: Files> {
     pub(crate) identity: Identity,
     pub(crate) config: Arc<ArcSwap<BrokerConfig>>,
-    /// The cluster as this broker knows it: committed, and its partitions here are as it says.
+    /// The published metadata. It is committed, and the local partitions already reflect it.
     pub(crate) image: Arc<ArcSwap<Image>>,
-    /// The state that makes the image, and up to where it has followed the metadata log.
+    /// The replay state behind the image, including its position in the metadata log.
     pub(crate) replayed: Lock<Metadata>,
-    /// The mark is up to where the image goes.
+    /// Its mark is the end offset of the image.
     pub(crate) life: Watched<Life>,
     pub(crate) incarnation: Uuid,
-    /// Of each log directory; absent if one could not be opened.
+    /// One entry per log directory; `None` if any directory could not be opened.
     past_lives: Option<Vec<PastLives>>,
     pub(crate) controller: Arc<ControllerThread<F>>,
     pub(crate) replicas: Arc<Replicas<F>>,
@@ -103,8 +102,8 @@ pub(crate) struct Broker<F: Files> {
     pub(crate) producer_ids: ProducerIds,
     pub(crate) copying: Copying,
     pub(crate) assignments: Assignments,
-    /// Over which the broker registers and says that it lives. The controller misses it when that connection breaks, so nobody
-    /// else may use and drop it.
+    /// The connection for registration and heartbeats. The controller treats its loss as a sign that the broker died,
+    /// so no other request may use it and cause it to be dropped.
     lifeline: Peers,
     pub(crate) disks: Disks,
 }
@@ -169,13 +168,13 @@ impl<F: Files> Broker<F> {
         drop(woken);
     }
 
-    /// Waits until the image shows everything before an offset, but no longer than `timeout`; answers whether it does.
+    /// Waits at most `timeout` until the image covers all offsets before `until`. Returns whether it does.
     pub(crate) async fn shows(&self, until: Offset, timeout: Duration) -> bool {
         let shown = self.life.until(Offset(until.0 - 1), |_, end| (until <= end).then_some(()));
         before(self.disks.sleep(timeout), shown).await.is_some()
     }
 
-    /// Lives in the cluster until the broker stops.
+    /// Registers and sends heartbeats until the broker stops.
     pub(crate) async fn live(self: Arc<Self>) {
         let mut told = None; // a refusal is repeated until it passes, and said once
         while self.stage() != Stage::ShuttingDown {
@@ -206,7 +205,7 @@ impl<F: Files> Broker<F> {
         self.ask_active_over(&self.lifeline, self.registration(), Controller::register_own, read).await
     }
 
-    /// Says that the broker lives, until its registration holds no longer.
+    /// Sends heartbeats until the registration is no longer valid.
     async fn send_heartbeats(&self, epoch: BrokerEpoch) {
         let mut told = None;
         loop {
@@ -216,13 +215,13 @@ impl<F: Files> Broker<F> {
             let (request, asked) = (self.heartbeat(epoch), self.controller.active());
             let shown = Offset(request.current_metadata_offset + 1);
             let offline: Vec<Uuid> = request.offline_log_dirs.iter().collect();
-            // The answer may wait for a slow disk. The next heartbeat goes out all the same, or the controller would take
-            // this broker for silent.
+            // The response may be delayed by a slow disk. The next heartbeat is still sent on time, or the session
+            // would expire.
             let next = self.disks.runtime().sleep_until(sent + interval);
             let heard = async {
                 let heard =
                     self.ask_active_over(&self.lifeline, request, Controller::heartbeat, read_heartbeat).await?;
-                // What makes it a leader must be known here before anybody is told that it runs.
+                // The broker must know its leaderships before it reports itself as running.
                 if self.stage() == Stage::Starting && !heard.is_fenced {
                     before(self.disks.sleep(OWN_TIMEOUT), self.knows_it_is_unfenced()).await;
                 }
@@ -250,14 +249,14 @@ impl<F: Files> Broker<F> {
                 Stage::PendingControlledShutdown => interval.min(SHUTDOWN_INTERVAL),
                 Stage::NotRunning | Stage::Running | Stage::ShuttingDown => interval,
             };
-            // It asks at once when it knows more metadata, which is what a starting broker waits for, when it wants to go, and
-            // when a log directory has failed or was cordoned.
+            // The next heartbeat is sent early when a starting broker has replayed more metadata, when the stage
+            // changes, and when a log directory fails or is cordoned.
             let has_news = self.life.until(shown, |life, end| {
                 let is_caught_up = stage == Stage::Starting && shown < end;
                 let directories_changed = life.offline.len() != failed || self.cordoned_directories() != cordoned;
                 (life.stage != stage || is_caught_up || directories_changed).then_some(())
             });
-            // A new controller has heard of nobody yet.
+            // A new controller has not received any heartbeat yet.
             let calls = before(self.controller.moves_from(asked), has_news);
             before(self.disks.runtime().sleep_until(sent + pause), calls).await;
         }
@@ -271,7 +270,7 @@ impl<F: Files> Broker<F> {
         image.features.metadata_version().has_directories() && own.is_some_and(|own| own.directories.is_empty())
     }
 
-    /// Waits until the image shows this broker in service: it then shows its leaderships too.
+    /// Waits until the image shows this broker as unfenced, which implies that it shows its leaderships too.
     async fn knows_it_is_unfenced(&self) {
         let is_unfenced = |_: &mut Life, _| {
             let image = self.image.load();
@@ -280,11 +279,11 @@ impl<F: Files> Broker<F> {
         self.life.until(Offset::ZERO, is_unfenced).await;
     }
 
-    /// Asks whoever decides about the cluster, and waits until the reply is committed. `decide` asks this node's controller,
-    /// `read` reads another's answer.
+    /// Sends a request to the active controller and waits until the reply is committed. `decide` handles the request if
+    /// this node's controller is active; `read` decodes the response of a remote one.
     ///
     /// # Errors
-    /// Kafka's code: what was refused, or NETWORK_EXCEPTION when it is not known what became of the request.
+    /// The controller's error code, or NETWORK_EXCEPTION if the outcome is unknown.
     pub(crate) async fn ask_active<Request: Message<'static> + Send + Sync + 'static, T: Send + 'static>(
         &self,
         request: Request,
@@ -312,7 +311,7 @@ impl<F: Files> Broker<F> {
             }
             ActiveController::At(address) => {
                 let asking = peers.ask(&address, &request, OWN_TIMEOUT);
-                // Who decides no more may never say so.
+                // A deposed controller may never respond.
                 let moved = self.controller.moves_from(ActiveController::At(Arc::clone(&address)));
                 let Some(answer) = before(moved, asking).await else { return Err(ErrorCode::NetworkException) };
                 answer.and_then(|answer| read(&answer)).unwrap_or_else(|error| {
@@ -336,7 +335,7 @@ impl<F: Files> Broker<F> {
             match self.ask_active(request, Controller::register_controller, read).await {
                 Ok(()) => return,
                 Err(ErrorCode::UnsupportedVersion) => {
-                    // Once metadata.version is high enough.
+                    // Retry once metadata.version supports controller registration.
                     let has_it = |_: &mut Life, _| {
                         let version = self.image.load().features.metadata_version();
                         version.has_controller_registration().then_some(())
@@ -351,8 +350,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Registers this node's controller again whenever an administrator has removed the registration of a controller that
-    /// lives.
+    /// Registers this node's controller again whenever an administrator unregisters it while it is running.
     pub(crate) async fn keep_controller_registered(self: Arc<Self>) {
         let is_registered = |expected: bool| {
             let this = Arc::clone(&self);
@@ -368,7 +366,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// The controller took a heartbeat that told of these directories.
+    /// Handles the response to a heartbeat that reported the `offline` directories.
     fn on_heard(&self, heard: &HeartbeatReply, offline: &[Uuid]) {
         let is_news = |life: &Life| {
             (heard.should_shut_down && !life.may_stop)
@@ -399,7 +397,7 @@ impl<F: Files> Broker<F> {
             min_supported_version: range.min,
             max_supported_version: range.max,
         });
-        // One that has failed since the start is among them: the next heartbeat takes its replicas out of service.
+        // Directories that failed since startup are included: the next heartbeat takes their replicas offline.
         let directories = self.replicas.directories.iter().filter(|directory| directory.keeps_partitions);
         let directories: Vec<Uuid> = directories.filter_map(|directory| directory.id).collect();
         BrokerRegistrationRequest {
@@ -415,8 +413,8 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Returns the epoch of the last registration if nothing was lost since, so that the controller lets this broker lead again
-    /// what it has kept.
+    /// Returns the previous broker epoch if no data was lost since, which keeps this broker's replicas eligible for
+    /// leadership.
     fn former_epoch(&self) -> Option<BrokerEpoch> {
         let past_lives = self.past_lives.as_ref().filter(|_| !self.replicas.has_lost())?;
         let image = self.image.load();
@@ -424,7 +422,7 @@ impl<F: Files> Broker<F> {
         let is_past = |epoch, incarnation| past_lives.iter().all(|lives| lives.contain(epoch, incarnation));
         match known {
             Some(known) if is_past(known.epoch, known.incarnation) => Some(known.epoch),
-            // The metadata here may not show it yet.
+            // The local metadata may not contain that registration yet.
             _ => {
                 let stopped = past_lives.first()?.stopped?;
                 past_lives.iter().all(|lives| lives.stopped == Some(stopped)).then_some(stopped)
@@ -432,7 +430,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Returns the log directories that are to get no new replicas.
+    /// Returns the log directories that must not get new replicas.
     fn cordoned_directories(&self) -> BTreeSet<Uuid> {
         let config = self.config.load();
         let cordoned = self.replicas.directories.iter().filter(|one| one.keeps_partitions && one.is_cordoned(&config));
@@ -473,7 +471,7 @@ fn read_heartbeat(answer: &PeerAnswer) -> Result<Result<HeartbeatReply, ErrorCod
     Ok(accepted(response.error_code).map(|()| reply))
 }
 
-/// What an answer's code says.
+/// Converts the error code of a response into a result.
 pub(crate) fn accepted(code: i16) -> Result<(), ErrorCode> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
@@ -481,7 +479,7 @@ pub(crate) fn accepted(code: i16) -> Result<(), ErrorCode> {
     }
 }
 
-/// How this node's controller registers.
+/// Builds the registration request of this node's controller.
 fn controller_registration(
     config: &BrokerConfig,
     incarnation: Uuid,

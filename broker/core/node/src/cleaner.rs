@@ -1,8 +1,9 @@
-//! The cleaner: which compacted logs are due, and running their passes, the dirtiest first.
+//! The log cleaner: finds the compacted logs that are due and runs passes over them, the dirtiest first.
 //!
-//! The upkeep of each log directory surveys its logs every `log.cleaner.backoff.ms`. A pass is a task that hands one short step after
-//! another to a thread of its disk, and sleeps in between if the cleaner is throttled. Settings are read when they are used, so a change
-//! applies to the next pass, and that of the throttle at once. What a pass does to a log is [`ottla_commit_log::compaction`].
+//! The upkeep task of each log directory surveys its logs every `log.cleaner.backoff.ms`. A pass is a task that submits
+//! short steps to a disk thread, and sleeps between them if the cleaner is throttled. Settings are read when they are
+//! used, so a change applies to the next pass, and a change of the throttle applies immediately. The pass itself is in
+//! [`ottla_commit_log::compaction`].
 
 mod schedule;
 
@@ -19,16 +20,16 @@ pub(crate) use self::schedule::Schedule;
 use crate::partition::{Partition, Phase};
 use crate::replicas::Replicas;
 
-/// How long a log is left alone after an error that may pass, such as a full disk.
+/// How long a log is skipped after a transient error, such as a full disk.
 const PARKED_BRIEFLY: Duration = Duration::from_secs(60);
-/// How long a log is left alone after any other error. Kafka waits for a restart; a corrupt batch may expire sooner.
+/// How long a log is skipped after any other error. Kafka waits for a restart, but a corrupt batch may expire sooner.
 const PARKED: Duration = Duration::from_secs(60 * 60);
-/// How soon a throttled pass notices another rate, or that its partition is gone.
+/// How soon a throttled pass notices a new rate or the deletion of its partition.
 const THROTTLE_SLICE: Duration = Duration::from_secs(1);
 
 /// Finding the logs that are due.
 impl<F: Files> Replicas<F> {
-    /// Measures the backlogs of a directory's logs and begins the passes that are due. May take as long as the disk does.
+    /// Measures the backlogs of a directory's logs and starts the passes that are due. May block on the disk.
     pub(crate) fn survey(self: &Arc<Self>, config: &Arc<ArcSwap<BrokerConfig>>, place: usize) {
         let mut surveyed = self.writable(place);
         surveyed.retain(|partition| partition.settings.load().log.compaction.is_some());
@@ -47,7 +48,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Begins passes until `log.cleaner.threads` are running or no log is due.
+    /// Starts passes until `log.cleaner.threads` are running or no log is due.
     fn dispatch(self: &Arc<Self>, config: &Arc<ArcSwap<BrokerConfig>>) {
         let (passes_max, now) = (config.load().log.cleaner_threads as usize, self.disks.runtime().now().instant);
         while let Some(partition) = self.cleaner.with(|schedule| schedule.claim_dirtiest(passes_max, now)) {
@@ -76,7 +77,7 @@ impl<F: Files> Replicas<F> {
 
 /// Running a pass.
 impl<F: Files> Replicas<F> {
-    /// Runs one pass over a log that was claimed, and then begins the next.
+    /// Runs one pass over a claimed log, then starts the next pass.
     async fn compact(self: Arc<Self>, config: Arc<ArcSwap<BrokerConfig>>, partition: Arc<Partition<F>>) {
         let began = self.disks.runtime().now().instant;
         let outcome = self.run_pass(&config, &partition).await;
@@ -88,7 +89,7 @@ impl<F: Files> Replicas<F> {
                     tracing::info!(partition = %partition.name, read, written, millis, "compacted the log");
                     self.checkpoint(partition.directory().place, Checkpoint::Cleaned);
                     self.cleaner.with(|schedule| schedule.on_compacted(progress, time));
-                    // A pass that filled its map has left some of the backlog.
+                    // A pass that filled its offset map has left part of the backlog.
                     self.survey_one(&partition);
                 }
                 Err(error) => {
@@ -113,7 +114,7 @@ impl<F: Files> Replicas<F> {
         let mut charged = 0;
         loop {
             let (of, volumes) = (Arc::clone(partition), self.volumes.clone());
-            // The last step frees the map and any discarded output, here on the thread of the disk.
+            // The last step frees the map and any discarded output, so that also happens on the disk thread.
             let step = move || {
                 let free_bytes = volumes.and_then(|measure| measure(&of.directory().path)).map(|(_, free)| free);
                 of.compact(&mut pass, free_bytes).map(|has_more| (pass.progress(), has_more.then_some(pass)))
@@ -126,7 +127,8 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Runs on the upkeep thread like every checkpoint, so none with older recovery points is written afterwards.
+    /// Begins a pass. Runs on the upkeep thread like every checkpoint, so that no checkpoint with older recovery points
+    /// follows.
     fn begin_pass(
         &self,
         partition: &Partition<F>,
@@ -146,7 +148,7 @@ impl<F: Files> Replicas<F> {
         partition.begin_compaction(limits, wall)?.map(Box::new).ok_or(CompactionError::Interrupted)
     }
 
-    /// Waits until all passes together have kept to `log.cleaner.io.max.bytes.per.second`.
+    /// Waits until all passes together are within `log.cleaner.io.max.bytes.per.second`.
     async fn throttle_pass(&self, config: &ArcSwap<BrokerConfig>, partition: &Partition<F>, mut bytes: u64) {
         while partition.standing().phase == Phase::Open {
             let (rate, now) = (config.load().log.cleaner_bytes_per_second_max, self.disks.runtime().now().instant);
@@ -159,7 +161,7 @@ impl<F: Files> Replicas<F> {
     }
 }
 
-/// Returns the share of one pass in the cleaner's memory.
+/// Returns one pass's share of the cleaner's memory.
 fn limits(config: &BrokerConfig) -> CompactionLimits {
     let passes = config.log.cleaner_threads.max(1);
     CompactionLimits {

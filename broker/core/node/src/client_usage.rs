@@ -1,4 +1,4 @@
-//! What clients have used of their quotas on this node. The limits are in the image; the crate `quotas` does the arithmetic.
+//! The quota usage of clients on this node. The limits are in the image, and the crate `quotas` does the arithmetic.
 
 use std::net::IpAddr;
 

@@ -1,5 +1,5 @@
-//! Replicates partitions from their leaders. One task for each leading broker sends one fetch at a time for all its partitions,
-//! in a fetch session (KIP-227), so that a fetch names only partitions that changed.
+//! Replicates partitions from their leaders. There is one task per leading broker, with one fetch in flight for all its
+//! partitions. It uses a fetch session (KIP-227), so a fetch names only the partitions that changed.
 //!
 //! [`crate::partition`] decides what to fetch, and appends what arrives.
 
@@ -36,19 +36,19 @@ type Key = (TopicId, PartitionIndex);
 struct Session {
     id: i32,
     epoch: i32,
-    /// What the last request asked of each partition.
+    /// The fetch position of each partition in the last request.
     told: BTreeMap<Key, Wanted>,
     /// Partitions that are not fetched before this time, because of an error.
     resting: BTreeMap<Key, Instant>,
-    /// Number of answers that came without a session.
+    /// The number of responses that came without a session.
     turn: u64,
-    /// The last turn in which each partition got records. Without a session the leader fills every answer in the order of the
-    /// request, so the partitions that have waited longest must come first.
+    /// The last turn in which each partition got records. Without a session the leader fills each response in request
+    /// order, so the partitions that have waited longest must come first.
     served: BTreeMap<Key, u64>,
 }
 
 impl<F: Files> Broker<F> {
-    /// Starts a task for each broker that leads a partition with a replica here, unless it runs already.
+    /// Starts a task for each broker that leads a partition with a replica here, unless one is already running.
     pub(crate) fn copy_what_others_lead(self: &Arc<Self>) {
         let own = self.identity.node_id;
         let partitions = self.replicas.all();
@@ -83,8 +83,8 @@ impl<F: Files> Broker<F> {
                 (Some(address), Some(epoch)) if !wanted.is_empty() => {
                     self.copy_once(&address, epoch, &mut session, wanted).await
                 }
-                // Logs are still being opened, or one of the two is not registered. The epoch of its registration is how a leader
-                // finds out that a follower may have lost since what it once had.
+                // Logs are still being opened, or one of the two brokers is not registered. The leader needs the
+                // follower's broker epoch to detect that the follower restarted and may have lost records.
                 _ => {
                     self.disks.sleep(IDLE).await;
                     continue;
@@ -92,7 +92,7 @@ impl<F: Files> Broker<F> {
             };
             if let Err(error) = copied {
                 tracing::debug!(leader = leader.0, "copy partitions: {error}");
-                // By its id the leader ends the former session when the next one begins.
+                // Keeping the id lets the leader close the old session when the new one begins.
                 session = Session { id: session.id, ..Session::default() };
                 self.disks.sleep(self.fetch_backoff()).await;
             }
@@ -105,7 +105,7 @@ impl<F: Files> Broker<F> {
         session.resting.retain(|_, until| now < *until);
         let (all, own) = (self.replicas.by_topic().into_iter(), self.identity.node_id);
         let is_throttled = self.replicas.throttles.follower.is_exceeded(now);
-        // Replicas in sync are never held back: producers would wait for them.
+        // In-sync replicas are never throttled, because producers would wait for them.
         let must_wait = |one: &Partition<F>| {
             is_throttled && one.settings.load().throttled_from_leader.contains(one.index()) && !one.has_in_sync(own)
         };
@@ -120,7 +120,7 @@ impl<F: Files> Broker<F> {
         wanted.collect()
     }
 
-    /// Returns where another broker is reached.
+    /// Returns the address of another broker's inter-broker listener.
     pub(crate) fn address_of(&self, broker: NodeId) -> Option<Address> {
         let (image, config) = (self.image.load(), self.config.load());
         let listener = &config.listeners.inter_broker;
@@ -190,7 +190,7 @@ impl<F: Files> Broker<F> {
         self.config.load().replication.fetch_backoff.min(BACKOFF_MAX)
     }
 
-    /// Passes the leader's answer to a partition. Returns false if its replication must pause.
+    /// Passes the leader's response to a partition. Returns false if its replication must pause.
     fn take(&self, partition: &Arc<Partition<F>>, asked: Wanted, told: &PartitionData<'_>) -> Soon<bool> {
         let is_out_of_range = told.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= told.log_start_offset;
         if told.error_code != 0 && !is_out_of_range {
@@ -221,10 +221,10 @@ impl<F: Files> Broker<F> {
     }
 }
 
-/// How often to check whether there is something to fetch while there is nothing.
+/// The polling interval while there is nothing to fetch.
 const IDLE: Duration = Duration::from_millis(50);
 
-/// Longest time for which one fetch waits for slow disks.
+/// The longest time that one fetch waits for slow disks.
 const DISK_PATIENCE: Duration = Duration::from_millis(100);
 
 /// Upper limit for `replica.fetch.backoff.ms`. Its default of one second would delay followers of a restarted leader.
@@ -289,7 +289,8 @@ impl Session {
         self.epoch = if self.epoch == i32::MAX { 1 } else { self.epoch + 1 };
     }
 
-    /// Notes that the last answer had records of a partition. In a session the leader lets partitions take turns.
+    /// Notes that the last response had records for a partition. Within a session, the leader rotates the partitions
+    /// itself.
     fn on_records(&mut self, key: Key) {
         if self.id == 0 {
             self.served.insert(key, self.turn);

@@ -1,8 +1,8 @@
-//! What is counted of a topic's traffic. The shell makes metrics of it; nothing here decides by it.
+//! Traffic counters of topics. They are used only for metrics.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counts since the start, of one topic or of all.
+/// The counters of one topic, or of several, since startup.
 #[derive(Debug, Default)]
 pub struct TrafficCounts {
     bytes_in: AtomicU64,
@@ -15,24 +15,24 @@ pub struct TrafficCounts {
     failed_fetches: AtomicU64,
 }
 
-/// The counts at one moment.
+/// A snapshot of the counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
     /// Bytes of batches that were appended.
     pub bytes_in: u64,
-    /// Bytes of batches that were answered to consumers.
+    /// Bytes of batches that were sent to consumers.
     pub bytes_out: u64,
     /// Records that were appended.
     pub records_in: u64,
-    /// Bytes of batches that were refused.
+    /// Bytes of batches that were rejected.
     pub bytes_rejected: u64,
-    /// Produces of one partition.
+    /// Produce requests, counted per partition.
     pub produces: u64,
-    /// Those of them that failed.
+    /// Failed produce requests, counted per partition.
     pub failed_produces: u64,
-    /// Fetches of one partition.
+    /// Fetch requests, counted per partition.
     pub fetches: u64,
-    /// Those of them that failed.
+    /// Failed fetch requests, counted per partition.
     pub failed_fetches: u64,
 }
 
@@ -59,7 +59,7 @@ impl TrafficCounts {
         self.failed_fetches.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Takes in the counts of a topic that goes, so that the sum over all topics never falls.
+    /// Adds the counters of a deleted topic, so that the sum over all topics never decreases.
     pub(crate) fn absorb(&self, gone: Traffic) {
         let add = |count: &AtomicU64, more| count.fetch_add(more, Ordering::Relaxed);
         add(&self.bytes_in, gone.bytes_in);
@@ -72,7 +72,7 @@ impl TrafficCounts {
         add(&self.failed_fetches, gone.failed_fetches);
     }
 
-    /// The counts now.
+    /// Returns the current values.
     pub fn read(&self) -> Traffic {
         let get = |count: &AtomicU64| count.load(Ordering::Relaxed);
         Traffic {

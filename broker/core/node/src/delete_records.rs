@@ -14,8 +14,9 @@ use crate::replicas::Replicas;
 const CHECKPOINT_ATTEMPTS: usize = 3;
 
 impl<F: Files> Replicas<F> {
-    /// Moves the start of a partition's log up to an offset, or for −1 to the high watermark. Ends with the new start once it is on disk here
-    /// and the replicas in sync have followed: before that, a restart or another leader could bring the records back.
+    /// Advances a partition's log start offset to `up_to`, or to the high watermark for −1. Completes with the new
+    /// start once it is durable here and all in-sync replicas have followed. Until then, a restart or a new leader
+    /// could bring the records back.
     pub fn delete_records(
         self: &Arc<Self>,
         topic: TopicId,
@@ -43,7 +44,7 @@ impl<F: Files> Replicas<F> {
         }))
     }
 
-    /// Makes a log's start survive a loss of power. One write covers all partitions of the directory that wait for it.
+    /// Makes a log start offset durable. One write covers all waiting partitions of the directory.
     fn checkpoint_start(&self, partition: &Partition<F>, start: Offset) -> Result<(), ErrorCode> {
         for _ in 0..CHECKPOINT_ATTEMPTS {
             let positions = partition.with_log(|log| log.positions()).ok_or(ErrorCode::NotLeaderOrFollower)?;
@@ -53,7 +54,8 @@ impl<F: Files> Replicas<F> {
             }
             self.checkpoint(directory.place, Checkpoint::LogStarts);
         }
-        // A full disk takes no checkpoint, and deleting records is how it gets room again. The periodic checkpoint follows, as in Kafka.
+        // A full disk cannot take a checkpoint, and deleting records is the way to free space. The periodic checkpoint
+        // catches up later, as in Kafka.
         partition.directory().health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))
     }
 }

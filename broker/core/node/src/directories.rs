@@ -1,9 +1,8 @@
-//! Opens the log directories of a node, each on a thread of its own disk, so that a disk that is broken or hangs keeps
-//! only its own partitions from being served.
+//! Opens the log directories of a node, each on a thread of its own disk, so that a broken or hanging disk affects only
+//! its own partitions.
 //!
-//! Given the configuration, it returns the directories and whose they are. Only the directory of the metadata log must
-//! open. What no disk is to blame for ends the start: a directory that another process uses, that belongs to another node,
-//! or that was never formatted.
+//! Only the directory of the metadata log is required to open. Errors that are not the disk's fault abort the start: a
+//! directory that is locked by another process, belongs to another node, or was never formatted.
 
 use std::path::{Path, PathBuf};
 
@@ -16,21 +15,21 @@ use crate::boot::{BootError, metadata_directory};
 use crate::directory::disk_of;
 use crate::node::Identity;
 
-/// How long a start waits for a disk that finishes nothing. Listing a large directory or recovering one log takes less,
-/// even where reading is slow. Longer would keep the partitions on all other disks waiting for one that hangs.
+/// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
+/// less, even on slow disks. A longer timeout would delay the partitions on all other disks.
 pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(120);
 
-/// A log directory of the configuration.
+/// A configured log directory.
 #[derive(Debug)]
 pub(crate) struct FoundDirectory<F: Files> {
     pub(crate) path: PathBuf,
-    /// Whether it is one of `log.dirs`, and not only that of the metadata log.
+    /// Whether it is in `log.dirs`, as opposed to holding only the metadata log.
     pub(crate) keeps_partitions: bool,
     /// The directory, or why it could not be opened.
     pub(crate) opened: Result<LogDirectory<F>, String>,
 }
 
-/// The paths of all log directories, that of the metadata log included.
+/// Returns the paths of all log directories, including that of the metadata log.
 pub(crate) fn directory_paths(config: &BrokerConfig) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = config.log.dirs.iter().map(PathBuf::from).collect();
     let metadata = metadata_directory(config);
@@ -81,7 +80,7 @@ pub(crate) async fn open_directories<F: Files>(
     Ok((directories, identity))
 }
 
-/// Whose a directory is, which must be this node, in the cluster of the other directories.
+/// Returns the identity in a directory's `meta.properties`. It must match this node and the other directories.
 fn owner<F: Files>(
     directory: &LogDirectory<F>,
     config: &BrokerConfig,
@@ -96,8 +95,8 @@ fn owner<F: Files>(
     Err(BootError::Foreign { path, cluster: found.cluster_id, node: found.node_id })
 }
 
-/// Whether a directory cannot be opened because its disk refuses or its files are damaged. A lock that another process
-/// holds and a process without descriptors say nothing about the disk.
+/// Returns whether a directory failed to open because of an I/O error or damaged files. A lock held by another process
+/// or a lack of file descriptors is not the disk's fault.
 pub(crate) fn is_fault_of_disk(error: &DirectoryError) -> bool {
     let blameless = |error: &FileError| matches!(error.fault, FileFault::Locked | FileFault::Descriptors);
     !matches!(error, DirectoryError::File(error) if blameless(error))

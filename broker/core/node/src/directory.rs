@@ -1,4 +1,4 @@
-//! A log directory of the running node. Its partitions share its disk, its health and the files that speak of all logs.
+//! A log directory of the running node. Its partitions share its disk, its health and its checkpoint files.
 
 use std::path::{Path, PathBuf};
 
@@ -14,16 +14,16 @@ use crate::ranks;
 /// A log directory.
 #[derive(Debug)]
 pub(crate) struct Directory<F: Files> {
-    /// Its number among the node's.
+    /// Its index among the node's directories.
     pub(crate) place: usize,
     pub(crate) path: PathBuf,
-    /// Whether it is one of `log.dirs`, and not only that of the metadata log.
+    /// Whether it is in `log.dirs`, as opposed to holding only the metadata log.
     pub(crate) keeps_partitions: bool,
-    /// Unknown of a directory that could not be opened.
+    /// `None` if the directory could not be opened.
     pub(crate) id: Option<Uuid>,
     pub(crate) disk: Disk,
     pub(crate) health: DirectoryHealth,
-    /// Absent if the directory could not be opened, and once the broker has stopped.
+    /// `None` if the directory could not be opened, and after the broker has stopped.
     pub(crate) files: Lock<Option<LogDirectory<F>>>,
     pub(crate) recovery_points: Option<RecoveryPoints<F>>,
 }
@@ -47,18 +47,18 @@ impl<F: Files> Directory<F> {
         }
     }
 
-    /// Returns what the checkpoint files say of a partition. May take as long as the disk does.
+    /// Returns a partition's entries in the checkpoint files. May block on the disk.
     pub(crate) fn checkpointed(&self, partition: &TopicPartition) -> Checkpointed {
         self.recovery_points.as_ref().map(|files| files.checkpointed(partition)).unwrap_or_default()
     }
 
-    /// Returns whether no new replicas are wanted here.
+    /// Returns whether the directory must not get new replicas.
     pub(crate) fn is_cordoned(&self, config: &BrokerConfig) -> bool {
         config.log.cordoned_dirs.iter().any(|cordoned| cordoned == "*" || Path::new(cordoned) == self.path)
     }
 }
 
-/// The disk of a log directory. The first number is the metadata log's.
+/// Returns the disk of a log directory. Disk 0 is reserved for the metadata log.
 pub(crate) fn disk_of(place: usize) -> Disk {
     Disk(1 + place as u16)
 }

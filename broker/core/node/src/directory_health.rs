@@ -1,9 +1,9 @@
-//! Whether a log directory can still be written: shared by all partitions in it.
+//! Tracks whether a log directory can still be written. All partitions in the directory share this state.
 //!
-//! Given what the disk refused, it remembers the first refusal that is for good. From then on no partition of the
-//! directory takes a record, because a disk that lost one write must not be trusted with others; what is there can be read
-//! until the controller lets others lead. A full disk is none of this: it refuses until there is room. A directory that
-//! could not be opened at the start is offline until the next one.
+//! After the first permanent error no partition in the directory accepts records, because a disk that lost one write
+//! cannot be trusted with others. Existing records stay readable until the controller moves the leaderships. A full
+//! disk is not a permanent error: writes fail only until there is space. A directory that could not be opened at
+//! startup is offline until the next start.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -20,9 +20,9 @@ use crate::ranks;
 pub(crate) struct DirectoryHealth {
     path: PathBuf,
     failure: OnceLock<String>,
-    /// Turns when the directory fails.
+    /// Wakes its waiters when the directory fails.
     failed: Watched<()>,
-    /// What the disk is too slow for.
+    /// The batches that are queued for the disk.
     pub(crate) backlog: Arc<Backlog>,
 }
 
@@ -36,24 +36,24 @@ impl DirectoryHealth {
         }
     }
 
-    /// The health of a directory that could not be opened.
+    /// Returns the health of a directory that could not be opened.
     pub(crate) fn unopened(path: &Path, why: String) -> DirectoryHealth {
         let directory = path.display();
         tracing::error!(%directory, "the log directory is offline until the next start, with all its partitions: {why}");
         DirectoryHealth { failure: OnceLock::from(why), ..DirectoryHealth::new(path) }
     }
 
-    /// Why the directory is written no longer, if so.
+    /// Returns why the directory has failed, if it has.
     pub(crate) fn failure(&self) -> Option<&str> {
         self.failure.get().map(String::as_str)
     }
 
-    /// Waits until the directory is written no longer.
+    /// Waits until the directory fails.
     pub(crate) async fn fails(&self) {
         self.failed.until(Offset::ZERO, |(), _| self.failure.get().map(drop)).await;
     }
 
-    /// Hears what the disk refused.
+    /// Records an I/O error, which fails the directory if it is permanent.
     pub(crate) fn on_refusal(&self, error: &FileError) {
         if is_for_good(error) {
             let is_news = self.failure.set(error.to_string()).is_ok();
@@ -66,8 +66,8 @@ impl DirectoryHealth {
     }
 }
 
-/// A full disk and too many open files pass, and what cannot be read harms nothing that is written elsewhere; what a failed
-/// sync has lost does not come back, whatever the reason.
+/// Returns whether an error is permanent. A full disk and too many open files are transient, and a failed read does not
+/// endanger other writes. A failed sync is always permanent, because the data that it lost does not come back.
 fn is_for_good(error: &FileError) -> bool {
     match error.act {
         Act::Sync => true,

@@ -1,11 +1,11 @@
-//! When a part of the node next has something to do by itself.
+//! A resettable timer for the next deadline of a part of the node.
 
 use ottla_vocabulary::{Instant, Offset};
 use ottla_waiting::{Disks, Watched, Woken, before};
 
 use crate::ranks;
 
-/// A time that is set by whoever works, and waited for by one task.
+/// A deadline that any caller can set and one task waits for.
 #[derive(Debug)]
 pub(crate) struct Due(Watched<Option<Instant>>);
 
@@ -14,12 +14,12 @@ impl Due {
         Due(Watched::new(ranks::STANDING, at, Offset::ZERO))
     }
 
-    /// Sets the time, or that there is none. The task that waits hears of it when the result is dropped.
+    /// Sets or clears the deadline. The waiting task is woken when the result is dropped.
     pub(crate) fn set(&self, at: Option<Instant>) -> Woken {
         if self.0.look(|known| *known == at) { Woken::default() } else { self.0.turn(|known| *known = at).1 }
     }
 
-    /// Waits until the time has come or another was set; answers whether it has come.
+    /// Waits until the deadline passes or is changed. Returns whether it has passed.
     pub(crate) async fn has_come(&self, disks: &Disks) -> bool {
         let due = self.0.look(|due| *due);
         let changed = self.0.until(Offset::ZERO, |now, _| (*now != due).then_some(()));

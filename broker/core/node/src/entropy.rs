@@ -1,9 +1,9 @@
-//! Random numbers out of a seed that the shell gives: the real one takes it from the system, the simulator from a test.
+//! Random numbers from a seed, which the server takes from the operating system and the simulator from a test.
 
 use ottla_vocabulary::Uuid;
 use parking_lot::Mutex;
 
-/// A generator (SplitMix64) behind a lock. Its numbers choose ids, replicas and waiting times; none is a secret.
+/// A SplitMix64 generator behind a lock. It chooses ids, replicas and timeouts, and must not be used for secrets.
 #[derive(Debug)]
 pub(crate) struct Entropy(Mutex<u64>);
 

@@ -1,8 +1,7 @@
-//! Fetch sessions (KIP-227): a client names its partitions once and afterwards only what changes, and is answered only
-//! with what changed.
+//! Fetch sessions (KIP-227): a client lists its partitions once, and later requests and responses carry only changes.
 //!
-//! [`Session`] is one client's partitions. It reads those that may have something new and watches the others, so a fetch
-//! costs what changed and not what it names. Between requests, `fetch_sessions` keeps it.
+//! A [`Session`] holds one client's partitions. It reads those that may have new data and watches the others, so the
+//! cost of a fetch depends on the number of changed partitions. `fetch_sessions` stores it between requests.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -16,8 +15,9 @@ use parking_lot::Mutex;
 use crate::partition::{Fetched, Follower, Partition, PartitionRequest, Place, Read, Scope, TopicKey, Watch};
 use crate::replicas::Replicas;
 
-/// One answer brings records of no more partitions than this: each span keeps its file open until a client, however slow,
-/// has taken it. Those that are left out come first in the next answer of a session, as where a limit of bytes leaves out.
+/// The maximum number of partitions with records in one response. Each span keeps its file open until the client has
+/// received it, however slow the client is. Partitions that are left out come first in the session's next response, as
+/// with the byte limit.
 const SPANS_MAX: usize = 256;
 
 /// The partitions that one client reads.
@@ -27,15 +27,15 @@ pub(crate) struct Session<F: Files> {
     keys: BTreeMap<Place, u32>,
     next_key: u32,
     weight: usize,
-    /// What may have something new, in the order in which it is read. One that gave records comes last, so that a busy
-    /// partition starves no other. May hold keys of partitions that were removed.
+    /// The partitions that may have new data, in read order. One that returned records moves to the back, so that a
+    /// busy partition cannot starve the others. May contain keys of removed partitions.
     to_read: VecDeque<u32>,
     inbox: Arc<Inbox>,
-    /// Keys of partitions whose news go with the next answer and are no reason for one.
+    /// Keys of partitions whose changes are included in the next response but do not trigger one.
     quiet: Arc<Inbox>,
-    /// Up to where the metadata went when the partitions were looked up. Topics and permissions change with it.
+    /// The metadata offset at which the partitions were looked up. Topics and permissions may change when it does.
     looked_up_at: Offset,
-    /// The replica for which they were.
+    /// The follower for which they were looked up.
     follower: Option<NodeId>,
 }
 
@@ -43,60 +43,61 @@ pub(crate) struct Session<F: Files> {
 #[derive(Debug)]
 struct Position<F: Files> {
     asked: PartitionRequest,
-    /// The partition, or why it is not read. `None` until it is looked up.
+    /// The partition, or why it cannot be read. `None` until it is looked up.
     partition: Option<Result<Arc<Partition<F>>, ErrorCode>>,
     is_queued: bool,
-    /// The registration at the partition, if it is watched.
+    /// The watch on the partition, if there is one.
     watch: Option<Watch>,
-    /// A second one, of a replica: it learns what is committed, too.
+    /// A follower's second watch, on the high watermark.
     watch_committed: Option<Watch>,
-    /// A read on a thread of the disk, whose result appears here.
+    /// Receives the result of a read that is running on a disk thread.
     reading: Option<Reading<F>>,
-    /// What was read since the last answer.
+    /// The read result since the last response.
     found: Option<Found<F>>,
-    /// The high watermark and the start of the log that the client knows.
+    /// The high watermark and log start offset last sent to the client.
     told: Option<(Offset, Offset)>,
-    /// The high watermark at the first read. If nobody knows what a replica was told, only what is committed later is news.
+    /// The high watermark at the first read. If it is unknown what a follower was last sent, only later commits count
+    /// as a change.
     first_high_watermark: Option<Offset>,
 }
 
 type Reading<F> = Arc<Mutex<Option<Fetched<F>>>>;
 type Found<F> = (Read, Option<(Disk, SpanOf<F>)>);
 
-/// What an answer says of one partition.
+/// The response for one partition.
 #[derive(Debug)]
 pub struct PartitionAnswer<F: Files> {
     /// The partition as the request named it.
     pub place: Place,
-    /// What was read of it.
+    /// The result of the read.
     pub read: Read,
-    /// The records, and the disk on which they lie.
+    /// The records, and the disk that holds them.
     pub span: Option<(Disk, SpanOf<F>)>,
 }
 
 /// Limits of one fetch.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// What is read, and from which replicas.
+    /// Which records are read, and from which replicas.
     pub scope: Scope,
-    /// The most bytes that all partitions may give.
+    /// The byte limit for all partitions together.
     pub bytes_max: u32,
-    /// The replica that reads, when it is one.
+    /// Set if the reader is a follower.
     pub follower: Option<Follower>,
-    /// Whether a replica's fetch ends as soon as more is committed than the replica was told. Consumers read from followers only up
-    /// to there.
+    /// Whether a follower's fetch returns as soon as the high watermark advances. Consumers that read from followers
+    /// see records only up to it.
     pub tells_committed: bool,
 }
 
-/// What a session has for an answer.
+/// A summary of the data that a session has collected for a response.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Progress {
     /// The length of the records in bytes.
     pub bytes: u64,
     spans: usize,
-    /// The answer must go out at once, however few bytes there are.
+    /// The response must be sent immediately, regardless of its size.
     pub is_urgent: bool,
-    /// A thread of a disk is reading, and its result will come.
+    /// A read is running on a disk thread.
     pub is_reading: bool,
 }
 
@@ -117,18 +118,18 @@ impl<F: Files> Session<F> {
         session
     }
 
-    /// How much the session holds: its partitions, and more for names that no topic can have.
+    /// Returns the size of the session: its number of partitions, plus a penalty for overlong topic names.
     pub(crate) fn weight(&self) -> usize {
         self.weight
     }
 
-    /// The partitions, in the order in which they were first named.
+    /// Returns the partitions in the order in which they were added.
     #[cfg(test)]
     pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
         self.positions.values().map(|position| &position.asked.place)
     }
 
-    /// Adds a partition, or changes what is wanted of it.
+    /// Adds a partition or updates its request.
     pub(crate) fn put(&mut self, asked: PartitionRequest) {
         let key = match self.keys.get(&asked.place) {
             Some(key) => *key,
@@ -141,11 +142,11 @@ impl<F: Files> Session<F> {
         };
         let mut former = self.positions.remove(&key);
         former.iter_mut().for_each(Position::unwatch);
-        // One that is queued keeps its turn: the queue is never searched, or a long frame would cost its square.
+        // A queued partition keeps its position. Searching the queue would make a large request quadratic.
         if !former.as_ref().is_some_and(|former| former.is_queued) {
             self.to_read.push_back(key);
         }
-        // A replica that has heard of another leader epoch may have dropped the last answer.
+        // A follower that has seen a new leader epoch may have discarded the last response.
         let former = former.filter(|former| former.asked.current_epoch == asked.current_epoch);
         let told = former.and_then(|former| former.told);
         let position = Position {
@@ -162,7 +163,7 @@ impl<F: Files> Session<F> {
         self.positions.insert(key, position);
     }
 
-    /// Removes a partition. Its key stays in the queue, where reading skips it, until most keys there are such.
+    /// Removes a partition. Its key stays in the queue, where reads skip it, until most keys there are stale.
     pub(crate) fn remove(&mut self, place: &Place) {
         let Some(key) = self.keys.remove(place) else { return };
         self.weight -= weight(place);
@@ -174,7 +175,7 @@ impl<F: Files> Session<F> {
         }
     }
 
-    /// Completes when one of the partitions may have something new.
+    /// Completes when one of the partitions may have new data.
     pub(crate) fn changed(&self) -> impl Future<Output = ()> + Send + use<F> {
         let inbox = Arc::clone(&self.inbox);
         async move { inbox.changed().await }
@@ -215,9 +216,9 @@ impl<F: Files> Session<F> {
         }
     }
 
-    /// Reads what may have something new. `find` looks a partition up for whoever asks. `near` are the nodes from which a consumer
-    /// should read rather than from a leader that is none of them. `is_throttled` is whether replicas that are not in sync get nothing of
-    /// throttled partitions now.
+    /// Reads the partitions that may have new data. `find` looks up and authorizes a partition. `near` lists the nodes
+    /// that a consumer should prefer over the leader. If `is_throttled`, out-of-sync followers get no records of
+    /// throttled partitions.
     pub(crate) fn read(
         &mut self,
         disks: &Disks,
@@ -228,7 +229,7 @@ impl<F: Files> Session<F> {
     ) -> Progress {
         let follower = limits.follower.map(|follower| follower.node);
         if std::mem::replace(&mut self.follower, follower) != follower {
-            // Others may read other things.
+            // A different reader may be entitled to different data.
             for (key, position) in &mut self.positions {
                 position.let_go();
                 if !std::mem::replace(&mut position.is_queued, true) {
@@ -274,7 +275,7 @@ impl<F: Files> Session<F> {
         progress
     }
 
-    /// Drops what was read instead of answering with it. The next read finds it again.
+    /// Discards the read results instead of sending them. The next read finds the same data.
     pub(crate) fn withhold(&mut self) {
         for (key, position) in &mut self.positions {
             if position.found.take().is_some() && !std::mem::replace(&mut position.is_queued, true) {
@@ -283,7 +284,7 @@ impl<F: Files> Session<F> {
         }
     }
 
-    /// The answer: all partitions, or only those that have news. The client knows it from then on.
+    /// Builds the response, with all partitions or only the changed ones, and records it as sent.
     pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
         let mut answers = Vec::new();
         let mut throttled_bytes = 0;
@@ -300,11 +301,11 @@ impl<F: Files> Session<F> {
             if is_incremental && !must_tell && position.told == Some(marks) {
                 continue;
             }
-            // After an error everything is told again. A replica that has to cut its log back takes nothing else of an answer.
+            // After an error everything is sent again. A follower that must truncate ignores the rest of the response.
             position.told = (!has_error && read.diverging.is_none()).then_some(marks);
             let partition = position.partition.as_ref().and_then(|found| found.as_ref().ok());
             match partition {
-                // What replicas copy is no bytes out.
+                // Replication does not count as bytes out.
                 Some(partition) if !has_error && is_of_follower => {
                     partition.counts.fetched(0);
                     let is_throttled = partition.settings.load().throttled_to_followers.contains(partition.index());
@@ -321,7 +322,7 @@ impl<F: Files> Session<F> {
     }
 }
 
-/// What a partition counts for. A client may send names of 32 KiB.
+/// Returns the weight of a partition. A client may send topic names of 32 KiB.
 fn weight(place: &Place) -> usize {
     match &place.topic {
         TopicKey::Id(_) => 1,
@@ -349,7 +350,7 @@ impl<F: Files> Position<F> {
         (self.partition, self.reading) = (None, None);
     }
 
-    /// Reads the partition; answers whether it is to be read again for the same request, as it has records.
+    /// Reads the partition. Returns whether it stays queued, as when it has records.
     fn read(
         &mut self,
         disks: &Disks,
@@ -365,7 +366,7 @@ impl<F: Files> Position<F> {
             Err(code) => {
                 progress.is_urgent = true;
                 self.let_go();
-                // Kafka says of a partition that it did not look into that it has no aborted transactions.
+                // Kafka returns an empty list of aborted transactions for a partition that it did not read.
                 self.found = Some((Read { aborted: Some(Vec::new()), ..Read::failed(code) }, None));
                 return true;
             }
@@ -383,7 +384,7 @@ impl<F: Files> Position<F> {
         let must_wait = limits.follower.is_some_and(must_wait);
         let left = u32::try_from(u64::from(limits.bytes_max).saturating_sub(progress.bytes)).unwrap_or(u32::MAX);
         let left = if must_wait { 0 } else { left };
-        // The first batch that is found goes out whatever its size, or a large one would stop its reader for ever.
+        // The first batch is sent regardless of its size, or a large batch would block its reader forever.
         let at_least_one = progress.bytes == 0 && !must_wait;
         let Some(fetched) = self.fetch(disks, &partition, limits.scope, left, at_least_one, (inbox, key)) else {
             progress.is_reading = true;
@@ -409,8 +410,8 @@ impl<F: Files> Position<F> {
             return true; // it was read before it was known how much the others have
         }
         let has_records = self.asked.offset < partition.upper_bound(&read, limits.scope.isolation);
-        // Spans are whole batches of one segment, so a full answer may have fewer bytes than the reader waits for. Waiting would
-        // only delay the records that did not fit.
+        // A span consists of whole batches of one segment, so a full response may be below the reader's minimum size.
+        // Waiting would only delay the records that did not fit.
         let is_cut_short = span.as_ref().map_or(has_records && 0 < progress.bytes, |span| span.has_more);
         progress.is_urgent |= read.diverging.is_some() || (is_cut_short && !must_wait);
         progress.bytes += length;
@@ -419,7 +420,8 @@ impl<F: Files> Position<F> {
         has_records || must_wait
     }
 
-    /// Notes how far a follower is, which may raise the high watermark of `read`. Returns whether that is news to the follower.
+    /// Records a follower's progress, which may raise the high watermark of `read`. Returns whether that is higher than
+    /// the one last sent.
     fn on_follower(
         &mut self,
         disks: &Disks,
@@ -438,7 +440,7 @@ impl<F: Files> Position<F> {
         told < read.high_watermark
     }
 
-    /// The result of reading, or `None` while a thread of the disk reads.
+    /// Reads the partition, or returns `None` while the read runs on a disk thread.
     fn fetch(
         &mut self,
         disks: &Disks,
@@ -475,11 +477,11 @@ impl<F: Files> Position<F> {
         fetched
     }
 
-    /// What is told of a partition that was not read, or not in time.
+    /// Returns the response for a partition that was not read in time.
     fn unread(&self, is_of_follower: bool) -> Read {
         match &self.partition {
-            // Nobody has looked where this follower's log parts from the leader's. It would take for committed what it has up to the
-            // high watermark.
+            // This follower's log has not been checked for divergence. Given the real high watermark, it would treat
+            // its own records below it as committed.
             Some(Ok(partition)) if is_of_follower => {
                 let read = partition.unread();
                 Read { high_watermark: read.high_watermark.min(self.asked.log_start), ..read }

@@ -1,7 +1,7 @@
-//! The fetch sessions between requests, within Kafka's rules of who gives way when there are too many.
+//! The cache of fetch sessions, with Kafka's eviction rules.
 //!
-//! A request takes its session out and puts it back when it ends, however it ends, so no session is locked while a disk is
-//! read.
+//! A request takes its session out of the cache and returns it when it ends for any reason, so no session is locked
+//! during a disk read.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -18,14 +18,15 @@ use crate::partition::{PartitionRequest, Place, TopicKey};
 use crate::ranks;
 use crate::replicas::Replicas;
 
-/// Kafka's `max.incremental.fetch.session.cache.slots` has its own bound for what a slot may hold; without one, a client
-/// could keep its largest frame in each of a thousand slots. Past this sum, clients are served without a session.
+/// The limit for the partitions of all sessions together. Kafka's `max.incremental.fetch.session.cache.slots` limits
+/// only their number, so a client could keep its largest request in each of a thousand slots. Beyond this limit clients
+/// are served without a session.
 const PLACES_MAX: usize = 500_000;
 
-/// How long Kafka keeps a fetch session that nobody uses (`min.incremental.fetch.session.eviction.ms`).
+/// How long Kafka keeps an unused fetch session (`min.incremental.fetch.session.eviction.ms`).
 const EVICTION: Duration = Duration::from_secs(120);
 
-/// Which session a request continues, by its two fields.
+/// The fields of a request that identify its session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionFields {
     /// The session's id.
@@ -50,8 +51,8 @@ pub struct SessionKind {
     pub is_follower: bool,
 }
 
-/// The client that a session belongs to. A session remembers which partitions its owner may read, and its id is easy to guess, so
-/// it does not exist for anybody else.
+/// The client that a session belongs to. A session caches authorization results and its id is easy to guess, so it is
+/// invisible to other clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
     /// The client's principal.
@@ -67,26 +68,26 @@ pub struct Owner {
 const FINAL_EPOCH: i32 = -1;
 const INITIAL_EPOCH: i32 = 0;
 
-/// A session while a request has it. It goes back when this is dropped.
+/// A session in use by a request. Dropping it returns it to the cache.
 #[derive(Debug)]
 pub struct BorrowedSession<F: Files> {
     sessions: Arc<FetchSessions<F>>,
     /// The session's id; 0 for one that ends with this request.
     pub id: i32,
-    /// Only what changed is answered.
+    /// The response contains only changed partitions.
     is_incremental: bool,
     is_waiting: bool,
     session: Session<F>,
 }
 
 impl<F: Files> BorrowedSession<F> {
-    /// Whether the session names no partition.
+    /// Returns whether the session has no partitions.
     pub fn is_empty(&self) -> bool {
         self.session.weight() == 0
     }
 
-    /// Reads the partitions that may have something new. `resolve` finds the topic of a partition for whoever asks; what it
-    /// finds is kept until the end of the metadata changes. `near` are the nodes near a consumer, if that matters.
+    /// Reads the partitions that may have new data. `resolve` looks up and authorizes a topic; its results are cached
+    /// until `metadata_end` changes. `near` lists the nodes near a consumer, if replica selection applies.
     pub fn read(
         &mut self,
         replicas: &Replicas<F>,
@@ -102,7 +103,7 @@ impl<F: Files> BorrowedSession<F> {
         self.session.read(&replicas.disks, limits, near, is_throttled, find)
     }
 
-    /// Completes when one of the partitions may have something new. The request counts as waiting from now on.
+    /// Completes when one of the partitions may have new data. The request counts as waiting from now on.
     pub fn changed(&mut self) -> impl Future<Output = ()> + Send + use<F> {
         if !std::mem::replace(&mut self.is_waiting, true) {
             self.sessions.waiting.fetch_add(1, Ordering::Relaxed);
@@ -110,8 +111,8 @@ impl<F: Files> BorrowedSession<F> {
         self.session.changed()
     }
 
-    /// Gives up what was read, because the client is throttled. A session that this request would have begun ends: its client
-    /// never gets the first, full answer.
+    /// Discards the read results, because the client is throttled. A session created by this request is closed, because
+    /// its client never gets the initial full response.
     pub fn withhold(&mut self) {
         self.session.withhold();
         if !self.is_incremental {
@@ -120,7 +121,7 @@ impl<F: Files> BorrowedSession<F> {
         }
     }
 
-    /// The answer: all partitions, or in a session that goes on those with news. The client knows it from then on.
+    /// Builds the response, with all partitions or only the changed ones, and records it as sent.
     pub fn answer(&mut self, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
         self.session.answer(self.is_incremental, replicas)
     }
@@ -144,7 +145,7 @@ impl<F: Files> Drop for BorrowedSession<F> {
 #[derive(Debug)]
 pub struct FetchSessions<F: Files> {
     table: Lock<Table<F>>,
-    /// Fetches that wait now. Futures cannot be listed, so they are counted.
+    /// The number of waiting fetches. They are futures, which cannot be enumerated.
     waiting: AtomicUsize,
 }
 
@@ -166,12 +167,13 @@ struct Slot<F: Files> {
     created: Instant,
     used: Instant,
     places: usize,
-    /// Absent while a request has it.
+    /// `None` while a request is using it.
     session: Option<Session<F>>,
 }
 
 impl<F: Files> FetchSessions<F> {
-    /// `first_id` is random, so that a session of before a restart is not taken for one of after it.
+    /// Creates an empty cache. `first_id` is random, so that a session from before a restart is not mistaken for a new
+    /// one.
     pub(crate) fn new(slots_max: usize, first_id: i32) -> FetchSessions<F> {
         let table = Table {
             slots: Map::default(),
@@ -184,12 +186,12 @@ impl<F: Files> FetchSessions<F> {
         FetchSessions { table: Lock::new(ranks::TABLE, table), waiting: AtomicUsize::new(0) }
     }
 
-    /// Number of fetches that wait now.
+    /// Returns the number of waiting fetches.
     pub(crate) fn waiting(&self) -> usize {
         self.waiting.load(Ordering::Relaxed)
     }
 
-    /// How many sessions there are, how many partitions they hold, and how many gave way.
+    /// Returns the numbers of sessions, of their partitions, and of evictions.
     pub(crate) fn measure(&self) -> (usize, usize, u64) {
         self.table.with(|table| (table.slots.len(), table.places, table.evicted))
     }
@@ -203,7 +205,7 @@ impl<F: Files> FetchSessions<F> {
     /// Begins or continues a session: adds the partitions that are asked for, and removes the forgotten ones.
     ///
     /// # Errors
-    /// When there is no such session, or the request is not the next one in it.
+    /// When the session does not exist or the request has the wrong epoch.
     pub fn begin(
         self: &Arc<Self>,
         now: Instant,
@@ -236,13 +238,13 @@ impl<F: Files> FetchSessions<F> {
         match is_kept {
             Resized::Kept => Ok(borrowed(fields.id, true, session)),
             Resized::Empty => Ok(borrowed(0, false, session)),
-            // The client begins anew and is then served without a session, if there is still no room.
+            // The client starts over, and is served without a session if there is still no room.
             Resized::TooLarge => Err(ErrorCode::FetchSessionIdNotFound),
         }
     }
 }
 
-/// What became of a session whose size changed.
+/// The outcome of resizing a session.
 enum Resized {
     Kept,
     Empty,
@@ -268,7 +270,7 @@ impl<F: Files> Table<F> {
         if slot.kind.by_id != by_id {
             return Err(ErrorCode::FetchSessionTopicIdError);
         }
-        // A client has one request of a session at a time; another is as lost as one of a wrong epoch.
+        // A session has one request at a time. A concurrent request is treated like one with a wrong epoch.
         let session = slot.session.take().ok_or(ErrorCode::InvalidFetchSessionEpoch)?;
         slot.used = now;
         slot.epoch = if slot.epoch == i32::MAX { 1 } else { slot.epoch + 1 };
@@ -291,7 +293,7 @@ impl<F: Files> Table<F> {
         Resized::Kept
     }
 
-    /// A place for a new session, and the sessions that gave way to it. The id is 0 when there is no place.
+    /// Creates a slot. Returns the evicted sessions and the new id, which is 0 if there is no room.
     fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session<F>>, i32) {
         let mut evicted = Vec::new();
         if places == 0 || self.slots_max == 0 || self.places_max < places {
@@ -309,7 +311,8 @@ impl<F: Files> Table<F> {
         (evicted, id)
     }
 
-    /// No id is used again soon: the client of a session that gave way must not take another's for its own.
+    /// Returns an unused id. Ids are not reused soon, so the client of an evicted session cannot mistake another
+    /// session for its own.
     fn draw_id(&mut self) -> i32 {
         loop {
             let id = self.next_id;
@@ -320,8 +323,9 @@ impl<F: Files> Table<F> {
         }
     }
 
-    /// Kafka's rules: one that was not used for the eviction time gives way to any; one that has lived that long gives
-    /// way to a larger one. A consumer's always gives way to a follower's, and a follower's that is in use never to a consumer's.
+    /// Chooses a session to evict, by Kafka's rules. One that has been idle for the eviction time yields to any
+    /// session, and one that is that old yields to a larger one. A consumer's session always yields to a follower's,
+    /// and an active follower's never to a consumer's.
     fn who_gives_way(&self, now: Instant, is_follower: bool, places: usize) -> Option<i32> {
         let unused = self.slots.iter().min_by_key(|(id, slot)| (slot.used, **id));
         let unused = unused.filter(|(_, slot)| EVICTION < now.since(slot.used));

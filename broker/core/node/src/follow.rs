@@ -1,6 +1,5 @@
-//! Follows the metadata log: what is committed becomes the image that requests see, and the partitions that lie here
-//! become what the image says. Replies of the controller go out only after that, so that a client that was told of its
-//! topic finds it.
+//! Replays the committed metadata log into the image that requests see, and updates the local partitions to match. The
+//! controller's replies are sent only after that, so a client that created a topic can find it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -20,19 +19,20 @@ use crate::partition::Partition;
 use crate::reconfigure::{Dynamic, InForce, in_force};
 use crate::transactions::TRANSACTIONS_TOPIC;
 
-/// How much of the metadata log one fetch brings.
+/// The size of one read of the metadata log.
 const FETCH_BYTES: u32 = 1 << 20;
 
-/// When following is tried again after the disk refused.
+/// The delay before replay is retried after a disk error.
 const FOLLOW_AGAIN: Duration = Duration::from_secs(1);
 
 impl<F: Files> Broker<F> {
-    /// Follows until the task is dropped.
+    /// Replays new metadata until the task is dropped.
     pub(crate) async fn follow(self: Arc<Self>) {
-        // Up to where the log was replayed. What is part of a transaction is shown later.
+        // The replay position. Records of an open transaction are published later.
         let mut end = Offset::ZERO;
         loop {
-            // A snapshot alone may know topics that were deleted since, and not those that took their names.
+            // The first image must be up to date: a snapshot alone may contain deleted topics and lack their successors
+            // of the same name.
             let is_news = |term: &mut Term, committed| {
                 (end < committed && (end != Offset::ZERO || term.has_caught_up)).then_some(())
             };
@@ -48,7 +48,7 @@ impl<F: Files> Broker<F> {
             }
             match followed {
                 Ok(followed) if end < followed => end = followed,
-                // The controller has stopped, or the disk refuses for now.
+                // The controller has stopped, or the disk has a transient error.
                 Ok(_) => self.disks.sleep(FOLLOW_AGAIN).await,
                 Err(error) => {
                     tracing::error!("follow the metadata log: {error}");
@@ -58,11 +58,12 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Replays what is committed, and publishes the image. Answers up to where it has replayed.
+    /// Replays the committed records and publishes the image. Returns the new replay position.
     fn catch_up(self: &Arc<Self>) -> Result<Offset, BootError> {
         let before = self.image.load_full();
         self.replayed.with(|metadata| {
-            // A new process has replayed nothing, and one that slept may lack what is only in a snapshot by now.
+            // A new process has replayed nothing, and one that was paused may need records that are now only in a
+            // snapshot.
             let log_start = self.controller.act(|controller, _, _| controller.log_start());
             if metadata.image().end == Offset::ZERO || log_start.is_some_and(|start| metadata.image().end < start) {
                 self.load_snapshot(metadata)?;
@@ -80,7 +81,7 @@ impl<F: Files> Broker<F> {
         })
     }
 
-    /// What is committed from an offset on, if anything is; `Some(None)` when the disk does not give it.
+    /// Reads committed records from an offset. Returns `None` if there are none, and `Some(None)` if the read fails.
     fn read_metadata(self: &Arc<Self>, from: Offset) -> Option<Option<SpanOf<F>>> {
         let read = self.controller.act(|controller, _, _| {
             let is_committed = from < controller.high_watermark();
@@ -98,7 +99,7 @@ impl<F: Files> Broker<F> {
         Ok(())
     }
 
-    /// Makes what lies here what the image says, and shows the image.
+    /// Updates the local partitions to match an image, then publishes it.
     fn publish(self: &Arc<Self>, before: &Image, image: Arc<Image>) {
         let delta = Delta::between(before, &image);
         if delta.configs.iter().any(|resource| resource.kind == ResourceType::BROKER) {
@@ -126,7 +127,7 @@ impl<F: Files> Broker<F> {
                     self.check_assigned(&image, topic.id, &partition, described);
                     self.coordinate(&image, &partition);
                 }
-                // Its replica here may have been the leader until now.
+                // The local replica may have been the leader until now.
                 None => self.resign(&topic.name, index),
             }
         }
@@ -149,7 +150,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// The broker's own dynamic configuration changed.
+    /// Applies a change of this broker's dynamic configuration.
     fn reconfigure(&self, image: &Image) {
         let dynamic = Dynamic {
             cluster: image.configs.properties(&Resource::all_brokers()),
@@ -160,7 +161,7 @@ impl<F: Files> Broker<F> {
                 for (name, why) in left_out {
                     tracing::error!("the dynamic value of {name} is passed over: {why}");
                 }
-                // What the file brings was said at the start.
+                // Warnings about the configuration file were logged at startup.
                 for warning in warnings.iter().filter(|warning| dynamic.contains(&warning.key)) {
                     tracing::warn!("{warning}");
                 }

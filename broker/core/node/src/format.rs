@@ -1,7 +1,7 @@
-//! Formatting: gives the log directories of a new node their ids and the metadata log its beginning, in the files that
-//! Kafka's storage tool writes.
+//! Formats the log directories of a new node: assigns their ids and writes the bootstrap snapshot, in the same files as
+//! Kafka's storage tool.
 //!
-//! What a new cluster's first records are is `metadata`'s matter (`bootstrap`); reading the command line is the shell's.
+//! The module `bootstrap` of `metadata` chooses the initial records, and the shell parses the command line.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
@@ -23,18 +23,18 @@ use crate::directories::{directory_paths, is_fault_of_disk};
 use crate::entropy::Entropy;
 use crate::metadata_log::metadata_partition;
 
-/// Who votes at first.
+/// The initial voter set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InitialVoters {
     /// This node alone.
     Standalone,
     /// These nodes, each with the id of its metadata directory.
     Named(Vec<InitialVoter>),
-    /// This node does not know yet: it is added to a quorum that runs, or is no controller.
+    /// The voters are not known yet: this node will join a running quorum, or is not a controller.
     Unknown,
 }
 
-/// One of the first voters.
+/// One of the initial voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InitialVoter {
     /// Its id.
@@ -47,25 +47,25 @@ pub struct InitialVoter {
     pub directory: Uuid,
 }
 
-/// How to format.
+/// The options for formatting.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Format {
     /// The cluster's id.
     pub cluster_id: String,
-    /// Its first voters.
+    /// The initial voters.
     pub voters: InitialVoters,
-    /// Levels of features to begin with, beside the usual ones.
+    /// Initial feature levels that override the defaults.
     pub features: Vec<(String, i16)>,
-    /// The first users that can log in by SCRAM.
+    /// The initial SCRAM users.
     pub users: Vec<NewUser>,
-    /// Leave directories alone that are formatted already, rather than refuse.
+    /// Skip directories that are already formatted instead of failing.
     pub ignore_formatted: bool,
 }
 
-/// Formats all log directories of a node; answers those that it formatted.
+/// Formats all log directories of a node. Returns those that it formatted.
 ///
 /// # Errors
-/// When a directory is formatted already, belongs to another node or cluster, or the disk refuses.
+/// When a directory is already formatted or belongs to another node or cluster, or on an I/O error.
 pub fn format<F: Files>(
     files: &F,
     config: &BrokerConfig,
@@ -81,7 +81,8 @@ pub fn format<F: Files>(
     let mut directories = Vec::new();
     for path in directory_paths(config) {
         let directory = match LogDirectory::open(files.clone(), &path) {
-            // A container that formats before each start must not keep a broker down that would serve its other disks.
+            // A container formats before each start. One bad disk must not keep down a broker that could serve its
+            // other disks.
             Err(error) if format.ignore_formatted && path != metadata && is_fault_of_disk(&error) => {
                 tracing::error!(directory = %path.display(), "left a log directory out that cannot be opened: {error}");
                 continue;
@@ -114,7 +115,7 @@ pub fn format<F: Files>(
             files.create_folder(&folder)?;
             replace_whole(files, &folder.join(SnapshotId::BOOTSTRAP.file_name()), &bytes, Durability::Synced)?;
         }
-        // Last: what has this file is formatted.
+        // Written last, because this file marks the directory as formatted.
         let meta =
             MetaProperties { cluster_id: format.cluster_id.clone(), node_id: config.node_id, directory_id: Some(id) };
         directory.write_meta(meta)?;
@@ -157,31 +158,30 @@ fn voters(config: &BrokerConfig, format: &Format, own_directory: Uuid) -> Option
     }
 }
 
-/// The level of metadata.version of a release, `4.4` or `4.4-IV2`.
+/// Returns the metadata.version of a release, such as `4.4` or `4.4-IV2`.
 pub fn metadata_version_of(release: &str) -> Option<i16> {
     ottla_metadata::image::MetadataVersion::named(release).map(|version| version.0)
 }
 
-/// The name of a level of metadata.version, or of the one that a cluster begins with when nothing is said: `4.4-IV2`.
+/// Returns the name of a metadata.version, such as `4.4-IV2`. `None` stands for the default of new clusters.
 pub fn release_of(metadata_version: Option<i16>) -> Option<&'static str> {
     use ottla_metadata::image::MetadataVersion;
     metadata_version.map_or(MetadataVersion::LATEST, MetadataVersion).name()
 }
 
-/// Formats a node that was never started and can only be a cluster of its own: all its directories are empty, and it is
-/// the only voter. Answers the new cluster's id; `None` when a directory holds something, or the node is no controller.
+/// Formats a new node that can only be a single-node cluster: all its directories are empty, and it is the only voter.
+/// Returns the new cluster id, or `None` if a directory is not empty or the node is not a controller.
 ///
-/// Whether it is the only voter is read from the configuration alone, and in doubt it is not: a node that takes itself for
-/// a new cluster splits the one that it was to join. It is when
+/// Only the configuration decides whether the node is the only voter. In doubt it is not, because a node that wrongly
+/// founds a cluster splits the one that it should have joined. It is the only voter if
 ///
-/// - `controller.quorum.voters` names one voter, with this node's id (the id settles it, whatever its address), or
-/// - `controller.quorum.bootstrap.servers` names one server, which is this node's controller by port and host. The host is
-///   one under which this node says that it is reached (`advertised.listeners` of a controller's listener, or of the
-///   listener between brokers), or one on which its controller listens: the same name or address, or `localhost` and
-///   the loopback addresses where it listens on all addresses of the machine.
+/// - `controller.quorum.voters` lists one voter with this node's id, whatever its address, or
+/// - `controller.quorum.bootstrap.servers` lists one server with the port and host of this node's controller. The host
+///   may be an advertised one (of a controller listener or of the inter-broker listener), or one that the controller
+///   binds to. If it binds to all addresses, `localhost` and the loopback addresses match.
 ///
 /// # Errors
-/// When it is not the only voter and has nothing yet: that is for a person to decide. When the disk refuses.
+/// When the node is empty but not the only voter, which needs an administrator's decision, or on an I/O error.
 pub fn format_if_new<F: Files>(
     files: &F,
     config: &BrokerConfig,
@@ -192,7 +192,7 @@ pub fn format_if_new<F: Files>(
         return Ok(None);
     }
     let metadata = metadata_directory(config);
-    // A node that has a metadata log is not new, and no other disk, which may be broken, is asked.
+    // The metadata directory comes first: if it has a log, the other disks, which may be broken, are not touched.
     for path in [metadata.as_path()].into_iter().chain(config.log.dirs.iter().map(Path::new)) {
         if files.facts(path)?.is_some() && !was_never_formatted(files, path)? {
             return Ok(None);
@@ -214,8 +214,8 @@ pub fn format_if_new<F: Files>(
     Ok(Some(cluster_id))
 }
 
-/// Whether a directory holds nothing, or only what [`format`] leaves when the process is killed before it has written
-/// `meta.properties`, its last file: the lock, and a metadata log of nothing but its beginning.
+/// Returns whether a directory is empty, or holds only the leftovers of a [`format`] that was killed before it wrote
+/// `meta.properties`: the lock file and the bootstrap snapshot.
 fn was_never_formatted<F: Files>(files: &F, path: &Path) -> Result<bool, BootError> {
     let metadata = metadata_partition().to_string();
     let beginning = SnapshotId::BOOTSTRAP.file_name();
@@ -235,7 +235,7 @@ fn was_never_formatted<F: Files>(files: &F, path: &Path) -> Result<bool, BootErr
     Ok(true)
 }
 
-/// Fails, saying why, unless the configuration names this node's controller and no other.
+/// Fails with the reason unless the configuration names only this node's controller.
 fn only_voter(config: &BrokerConfig) -> Result<(), String> {
     match (config.quorum.voters.as_slice(), config.quorum.bootstrap_servers.as_slice()) {
         ([only], _) if only.id == config.node_id => Ok(()),
@@ -267,7 +267,7 @@ fn is_own_controller(config: &BrokerConfig, server: &HostPort) -> bool {
     listeners.advertised_controller.iter().any(is_told) || listeners.controller().any(is_bound)
 }
 
-/// Whether two texts name one host as far as can be said without asking anybody. An empty one names none.
+/// Returns whether two strings name the same host, without a DNS lookup. An empty string matches nothing.
 fn is_same_host(one: &str, other: &str) -> bool {
     let (one, other) = (one.trim_end_matches('.'), other.trim_end_matches('.'));
     let is_localhost = |name: &str, address: &str| {

@@ -1,6 +1,6 @@
 //! Sends AlterPartition requests when the in-sync replicas of partitions led here change.
 //!
-//! [`crate::partition`] decides who is in sync; this module sends the changes of all partitions together.
+//! [`crate::partition`] decides which replicas are in sync; this module batches the changes of all partitions.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::peers::{PeerAnswer, Unanswered};
 const INTERVAL: Duration = Duration::from_millis(500);
 
 impl<F: Files> Broker<F> {
-    /// Keeps the controller informed until the task is dropped.
+    /// Sends ISR changes to the controller until the task is dropped.
     pub(crate) async fn keep_in_sync(self: Arc<Self>) {
         loop {
             self.disks.sleep(INTERVAL).await;
@@ -39,7 +39,7 @@ impl<F: Files> Broker<F> {
         let proposed = all.filter_map(|(topic, partition)| {
             let is_eligible = |node: NodeId, epoch: Option<BrokerEpoch>| {
                 let broker = image.cluster.broker(node).filter(|broker| broker.is_active());
-                // A replica on a failed directory fetches no more, but was at the end of the log when it last did.
+                // A replica in a failed directory no longer fetches, but its last fetch may have been at the log end.
                 let described = image.topics.partition(topic, partition.index());
                 let directory = described.and_then(|described| described.directory_of(node));
                 broker.is_some_and(|broker| {
@@ -94,7 +94,7 @@ fn request(own: NodeId, epoch: BrokerEpoch, asked: &[InSync]) -> AlterPartitionR
     AlterPartitionRequest { broker_id: own.0, broker_epoch: epoch.0, topics: topics.collect() }
 }
 
-/// The answers in the order of the questions.
+/// Decodes a response into one result per proposal, in order.
 fn read(answer: &PeerAnswer, asked: &[InSync]) -> Result<Result<Vec<Altered>, ErrorCode>, Unanswered> {
     let response: AlterPartitionResponse<'_> = answer.read()?;
     if let Err(code) = accepted(response.error_code) {

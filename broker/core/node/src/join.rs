@@ -1,5 +1,5 @@
-//! A controller sees to its place among the voters: it says where it is reached when that has changed, and with
-//! `controller.quorum.auto.join.enable` one that is no voter asks the leader to become one.
+//! Maintains this controller's entry in the voter set: updates its endpoints when they change and, with
+//! `controller.quorum.auto.join.enable`, asks the leader to add it as a voter.
 
 use std::sync::Arc;
 
@@ -20,11 +20,11 @@ use crate::peers::PeerAnswer;
 /// How often a controller checks that it is a voter, and repeats a refused request.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// Longest time for the leader to commit the change.
+/// How long the leader may take to commit the change.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl<F: Files> Broker<F> {
-    /// Keeps this node's controller a voter whom others reach, until the task is dropped.
+    /// Keeps this controller's entry in the voter set up to date until the task is dropped.
     pub(crate) async fn keep_voting(self: Arc<Self>) {
         let mut told = None;
         loop {
@@ -110,7 +110,7 @@ impl<F: Files> Broker<F> {
     }
 }
 
-/// Returns the function by which this node's own controller makes a change, should it lead.
+/// Returns the function that makes the change locally if this node's controller is the leader.
 fn deciding<F: Files, Request>(
     change: VoterChange,
 ) -> impl FnOnce(&mut Controller<F>, &BrokerConfig, &Request, Now) -> Replied<()> + Send + 'static {

@@ -1,17 +1,21 @@
 //! One broker and controller without an operating system.
 //!
-//! A [`Node`] is given a disk ([`ottla_commit_log::Files`]) and a runtime ([`ottla_waiting::Runtime`]). It is made of parts
-//! that own the state which outlives a request, and that requests ask by typed methods. The server puts sockets, clocks and
-//! threads around it; the simulator runs it on one thread from a seed. Deliberately not here: the requests of clients and
-//! their answers (`api`), what a decision is (`metadata`), how a log is kept (`commit-log`).
+//! A [`Node`] is given a file system ([`ottla_commit_log::Files`]) and a runtime ([`ottla_waiting::Runtime`]). Its
+//! parts own the state that outlives a request, and request handlers call them through typed methods. The server adds
+//! sockets, clocks and threads; the simulator runs the node on one thread from a seed. Client requests and responses
+//! are in `api`, the controller's decisions in `metadata`, and the log format in `commit-log`.
 //!
-//! Reading order: [`node`](crate::Node) the parts; [`boot`] how a node begins and ends, with `directories`, and
-//! [`format()`] before that; [`replicas`] and [`partition`] the logs, with [`produce`] and [`fetch_sessions`] on the
-//! data path, `copy` and `in_sync` between brokers; [`coordinator`] the groups, and [`transactions`]; [`broker`] with `follow` and `reconfigure` this broker and the metadata that
-//! it knows, `producer_ids` what it gives out, `assign` where its replicas lie; [`controller`] with `metadata_log` and `snapshot` who decides; `upkeep`
-//! the work that nobody waits for, [`cleaner`] compaction, `directory_health` and `offline` the disks that fail and `backlog` what waits for slow ones;
-//! [`client_usage`] what clients have used of their quotas, [`telemetry`] the metrics that they push;
-//! [`measure`] what can be seen from outside; `due` the times and `ranks` the order of locks, which the parts share.
+//! Reading order:
+//!
+//! - Lifecycle: [`Node`], [`boot`], `directories`, [`format()`].
+//! - Data path: [`replicas`], [`partition`], [`produce`], [`fetch_sessions`].
+//! - Replication: `copy`, `in_sync`, `throttle`.
+//! - Coordinators: [`coordinator`], [`transactions`], `producer_ids`.
+//! - Cluster membership and metadata: [`broker`], `follow`, `reconfigure`, `assign`.
+//! - Controller: [`controller`], `metadata_log`, `snapshot`, `join`.
+//! - Disks: `upkeep`, [`cleaner`], `relocations`, `directory_health`, `offline`, [`backlog`].
+//! - Accounting: [`client_usage`], [`telemetry`], [`measure`].
+//! - Shared by all: `due` (timers), `ranks` (lock order).
 
 mod assign;
 pub mod backlog;

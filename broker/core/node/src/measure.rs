@@ -1,4 +1,4 @@
-//! What there is to measure of a node, as plain facts: the shell gives them the names that dashboards ask for.
+//! The metrics of a node as plain values. The shell gives them the names that dashboards expect.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -18,30 +18,30 @@ use crate::transactions::TransactionMeasures;
 /// By how much a transaction must exceed `transaction.max.timeout.ms` to count as late (KIP-664).
 const LATE_TRANSACTION_MARGIN: Duration = Duration::from_secs(300);
 
-/// A node at one moment.
+/// A snapshot of a node's metrics.
 #[derive(Clone, Debug)]
 pub struct Measures {
-    /// Where the broker is in its life.
+    /// The broker's lifecycle state.
     pub stage: Stage,
-    /// The partitions that lie here.
+    /// The local partitions.
     pub partitions: Vec<PartitionMeasures>,
     /// The traffic of each topic.
     pub topics: Vec<(TopicName, Traffic)>,
-    /// The traffic of all topics together, those that are gone included.
+    /// The traffic of all topics together, including deleted ones.
     pub all: Traffic,
-    /// Log directories that take no records any more.
+    /// The number of failed log directories.
     pub offline_directories: usize,
-    /// Requests since the start.
+    /// The number of requests since startup.
     pub requests: u64,
-    /// Fetches that wait now.
+    /// The number of waiting fetches.
     pub waiting_fetches: usize,
-    /// Produces that wait now: for a disk, or until their records are committed.
+    /// The number of produce requests waiting for a disk or for a commit.
     pub waiting_produces: usize,
-    /// Fetch sessions, their partitions, and how many gave way.
+    /// The numbers of fetch sessions, of their partitions, and of evictions.
     pub sessions: (usize, usize, u64),
     /// The transactions that are coordinated here.
     pub transactions: TransactionMeasures,
-    /// Partitions with a transaction that has been open for longer than any may be.
+    /// The number of partitions with a transaction that has exceeded the maximum timeout.
     pub late_transactions: usize,
     /// The metadata quorum.
     pub quorum: QuorumMeasures,
@@ -51,26 +51,26 @@ pub struct Measures {
     pub cleaner: CleanerMeasures,
 }
 
-/// One partition that lies here.
+/// The metrics of a local partition.
 #[derive(Clone, Debug)]
 pub struct PartitionMeasures {
     /// Its topic.
     pub topic: TopicName,
-    /// Its number.
+    /// Its index.
     pub index: PartitionIndex,
     /// Whether this node leads it.
     pub is_leader: bool,
-    /// How many replicas it has.
+    /// The number of replicas.
     pub replicas: usize,
-    /// How many of them are in sync.
+    /// The size of the ISR.
     pub in_sync: usize,
-    /// How many must be, for produces with acks all: no more than there are.
+    /// `min.insync.replicas`, capped at the number of replicas.
     pub in_sync_min: usize,
-    /// Bytes of its segments.
+    /// The size of its segments.
     pub bytes: u64,
-    /// Where it begins.
+    /// The log start offset.
     pub log_start: Offset,
-    /// Where it ends.
+    /// The log end offset.
     pub log_end: Offset,
     /// The high watermark.
     pub high_watermark: Offset,
@@ -84,18 +84,18 @@ pub struct PartitionMeasures {
     pub has_failed: bool,
 }
 
-/// What lies in a log directory.
+/// The contents and state of a log directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectoryMeasures {
     /// Its path.
     pub path: String,
-    /// Whether it takes records.
+    /// An error if the directory is offline.
     pub code: ErrorCode,
-    /// Whether it gets no new replicas.
+    /// Whether it is closed to new replicas.
     pub is_cordoned: bool,
     /// The partitions in it, by topic.
     pub logs: Vec<(TopicName, Vec<LogMeasures>)>,
-    /// The size of its volume and the free space, where the shell can tell.
+    /// The size and free space of its volume, if the shell can measure them.
     pub volume: Option<(u64, u64)>,
 }
 
@@ -104,62 +104,62 @@ pub struct DirectoryMeasures {
 pub struct LogMeasures {
     /// The partition.
     pub index: PartitionIndex,
-    /// Bytes of its segments.
+    /// The size of its segments.
     pub bytes: u64,
-    /// For the copy of a replica that moves here from another directory: how many offsets it lacks.
+    /// For a future replica that is being copied from another directory: its lag in offsets.
     pub copy_lag: Option<i64>,
 }
 
 /// The metadata quorum as this node knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuorumMeasures {
-    /// Who leads.
+    /// The leader.
     pub leader: Option<NodeId>,
     /// The epoch.
     pub epoch: i32,
-    /// Whether this node leads, and decides.
+    /// Whether this is the active controller.
     pub is_active: bool,
-    /// What this node is in the quorum, by the names of Kafka's metric.
+    /// This node's role, named as in Kafka's metric.
     pub state: &'static str,
-    /// Whether it votes.
+    /// Whether this node is a voter.
     pub is_voter: bool,
-    /// Up to where the log is committed.
+    /// The high watermark.
     pub high_watermark: Offset,
-    /// Where it ends.
+    /// The log end offset.
     pub log_end: Offset,
-    /// Its bytes.
+    /// The size of the log.
     pub log_bytes: u64,
-    /// Brokers that were fenced for silence.
+    /// The number of brokers fenced for an expired session.
     pub timed_out_heartbeats: u64,
-    /// Leaders elected that may lack committed records.
+    /// The number of unclean leader elections.
     pub unclean_elections: u64,
-    /// How often the log was synced, which with one voter commits it.
+    /// The number of syncs of the log. With a single voter, each sync is a commit.
     pub syncs: u64,
-    /// How long that took in sum.
+    /// The total duration of those syncs.
     pub sync_time: Duration,
 }
 
-/// The cluster in numbers.
+/// Cluster-wide counts.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterMeasures {
-    /// Topics.
+    /// The number of topics.
     pub topics: usize,
-    /// Partitions of all topics.
+    /// The number of partitions.
     pub partitions: usize,
-    /// Those that nobody leads.
+    /// The number of partitions without a leader.
     pub offline_partitions: usize,
-    /// Those that another than the preferred replica leads.
+    /// The number of partitions not led by their preferred replica.
     pub not_preferred: usize,
-    /// Brokers that serve.
+    /// The number of unfenced brokers.
     pub active_brokers: usize,
-    /// Brokers that do not.
+    /// The number of fenced brokers.
     pub fenced_brokers: usize,
-    /// Up to where the image goes.
+    /// The end offset of the image.
     pub metadata_end: Offset,
 }
 
 impl<F: Files> Node<F> {
-    /// Takes all measures.
+    /// Collects all metrics.
     pub fn measure(&self) -> Measures {
         let topics = self.replicas.topic_counts().into_iter();
         let topics: Vec<(TopicName, Traffic)> = topics.map(|(topic, counts)| (topic, counts.read())).collect();
@@ -191,13 +191,12 @@ impl<F: Files> Node<F> {
         measure_partition(self.replicas.get(topic, index).ok()?.as_ref())
     }
 
-    /// The metadata quorum as this node knows it.
+    /// Returns the state of the metadata quorum as this node knows it.
     pub fn measure_quorum(&self) -> QuorumMeasures {
         self.controller.term.look(|term| term.measures)
     }
 
-    /// Why the node can no longer do its work, if so: the metadata log, without which nothing can be decided or known, or its
-    /// log directories.
+    /// Returns why the node can no longer work, if its metadata log or its log directories have failed.
     pub fn failure(&self) -> Option<String> {
         let of_controller = self.controller.term.look(|term| term.failure.clone());
         of_controller.or_else(|| self.broker.life.look(|life| life.ending.clone().or_else(|| life.failure.clone())))
@@ -231,7 +230,7 @@ impl<F: Files> Node<F> {
         }
     }
 
-    /// The log directories with these partitions, or with all.
+    /// Describes the log directories, with the given partitions or with all of them.
     pub async fn measure_directories(
         &self,
         asked: Option<&BTreeSet<(TopicName, PartitionIndex)>>,
@@ -275,7 +274,7 @@ impl<F: Files> Node<F> {
         logs.retain(|(_, name, _)| asked.is_none_or(|asked| asked.contains(&(name.topic.clone(), name.partition))));
         logs.sort_by(|a, b| a.1.cmp(&b.1));
         for (place, name, log) in logs {
-            // As in Kafka, nothing more is said of one that is offline.
+            // As in Kafka, the logs of an offline directory are not listed.
             let directory = directories.get_mut(place).filter(|directory| directory.code == ErrorCode::None);
             let Some(directory) = directory else { continue };
             match directory.logs.last_mut() {
@@ -288,7 +287,7 @@ impl<F: Files> Node<F> {
     }
 }
 
-/// How long a disk may take to tell its size; without it the directory is described all the same.
+/// How long to wait for the size of a volume. The directory is described without it after that.
 const VOLUME_MAX: Duration = Duration::from_secs(2);
 
 fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMeasures> {

@@ -1,7 +1,7 @@
-//! The metadata log on disk: the log of `__cluster_metadata-0`, its snapshots, and the file `quorum-state` beside it.
+//! The metadata log on disk: the log of `__cluster_metadata-0`, its snapshots, and the file `quorum-state`.
 //!
-//! Answers the quorum's questions as numbers, appends batches, reads and replays them. Who leads and what is committed
-//! is the quorum's matter; what records mean is `metadata`'s.
+//! Appends, reads and replays batches, and provides offsets and epochs to the quorum. The crate `quorum` decides
+//! leadership and commits, and `metadata` interprets the records.
 
 use std::path::{Path, PathBuf};
 
@@ -19,22 +19,22 @@ use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicN
 use crate::boot::BootError;
 use crate::snapshot_file::SnapshotFile;
 
-/// The file in which the quorum keeps what it must not forget.
+/// The file that holds the quorum's persistent election state.
 const QUORUM_STATE: &str = "quorum-state";
-/// A larger one is none.
+/// A sanity limit for the size of that file.
 const QUORUM_STATE_BYTES_MAX: u64 = 64 * 1024;
-/// A snapshot is read at once; Kafka's own are far below, one of 200,000 partitions has some 30 MiB.
+/// A snapshot is read into memory whole. Real ones are far smaller: about 30 MiB for 200,000 partitions.
 const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;
-/// How much of the log is in memory while it is replayed.
+/// The size of one read during replay.
 const READ_BYTES: u32 = 1 << 20;
 
 /// How many snapshots are kept.
 const SNAPSHOTS_KEPT: usize = 2;
 
-/// The metadata topic, whose name only the quorum may use.
+/// The reserved name of the metadata topic.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
-/// The metadata topic's only partition.
+/// Returns the metadata topic's only partition.
 pub(crate) fn metadata_partition() -> TopicPartition {
     let name = TopicName::new(METADATA_TOPIC).expect("the name keeps Kafka's rules");
     TopicPartition::new(name, PartitionIndex(0))
@@ -43,20 +43,20 @@ pub(crate) fn metadata_partition() -> TopicPartition {
 /// The id of the metadata topic, the same in every cluster.
 pub(crate) const METADATA_TOPIC_ID: TopicId = TopicId(Uuid::ONE);
 
-/// The log and what lies beside it.
+/// The metadata log and its snapshots.
 #[derive(Debug)]
 pub(crate) struct MetadataLog<F: Files> {
     files: F,
     folder: PathBuf,
     log: Log<F>,
-    /// By rising end; the one that formatting wrote is not among them.
+    /// Sorted by end offset, without the bootstrap snapshot.
     snapshots: Vec<SnapshotId>,
-    /// Bytes that were appended since the latest, as far as this process knows.
+    /// The bytes appended since the latest snapshot. After a restart it starts at the size of the log.
     bytes_since_snapshot: u64,
 }
 
 impl<F: Files> MetadataLog<F> {
-    /// Opens the log in a directory; a new one is made where there is none.
+    /// Opens the log in a directory, or creates it.
     pub(crate) fn open(
         files: &F,
         directory: &mut LogDirectory<F>,
@@ -66,7 +66,7 @@ impl<F: Files> MetadataLog<F> {
         let partition = metadata_partition();
         let folder = directory.path().join(partition.to_string());
         let known = directory.partitions().iter().any(|found| found.partition == partition);
-        // It is cut without a word to anybody, so no checkpoint may say how much of it can be trusted.
+        // This log is truncated without updating the checkpoints, so they must have no entry for it.
         directory.forget_positions(&partition)?;
         let mut log = if known {
             directory.open_log(&partition, settings.into(), now)?.0
@@ -79,10 +79,10 @@ impl<F: Files> MetadataLog<F> {
         snapshots.retain(|id| *id != SnapshotId::BOOTSTRAP);
         snapshots.sort_by_key(|id| (id.end, id.epoch));
         if let Some(latest) = snapshots.last().filter(|latest| log.log_end() < latest.end) {
-            // The process ended between fetching the snapshot and cutting the log.
+            // The process ended after fetching the snapshot but before truncating the log.
             log.start_anew_unchecked(latest.end, now)?;
         }
-        // Whoever fetches or stands for election says how far its log goes, and must have that after a loss of power too.
+        // Fetches and vote requests report the log end, which must therefore survive a power failure.
         log.flush()?;
         let bytes_since_snapshot = log.bytes();
         Ok(MetadataLog { files: files.clone(), folder, log, snapshots, bytes_since_snapshot })
@@ -92,7 +92,7 @@ impl<F: Files> MetadataLog<F> {
         self.snapshots.last().copied()
     }
 
-    /// The bytes of a snapshot; `None` when there is none of this name.
+    /// Reads a snapshot. Returns `None` if it does not exist.
     pub(crate) fn read_snapshot(&self, id: SnapshotId) -> Result<Option<Vec<u8>>, FileError> {
         read_whole(&self.files, &self.folder.join(id.file_name()), SNAPSHOT_BYTES_MAX)
     }
@@ -102,7 +102,8 @@ impl<F: Files> MetadataLog<F> {
         SnapshotFile::create(&self.files, self.folder.clone(), id)
     }
 
-    /// A piece of a snapshot, with the length of the whole; `None` when there is none of this name.
+    /// Reads a chunk of a snapshot, and returns it with the total length. Returns `None` if the snapshot does not
+    /// exist.
     pub(crate) fn read_snapshot_piece(
         &self,
         id: SnapshotId,
@@ -121,7 +122,7 @@ impl<F: Files> MetadataLog<F> {
         Ok(Some((piece, length)))
     }
 
-    /// What the quorum stored last.
+    /// Reads the persisted election state.
     pub(crate) fn election_state(&self) -> Result<Option<ElectionState>, BootError> {
         let path = self.folder.join(QUORUM_STATE);
         let Some(bytes) = read_whole(&self.files, &path, QUORUM_STATE_BYTES_MAX)? else { return Ok(None) };
@@ -150,7 +151,7 @@ impl<F: Files> MetadataLog<F> {
         self.log.advance_high_watermark(offset);
     }
 
-    /// Up to where the log survives a loss of power.
+    /// Returns the offset up to which the log is durable.
     pub(crate) fn synced_end(&self) -> Offset {
         self.log.recovery_point()
     }
@@ -159,17 +160,17 @@ impl<F: Files> MetadataLog<F> {
         self.log.bytes()
     }
 
-    /// A larger batch fits into no segment.
+    /// Returns the size of the largest batch that fits into a segment.
     pub(crate) fn batch_bytes_max(&self) -> usize {
         self.log.settings().segment_bytes as usize
     }
 
-    /// Whether it is never written again.
+    /// Returns whether the log has failed permanently.
     pub(crate) fn has_failed(&self) -> bool {
         self.log.failure().is_some()
     }
 
-    /// Appends what another leader sent, and tells what its control records say.
+    /// Appends batches fetched from the leader, and reports their control records.
     pub(crate) fn append_replicated(
         &mut self,
         bytes: &[u8],
@@ -193,12 +194,12 @@ impl<F: Files> MetadataLog<F> {
         Ok(())
     }
 
-    /// Drops what the leader does not have.
+    /// Truncates the log to `end`.
     pub(crate) fn truncate(&mut self, end: Offset, now: Now) -> Result<(), FileError> {
         self.log.truncate_unchecked(end, now)
     }
 
-    /// Appends a batch of this leader.
+    /// Appends a batch as the leader.
     pub(crate) fn append(&mut self, batch: &[u8], epoch: LeaderEpoch, now: Now) -> Result<(), BootError> {
         let view =
             BatchView::parse(batch).map_err(|error| BootError::Damaged(self.folder.clone(), error.to_string()))?;
@@ -215,7 +216,7 @@ impl<F: Files> MetadataLog<F> {
         self.bytes_since_snapshot
     }
 
-    /// Hears of a new snapshot: all but the latest two go, and of the log what the older of these has taken up.
+    /// Registers a new snapshot. Keeps the latest two, and deletes the segments that the older of them covers.
     pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) -> Result<(), FileError> {
         self.bytes_since_snapshot = 0;
         self.snapshots.push(id);
@@ -231,7 +232,7 @@ impl<F: Files> MetadataLog<F> {
         Ok(())
     }
 
-    /// Goes on behind a snapshot that was fetched: everything before it is in it.
+    /// Restarts the log at the end of a fetched snapshot, which replaces all earlier records.
     pub(crate) fn continue_after(&mut self, id: SnapshotId, now: Now) -> Result<(), FileError> {
         let older = self.snapshots.extract_if(.., |known| known.end < id.end).collect::<Vec<_>>();
         self.snapshots.push(id);
@@ -240,7 +241,7 @@ impl<F: Files> MetadataLog<F> {
         older.iter().try_for_each(|known| self.files.remove(&self.folder.join(known.file_name())))
     }
 
-    /// Tells what the control records from an offset on say.
+    /// Reports the control records from an offset to the log end.
     pub(crate) fn scan_controls(
         &mut self,
         from: Offset,
@@ -272,13 +273,13 @@ impl<F: Files> MetadataLog<F> {
         self.log.close(now).map(drop)
     }
 
-    /// Reads committed (or with `bound` at the log's end, all) batches from an offset on.
+    /// Reads the batches between two offsets.
     pub(crate) fn read(&mut self, from: Offset, bound: Offset, bytes_max: u32) -> Result<Option<SpanOf<F>>, BootError> {
         let limits = ReadLimits { upper_bound: bound, bytes_max, at_least_one: true };
         self.log.read(from, limits).map_err(|error| BootError::Damaged(self.folder.clone(), error.to_string()))
     }
 
-    /// Replays the log from where the state ends up to a bound.
+    /// Replays the log from the end of `metadata` up to `bound`.
     pub(crate) fn replay(
         &mut self,
         metadata: &mut Metadata,
@@ -334,7 +335,7 @@ impl<F: Files> LogView for MetadataLog<F> {
             return end;
         }
         match (self.log.epoch_end_offset(epoch), self.snapshots.first()) {
-            // Older than all that the log has: it ended with the snapshot that the log begins behind.
+            // The epoch predates the log, so it ended with the snapshot at which the log starts.
             (Some(found), Some(earliest)) if found == (epoch, earliest.end) => log_end(earliest),
             (Some((epoch, offset)), _) => LogEnd::new(epoch, offset),
             (None, _) => LogEnd::default(),

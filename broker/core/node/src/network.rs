@@ -5,10 +5,10 @@ use std::fmt;
 
 use ottla_waiting::BoxFuture;
 
-/// Where another node is reached.
+/// The address of another node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Address {
-    /// The name of its listener. This node's configuration says by that name how the connection is secured.
+    /// The name of its listener, which selects the security settings in this node's configuration.
     pub listener: String,
     /// Host name or address.
     pub host: String,
@@ -22,28 +22,28 @@ impl fmt::Display for Address {
     }
 }
 
-/// Why nothing came of a connection, or of an exchange over it.
+/// Why a connection or an exchange failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Lost(pub String);
 
 /// Connects to other nodes.
 pub trait Network: fmt::Debug + Send + Sync + 'static {
-    /// Connects to a node. Whoever waits for it decides how long.
+    /// Connects to a node. The caller is responsible for the timeout.
     fn connect(&self, to: &Address) -> BoxFuture<Result<Box<dyn Link>, Lost>>;
 }
 
-/// A frame's answer, and the connection for the next exchange.
+/// A response frame, and the connection for the next exchange.
 pub type Exchanged = (Vec<u8>, Box<dyn Link>);
 
 /// A connection to another node that carries one exchange at a time.
 pub trait Link: Send {
-    /// Sends a frame, its length first, and waits for the answer, which comes without its length. The connection is closed
-    /// when this fails, or when nobody waits for it any more: a late answer never meets the next question.
+    /// Sends a frame with its length prefix, and returns the response without one. The connection is closed on failure
+    /// or when the future is dropped, so a late response is never matched with the next request.
     fn exchange(self: Box<Self>, frame: Vec<u8>) -> BoxFuture<Result<Exchanged, Lost>>;
 }
 
-/// The network of a node that is alone: nobody can be reached.
+/// The network of an isolated node, on which every connection fails.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Alone;
 

@@ -1,7 +1,7 @@
-//! One broker and controller: the parts of a node, which requests ask directly.
+//! One broker and controller, as a set of parts that request handlers call directly.
 //!
-//! Each part owns its state: the replicas of partitions, the broker with the metadata that it knows, the controller, the
-//! coordinators, the fetch sessions, the producer ids. The node only holds them together.
+//! Each part owns its state: the replicas, the broker with its metadata, the controller, the coordinators, the fetch
+//! sessions and the producer ids. The node only holds them together.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -27,9 +27,9 @@ use crate::transactions::Transactions;
 /// A node over some [`Files`].
 pub struct Node<F: Files> {
     pub(crate) broker: Arc<Broker<F>>,
-    /// Decides about the cluster.
+    /// The controller.
     pub controller: Arc<ControllerThread<F>>,
-    /// The partitions that lie here.
+    /// The local partitions.
     pub replicas: Arc<Replicas<F>>,
     /// The coordinators of groups.
     pub groups: Arc<Coordinators<F>>,
@@ -48,46 +48,46 @@ impl<F: Files> core::fmt::Debug for Node<F> {
     }
 }
 
-/// Who this node is; fixed when it opens.
+/// The identity of a node, which is fixed when it opens.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// The cluster.
+    /// The cluster id.
     pub cluster_id: String,
-    /// The node in it.
+    /// The node id.
     pub node_id: NodeId,
 }
 
-/// Returns the size of the volume of a directory and its free space, in bytes. May take as long as the disk does.
+/// Returns the size and the free space of a directory's volume, in bytes. May block on the disk.
 pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
 
 impl<F: Files> Node<F> {
-    /// Who this node is.
+    /// Returns this node's identity.
     pub fn identity(&self) -> &Identity {
         &self.broker.identity
     }
 
-    /// The configuration in force.
+    /// Returns the current configuration.
     pub fn config(&self) -> Arc<BrokerConfig> {
         self.broker.config.load_full()
     }
 
-    /// Waits until another configuration than `known` is in force, and returns it.
+    /// Waits until the configuration differs from `known`, and returns it.
     pub async fn next_config(&self, known: &Arc<BrokerConfig>) -> Arc<BrokerConfig> {
         let changed = |_: &mut Life, _| Some(self.config()).filter(|config| !Arc::ptr_eq(config, known));
         self.broker.life.until(Offset::ZERO, changed).await
     }
 
-    /// The cluster as this broker knows it.
+    /// Returns the published metadata.
     pub fn image(&self) -> Arc<Image> {
         self.broker.image.load_full()
     }
 
-    /// The metrics of clients.
+    /// Returns the client telemetry.
     pub fn telemetry(&self) -> &Telemetry {
         &self.broker.telemetry
     }
 
-    /// Where the broker is in its life.
+    /// Returns the broker's lifecycle state.
     pub fn stage(&self) -> Stage {
         self.broker.stage()
     }
@@ -97,16 +97,16 @@ impl<F: Files> Node<F> {
         self.broker.life.look(|life| life.is_joining)
     }
 
-    /// Time and tasks.
+    /// Returns the clock and the task executor.
     pub fn runtime(&self) -> &Arc<dyn Runtime> {
         self.replicas.disks.runtime()
     }
 
-    /// Asks whoever decides about the cluster, and waits until the reply is committed. `decide` asks this node's controller,
-    /// `read` reads another's answer.
+    /// Sends a request to the active controller and waits until the reply is committed. `decide` handles the request if
+    /// this node's controller is active; `read` decodes the response of a remote one.
     ///
     /// # Errors
-    /// Kafka's code: what was refused, or NETWORK_EXCEPTION when it is not known what became of the request.
+    /// The controller's error code, or NETWORK_EXCEPTION if the outcome is unknown.
     pub async fn ask_active<Request: Message<'static> + Send + Sync + 'static, T: Send + 'static>(
         &self,
         request: Request,
@@ -116,21 +116,21 @@ impl<F: Files> Node<F> {
         self.broker.ask_active(request, decide, read).await
     }
 
-    /// Counts a request. Whoever serves requests calls this for each.
+    /// Counts a request. The request handler calls this once for each.
     pub fn count_request(&self) {
         self.requests.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Number of requests handled since the start.
+    /// Returns the number of requests handled since startup.
     pub fn requests_handled(&self) -> u64 {
         self.requests.load(Ordering::Relaxed)
     }
 
-    /// Waits until a decision of the controller is committed and part of the image here: a client that is told of its new
-    /// topic finds it.
+    /// Waits until a decision of the controller is committed and published in the local image, so that a client that
+    /// created a topic can find it.
     ///
     /// # Errors
-    /// Kafka's code, when nothing came of the decision, the time is over, or this node stopped leading.
+    /// Kafka's error code if the decision was not appended, the timeout expires, or this node loses leadership.
     pub async fn takes_effect(&self, saw: Result<Saw, ErrorCode>, timeout: Duration) -> Result<(), ErrorCode> {
         let saw = saw?;
         self.controller.committed(saw, timeout).await?;

@@ -1,7 +1,7 @@
-//! What follows when a log directory fails: the controller is told, which leads its partitions elsewhere (KIP-858), or the
-//! broker has to end. While a disk only hangs, the broker hands its leaderships over, and comes back by itself.
+//! Reacts to a failed log directory: either the controller is told and moves its leaderships (KIP-858), or the broker
+//! terminates. While a disk merely hangs, the broker hands over its leaderships and later recovers by itself.
 //!
-//! [`crate::directory_health`] finds out that a directory has failed; heartbeats ([`crate::broker`]) tell the controller.
+//! [`crate::directory_health`] detects the failure, and heartbeats ([`crate::broker`]) report it.
 
 use std::sync::Arc;
 
@@ -14,14 +14,14 @@ use crate::broker::{Broker, Life};
 use crate::controller::Term;
 use crate::node::Node;
 
-/// How long a disk may finish no work before others should lead its partitions.
+/// How long a disk may make no progress before other brokers should lead its partitions.
 const HANGING: Duration = Duration::from_secs(10);
 
 impl<F: Files> Broker<F> {
-    /// Waits until a log directory fails, and sees to it that the controller knows.
+    /// Waits until a log directory fails, and reports it to the controller.
     ///
-    /// A broker that cannot tell it in time has to end, as in Kafka: it would be taken for the leader of partitions that it
-    /// cannot write.
+    /// As in Kafka, the broker terminates if it cannot do so in time. It would otherwise remain the leader of
+    /// partitions that it cannot write.
     pub(crate) async fn heed_failure(self: Arc<Self>, place: usize) {
         let directory = &self.replicas.directories[place];
         directory.health.fails().await;
@@ -29,7 +29,7 @@ impl<F: Files> Broker<F> {
         if let Some(why) = self.cannot_go_on() {
             return self.end(why);
         }
-        // One that was not opened at the start is not registered.
+        // A directory that did not open at startup is not registered.
         let Some(id) = directory.id else { return };
         self.change(|life| {
             life.offline.insert(id, false);
@@ -45,7 +45,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Notes while the disk of a log directory finishes no work, until the task is dropped.
+    /// Detects when the disk of a log directory hangs, until the task is dropped.
     pub(crate) async fn watch_disk(self: Arc<Self>, place: usize) {
         let directory = &self.replicas.directories[place];
         loop {
@@ -75,8 +75,8 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Returns whether others should lead what this broker leads, because a disk hangs: some of them can, and nothing is taken out
-    /// of service that only this broker could serve.
+    /// Returns whether this broker should be fenced because a disk hangs. That is the case if another replica can take
+    /// over a partition on that disk, and no healthy partition depends on this broker alone.
     pub(crate) fn must_hand_over(&self) -> bool {
         let hanging = self.life.look(|life| life.hanging.clone());
         if hanging.is_empty() {
@@ -90,7 +90,7 @@ impl<F: Files> Broker<F> {
         led.contains(&(true, true)) && !led.contains(&(false, false))
     }
 
-    /// Returns why the broker cannot go on with the directories that have not failed, if so.
+    /// Returns why the broker cannot continue with its remaining directories, if it cannot.
     fn cannot_go_on(&self) -> Option<String> {
         let (directories, metadata) = (&self.replicas.directories, metadata_directory(&self.config.load()));
         let of_metadata = directories.iter().find(|directory| directory.path == metadata);
@@ -111,8 +111,8 @@ impl<F: Files> Broker<F> {
 }
 
 impl<F: Files> Node<F> {
-    /// Waits until the node can no longer do its work because of its disks, and returns why. Whoever runs the node ends it
-    /// then.
+    /// Waits until disk failures make the node unusable, and returns the reason. The caller should then terminate the
+    /// node.
     pub async fn fails(&self) -> String {
         let log = async {
             let why = |term: &mut Term, _| term.failure.clone();

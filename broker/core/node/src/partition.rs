@@ -1,10 +1,10 @@
-//! One partition that lies here: its log, which may be as slow as its disk, and its standing, which never is.
+//! A local partition: its log, which may block on the disk, and its standing (a summary of its state), which never
+//! does.
 //!
-//! Whatever touches the log holds its lock and may wait for the disk, so it runs only where that harms nobody
-//! ([`Partition::now`], [`Partition::soon`]). The standing (who leads, up to where the log is committed) has a lock of its
-//! own that is never held during work on a disk; requests that wait for the partition wait there. What needs no log
-//! (checking and unpacking a batch) is done before the lock is taken. Every way in compares the leader epoch that the
-//! client knows with the partition's.
+//! Code that touches the log holds its lock and may block, so it runs only on threads where that is harmless
+//! ([`Partition::now`], [`Partition::soon`]). The standing (leader, high watermark) has a separate lock that is never
+//! held during I/O, and requests wait on it. Work that needs no log, such as validating and decompressing a batch, is
+//! done before the lock is taken. Every entry point compares the client's leader epoch with the partition's.
 
 mod compact;
 mod followers;
@@ -44,76 +44,77 @@ use crate::settings::TopicSettings;
 #[derive(Debug)]
 pub struct Partition<F: Files> {
     pub(crate) name: TopicPartition,
-    /// The log directory in which it lies. Changes while the log is locked.
+    /// Its log directory. Changes only while the log is locked.
     directory: ArcSwap<Directory<F>>,
     pub(crate) settings: ArcSwap<TopicSettings>,
     pub(crate) counts: Arc<TrafficCounts>,
-    /// Absent before it is opened, and after the partition was deleted or closed. Held during work on the disk.
+    /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
     log: Lock<Option<Kept<F>>>,
-    /// Its mark is the high watermark. Never held during work on the disk.
+    /// Its mark is the high watermark. Never held during I/O.
     standing: Watched<Standing>,
     followers: Lock<Followers>,
-    /// Turns when the log has become longer: followers wait for that.
+    /// Wakes followers' fetches when the log grows.
     appended: Watched<()>,
-    /// A thread of the disk syncs the log, or is about to.
+    /// A sync is running or queued on a disk thread.
     is_syncing: AtomicBool,
-    /// A thread of the disk takes in what was copied, or is about to.
+    /// An append of fetched records is running or queued on a disk thread.
     is_taking: AtomicBool,
 }
 
-/// A log, and what of it is to be synced.
+/// An open log with its sync state and transaction guards.
 #[derive(Debug)]
 struct Kept<F: Files> {
     log: Log<F>,
-    /// What lies before was taken by a process before this one, so readers see it even if the disk refuses to sync it now.
+    /// The log end offset at startup. An earlier process accepted these records, so they are readable even if a sync
+    /// fails now.
     found_end: Offset,
-    /// Since when there are records that are not synced.
+    /// When the oldest unsynced record was appended.
     unsynced_since: Option<Instant>,
     rolled: bool,
     guards: Guards,
 }
 
-/// What is known of a partition without its log.
+/// The state of a partition that can be read without locking its log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Standing {
     pub(crate) role: Role,
     pub(crate) phase: Phase,
     pub(crate) log_start: Offset,
-    /// Of the logs of all replicas in sync, where the one begins that goes back furthest.
+    /// The lowest log start offset of all in-sync replicas.
     pub(crate) start_in_sync: Offset,
     pub(crate) last_stable: Offset,
     pub(crate) log_end: Offset,
     /// The epoch of the last record.
     pub(crate) last_epoch: LeaderEpoch,
-    /// Where the log ended when this epoch began.
+    /// The current leader epoch and its start offset.
     pub(crate) led_from: (LeaderEpoch, Offset),
-    /// Up to where this node has what it leads: appended, and synced where that must be.
+    /// The offset up to which the leader has appended records, and synced them if that is required.
     pub(crate) accepted: Offset,
     pub(crate) bytes: u64,
     /// The number of producers whose state is kept.
     pub(crate) producers: usize,
     /// When the producer of the oldest open transaction last wrote.
     pub(crate) oldest_transaction: Option<Timestamp>,
-    /// Records must be synced before anybody is told that they are here.
+    /// There are records that must be synced before they are acknowledged.
     pub(crate) must_sync: bool,
     /// The log can no longer be written.
     pub(crate) has_failed: bool,
 }
 
-/// Whether a partition has its log.
+/// The state of a partition's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
-    /// It is being opened or created; requests wait for that.
+    /// The log is being opened or created. Requests wait for it.
     Opening,
-    /// It serves.
+    /// The log is open.
     Open,
-    /// The disk refused to open it; that is tried again now and then.
+    /// The log failed to open. That is retried periodically.
     Refused,
-    /// It was deleted, or the broker stops.
+    /// The partition was deleted, or the broker is stopping.
     Closed,
 }
 
-/// What the image says of the partition.
+/// The partition's leadership and replica counts, from the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Role {
     pub(crate) leader: Option<NodeId>,
@@ -121,13 +122,13 @@ pub(crate) struct Role {
     pub(crate) epoch: LeaderEpoch,
     pub(crate) in_sync: usize,
     pub(crate) replicas: usize,
-    /// The first epoch of those in which this node leads without a break: what it was told to wait for in an earlier one is
-    /// perhaps no longer in the log.
+    /// The leader epoch since which this node has led without interruption. Records appended before it may have been
+    /// truncated.
     pub(crate) led_since: LeaderEpoch,
 }
 
 impl Role {
-    /// Whether a client that knows this epoch may be served here.
+    /// Checks that this node is the leader and that the client's leader epoch is current.
     fn check(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
         self.check_epoch(known)?;
         if self.is_leader { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
@@ -145,13 +146,13 @@ impl Role {
 }
 
 impl Standing {
-    /// Where the log ended when the current epoch began, if that was found out already.
+    /// Returns the start offset of the current leader epoch, if it is known yet.
     fn led_from(&self) -> Option<Offset> {
         let (epoch, offset) = self.led_from;
         (epoch == self.role.epoch).then_some(offset)
     }
 
-    /// Why there is no log to work with.
+    /// Returns the error code for a partition without an open log.
     fn absence(&self) -> ErrorCode {
         match self.phase {
             Phase::Refused => ErrorCode::KafkaStorageError,
@@ -160,9 +161,9 @@ impl Standing {
     }
 }
 
-/// Where work on a partition is done.
+/// Choosing the thread for work on a partition.
 impl<F: Files> Partition<F> {
-    /// Does something with the partition here, if this thread may wait for its disk and its log is open.
+    /// Runs a function inline if the log is not being opened and this thread may block on its disk.
     pub(crate) fn now<T>(&self, disks: &Disks, act: impl FnOnce(&Partition<F>) -> T) -> Option<T> {
         if self.standing().phase == Phase::Opening {
             return None;
@@ -170,7 +171,7 @@ impl<F: Files> Partition<F> {
         disks.now(self.disk(), || act(self))
     }
 
-    /// Does something with the partition where that may wait for its disk, once its log is open.
+    /// Runs a function on a thread that may block on the disk, after the log has been opened.
     pub(crate) fn soon<T: Send + 'static>(
         self: &Arc<Self>,
         disks: &Disks,
@@ -187,16 +188,16 @@ impl<F: Files> Partition<F> {
         }))
     }
 
-    /// Waits until the log is open, or will not be.
+    /// Waits until opening the log has succeeded or failed.
     pub(crate) async fn opened(&self) {
         let is_decided = |standing: &mut Standing, _| (standing.phase != Phase::Opening).then_some(());
         self.standing.until(Offset::NONE, is_decided).await;
     }
 }
 
-/// The partition's life.
+/// The partition's lifecycle.
 impl<F: Files> Partition<F> {
-    /// A partition whose log is still to be opened.
+    /// Creates a partition whose log is not open yet.
     pub(crate) fn new(
         name: TopicPartition,
         directory: Arc<Directory<F>>,
@@ -235,7 +236,7 @@ impl<F: Files> Partition<F> {
         }
     }
 
-    /// The log directory in which it lies.
+    /// Returns the partition's log directory.
     pub(crate) fn directory(&self) -> Guard<Arc<Directory<F>>> {
         self.directory.load()
     }
@@ -257,8 +258,8 @@ impl<F: Files> Partition<F> {
         self.standing.look_closely(|standing, _| *standing)
     }
 
-    /// The partition has its log. What was found in it after an unclean stop is synced first, where records must be
-    /// synced before they are read.
+    /// Installs the opened log. If records must be synced before they are read, those found after an unclean stop are
+    /// synced first.
     pub(crate) fn open(&self, mut log: Log<F>) {
         let found_end = log.log_end();
         let mut is_due = self.log.with(|slot| {
@@ -285,33 +286,33 @@ impl<F: Files> Partition<F> {
         self.enter(Phase::Open);
     }
 
-    /// Tells the standing what the log has become; answers where it ends.
+    /// Updates the standing from the log, and returns the log end offset.
     pub(crate) fn refresh(&self) -> Offset {
         let _woken = self.log.with(|slot| slot.as_mut().map(|kept| self.show(kept).1));
         self.standing().log_end
     }
 
-    /// Enters another phase, which concerns everybody who waits.
+    /// Changes the phase and wakes all waiters.
     pub(crate) fn enter(&self, phase: Phase) {
         let ((), woken) = self.standing.turn(|standing| standing.phase = phase);
         drop(woken.and(self.appended.turn(|()| ()).1));
     }
 
-    /// Takes the log away: the partition is deleted, or the broker stops.
+    /// Closes the partition and returns its log, for a deletion or a shutdown.
     pub(crate) fn close(&self) -> Option<Log<F>> {
         self.enter(Phase::Closed);
         self.log.with(Option::take).map(|kept| kept.log)
     }
 
-    /// Follows the image.
+    /// Applies the partition's state from the image.
     pub(crate) fn describe(self: &Arc<Self>, disks: &Disks, described: &ottla_metadata::image::Partition) {
         let now = disks.runtime().now().instant;
         self.take_role(disks, |followers| followers.describe(described, now));
     }
 
-    /// Leads or follows from now on, or counts on others than before.
+    /// Applies a change of the leader or the ISR.
     pub(super) fn take_role(self: &Arc<Self>, disks: &Disks, change: impl FnOnce(&mut Followers)) {
-        // The last change of the followers is the last of the role, too.
+        // The role is updated under the followers' lock, so that concurrent changes apply to both in the same order.
         let (role, woken) = self.followers.with(|followers| {
             change(followers);
             let role = followers.role();
@@ -320,14 +321,14 @@ impl<F: Files> Partition<F> {
         drop(woken.and(self.appended.turn(|()| ()).1));
         if role.is_leader {
             let this = Arc::clone(self);
-            // With fewer replicas in sync more may be committed already.
+            // A smaller ISR may raise the high watermark.
             disks.queue(self.disk(), Work::Serve, move || {
                 this.refresh();
             });
         }
     }
 
-    /// Follows the topic's configuration.
+    /// Applies the topic's configuration.
     pub(crate) fn set_settings(self: &Arc<Self>, disks: &Disks, settings: TopicSettings) {
         let this = Arc::clone(self);
         self.settings.store(Arc::new(settings));
@@ -342,12 +343,12 @@ impl<F: Files> Partition<F> {
         self.followers.with(|followers| followers.has_in_sync(node))
     }
 
-    /// Does something with the log as it is, whoever leads the partition.
+    /// Runs a function on the log, regardless of leadership.
     pub(crate) fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
         self.log.with(|slot| slot.as_mut().map(|kept| act(&mut kept.log)))
     }
 
-    /// Does something with the log for a client that knows this epoch.
+    /// Runs a function on the log for a client, after checking leadership and the client's leader epoch.
     fn serve<T, E: From<ErrorCode>>(
         &self,
         known: LeaderEpoch,
@@ -361,9 +362,10 @@ impl<F: Files> Partition<F> {
         })
     }
 
-    /// Lets be read what may be, and tells the standing. Answers whether a sync must come first for the rest.
+    /// Advances the high watermark and updates the standing. Returns whether a sync is due.
     ///
-    /// A log that failed may end with records that were refused. What must be synced before it is acknowledged is not shown before either: what was read stays.
+    /// A failed log may end with rejected records, which are not exposed. Neither are records that must be synced
+    /// before they are acknowledged, so that nothing that was read can be lost.
     fn show(&self, kept: &mut Kept<F>) -> (bool, Woken) {
         let log = &mut kept.log;
         let is_due = self.is_sync_due(log);
@@ -405,7 +407,7 @@ impl<F: Files> Partition<F> {
             true => self.standing.turn(take).1,
             false => self.standing.rise(log.high_watermark(), take),
         };
-        // After the standing, at which whoever is woken looks: followers, and who waits for what was to be synced.
+        // Followers and producers waiting for a sync are woken after the standing is updated, because they read it.
         let grows = (before.log_end, before.accepted) != (log.log_end(), accepted);
         // A reassignment may have added the first follower since `before`.
         let may_wait = 1 < replicas || before.accepted < before.log_end;

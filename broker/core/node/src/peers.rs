@@ -16,19 +16,19 @@ use crate::ranks;
 /// Maximum number of idle connections kept for one node: enough for a waiting fetch, a heartbeat and another request.
 pub(crate) const IDLE_MAX: usize = 3;
 
-/// Why another node gave no answer.
+/// Why a request to another node failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unanswered {
-    /// It cannot be reached, or the connection broke. Whether the request was carried out is unknown.
+    /// The node is unreachable, or the connection broke. It is unknown whether the request was carried out.
     #[error("{0}")]
     Lost(#[from] Lost),
-    /// It took too long.
+    /// The request timed out.
     #[error("there was no answer within {} ms", .0.as_millis())]
     Late(Duration),
-    /// It serves no version of the request that we know.
+    /// The node supports no version of the request that we do.
     #[error("it does not serve {0}")]
     Unserved(&'static str),
-    /// It refuses the request as a whole.
+    /// The node returned a top-level error.
     #[error("it refuses: {}", .0.name())]
     Refused(ErrorCode),
     /// The response cannot be decoded.
@@ -50,10 +50,10 @@ pub struct PeerAnswer {
 }
 
 impl PeerAnswer {
-    /// Reads the answer.
+    /// Decodes the response.
     ///
     /// # Errors
-    /// When it is not such a response.
+    /// When the bytes are not a response of this type.
     pub fn read<'a, Response: Message<'a>>(&'a self) -> Result<Response, Unanswered> {
         Ok(self.asked.read(&self.frame)?)
     }
@@ -84,15 +84,15 @@ impl Peers {
         Peers { network, disks, client_id, idle: Lock::new(ranks::TABLE, BTreeMap::new()) }
     }
 
-    /// Returns a client with the same settings and connections of its own.
+    /// Returns a client with the same settings and a separate connection pool.
     pub(crate) fn another(&self) -> Peers {
         Peers::new(Arc::clone(&self.network), self.disks.clone(), self.client_id.clone())
     }
 
-    /// Sends a request to a node and waits for the response, at most `patience`.
+    /// Sends a request to a node and waits at most `patience` for the response.
     ///
     /// # Errors
-    /// When there is no answer that can be read.
+    /// When no valid response arrives.
     pub async fn ask<'a, Request: Message<'a>>(
         &self,
         to: &Address,

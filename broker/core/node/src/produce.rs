@@ -1,4 +1,4 @@
-//! Producing: appends a batch to its partition and waits until it counts as written.
+//! Appends a produced batch to its partition, and waits until it can be acknowledged.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -13,14 +13,14 @@ use crate::backlog::Waiting;
 use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
 use crate::replicas::Replicas;
 
-/// How a producer wants its batches written.
+/// The options of a produce request.
 #[derive(Clone, Debug)]
 pub struct ProduceOptions {
-    /// The version of the request, which decides what a batch may be like.
+    /// The request version, which determines the valid batch formats.
     pub version: i16,
-    /// When a batch counts as written.
+    /// When a batch is acknowledged.
     pub acks: Acks,
-    /// How long that may take.
+    /// How long to wait for that.
     pub timeout: Duration,
     /// The condition for a transactional batch, which [`crate::transactions`] sets.
     pub admission: Admission,
@@ -28,15 +28,16 @@ pub struct ProduceOptions {
     pub expansion: Expansion,
 }
 
-/// Counts what the batches of one request decompress to, beyond the usual. Each batch has its own limit, but a request can
-/// hold thousands of them, and would keep a thread busy for minutes.
+/// Counts the decompressed bytes of one request beyond a normal compression ratio. Each batch has its own limit, but a
+/// request can hold thousands of batches and would keep a thread busy for minutes.
 #[derive(Clone, Debug, Default)]
 pub struct Expansion(Arc<AtomicU64>);
 
 impl Expansion {
     /// A batch may grow by this factor without being counted.
     const USUAL_FACTOR: u64 = 20;
-    /// Batches after this much are refused with an error that clients retry. With acks 0 they are lost, like all refused ones.
+    /// Beyond this total, batches are rejected with a retriable error. With acks=0 they are lost, like all rejected
+    /// batches.
     const BYTES_MAX: u64 = 256 << 20;
 
     fn count(&self, batch: &[u8], output_bytes: u64) {
@@ -72,8 +73,8 @@ impl<F: Files> Replicas<F> {
         WaitingProduce(Arc::clone(&self.waiting_produces))
     }
 
-    /// Appends a batch. The result is there at once, unless the disk is slow or the batch must be synced or replicated
-    /// first.
+    /// Appends a batch. The result is ready immediately, unless the disk is slow or the batch must be synced or
+    /// replicated first.
     pub fn produce(
         self: &Arc<Self>,
         topic: TopicId,
@@ -97,7 +98,7 @@ impl<F: Files> Replicas<F> {
             Some(Err(refused)) => return Soon::Now(Err(refused)),
             Some(Ok(_)) | None => {}
         }
-        // From here on the batch is not borrowed from the request's frame any more.
+        // From here on, the batch is no longer borrowed from the request frame.
         let appended = match appended {
             Some(appended) => Ok(appended),
             None => match partition.directory().health.backlog.hold(batch) {
@@ -125,7 +126,7 @@ impl<F: Files> Replicas<F> {
         }))
     }
 
-    /// Appends on a thread of the disk, once the log is open.
+    /// Appends on a disk thread, once the log is open.
     async fn append_later(
         self: &Arc<Self>,
         partition: &Arc<Partition<F>>,
@@ -136,9 +137,9 @@ impl<F: Files> Replicas<F> {
         let (this, of, acks) = (Arc::clone(self), Arc::clone(partition), options.acks);
         let append = move || this.append(&of, &batch, &options, this.disks.runtime().now());
         match acks {
-            // Whoever wants no answer may go before the batch is written.
+            // With acks=0 the producer may disconnect before the batch is written.
             Acks::None => self.disks.later(partition.disk(), Work::Serve, append).await,
-            // A batch whose producer was told that its time is over must not be written after all.
+            // A batch must not be written after its producer has received a timeout.
             Acks::Leader | Acks::All => self.disks.if_wanted(partition.disk(), Work::Serve, append).await,
         }
     }
@@ -160,7 +161,7 @@ impl<F: Files> Replicas<F> {
     }
 
     fn with_decompressor<T>(&self, act: impl FnOnce(&mut Decompressor) -> T) -> T {
-        // One for each thread that ever decompresses at the same time; one that a bomb made large is dropped.
+        // The pool has one decompressor per concurrent thread. One that a compression bomb has inflated is dropped.
         const KEPT_BYTES_MAX: usize = 1 << 20;
         let taken = self.decompressors.lock().pop();
         let mut decompressor = taken.unwrap_or_default();

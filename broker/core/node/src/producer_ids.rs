@@ -1,4 +1,4 @@
-//! The producer ids that this broker may give out: a block from the controller, and those who wait for the next.
+//! Hands out producer ids from a block that the controller allocates to this broker.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::node::Node;
 use crate::peers::PeerAnswer;
 use crate::ranks;
 
-/// The ids of one block that are left.
+/// The remaining ids of the current block.
 #[derive(Debug)]
 pub(crate) struct ProducerIds {
     block: Watched<Block>,
@@ -24,9 +24,9 @@ pub(crate) struct ProducerIds {
 struct Block {
     next: i64,
     left: i64,
-    /// The next block was asked for.
+    /// A request for the next block is in flight.
     is_asked: bool,
-    /// How often asking for one failed.
+    /// The number of failed requests.
     failures: u64,
 }
 
@@ -42,7 +42,7 @@ impl Block {
 }
 
 impl<F: Files> Node<F> {
-    /// A producer id that nobody has, at once while the block lasts.
+    /// Returns an unused producer id, immediately unless the block is exhausted.
     pub fn new_producer_id(&self) -> Soon<Result<ProducerId, ErrorCode>> {
         if let Some(id) = self.broker.producer_ids.take() {
             return Soon::Now(Ok(id));
@@ -60,7 +60,7 @@ impl<F: Files> Node<F> {
 }
 
 impl<F: Files> Broker<F> {
-    /// Takes an id without waiting. If the block is used up, asks for the next.
+    /// Takes an id without waiting. If the block is exhausted, requests the next one.
     pub(crate) fn take_producer_id(self: &Arc<Self>) -> Option<ProducerId> {
         let id = self.producer_ids.take();
         if id.is_none() {
@@ -69,8 +69,8 @@ impl<F: Files> Broker<F> {
         id
     }
 
-    /// Waits until a block has come, which others may use up at once. Without one the client is told to try again, as while a
-    /// coordinator loads.
+    /// Waits for a new block, which other callers may exhaust immediately. If the allocation fails, the client is told
+    /// to retry, as while a coordinator loads.
     pub(crate) async fn wait_for_producer_ids(self: &Arc<Self>) -> Result<(), ErrorCode> {
         let failures = self.producer_ids.block.look(|block| block.failures);
         self.ask_for_producer_ids();
@@ -85,7 +85,7 @@ impl<F: Files> Broker<F> {
     fn ask_for_producer_ids(self: &Arc<Self>) {
         if self.producer_ids.must_ask() {
             let this = Arc::clone(self);
-            // Others wait for the block too, so it must come even if this client goes.
+            // A separate task, because others wait for the block even if this client disconnects.
             self.disks.runtime().spawn(Box::pin(async move {
                 let block = this.allocate_producer_ids().await;
                 this.producer_ids.on_block(block.ok());
@@ -111,17 +111,17 @@ impl ProducerIds {
         ProducerIds { block: Watched::new(ranks::TABLE, Block::default(), Offset::ZERO) }
     }
 
-    /// The next id, if there is one.
+    /// Takes the next id, if there is one.
     fn take(&self) -> Option<ProducerId> {
         self.block.update(Block::take)
     }
 
-    /// Whether a block must be asked for; it counts as asked for.
+    /// Returns whether the caller must request a block, and marks the request as in flight.
     fn must_ask(&self) -> bool {
         self.block.update(|block| block.left == 0 && !std::mem::replace(&mut block.is_asked, true))
     }
 
-    /// A block came, with its first id and its length, or none.
+    /// Installs a block, given as its first id and length, or records a failure.
     fn on_block(&self, came: Option<(i64, i32)>) {
         let ((), woken) = self.block.turn(|block| {
             block.is_asked = false;

@@ -1,13 +1,13 @@
-//! What of the dynamic configuration can be in force: everything, unless some of it contradicts the rest.
+//! Applies as much of the dynamic configuration as is consistent.
 //!
-//! What a client sets is checked before it becomes a record, but the file beneath it may be another one after a restart,
-//! and records may be another version's. Then only the keys that are at odds are passed over: a broker that fell back to
-//! its file altogether would, say, delete what a dynamic retention keeps.
+//! A change is validated before it becomes a record, but the configuration file may differ after a restart, and another
+//! version may have written the records. Only the conflicting keys are then ignored. Falling back to the file entirely
+//! could, for example, delete records that a dynamic retention setting keeps.
 
 use ottla_config::error::{ConfigErrors, Warnings};
 use ottla_config::{BrokerConfig, Properties};
 
-/// Keys that depend on each other: without either one, the other may contradict the file in its place.
+/// Keys that depend on each other: removing only one of them may leave the other in conflict with the file.
 const LISTENER_KEYS: [&str; 2] = ["listeners", "listener.security.protocol.map"];
 
 /// The two dynamic layers of a broker.
@@ -17,21 +17,21 @@ pub(crate) struct Dynamic {
     pub(crate) broker: Properties,
 }
 
-/// A configuration, and what there is to say of it.
+/// The effective configuration and its diagnostics.
 pub(crate) struct InForce {
     pub(crate) config: BrokerConfig,
     pub(crate) warnings: Warnings,
-    /// The names that cannot be in force, each with why.
+    /// The ignored keys, each with the reason.
     pub(crate) left_out: Vec<(String, String)>,
 }
 
-/// The configuration with as much of the dynamic layers as can be in force.
+/// Returns the configuration with as much of the dynamic layers as is consistent.
 ///
 /// # Errors
-/// When nothing that is left out helps.
+/// When no removal of dynamic keys makes it valid.
 pub(crate) fn in_force(now: &BrokerConfig, mut dynamic: Dynamic) -> Result<InForce, ConfigErrors> {
     let mut left_out: Vec<(String, String)> = Vec::new();
-    // Every round takes a key out, so there are as many as there are keys at the most.
+    // Every iteration removes a key, so the loop terminates.
     loop {
         let errors = match dynamic.load(now) {
             Ok((config, warnings)) => return Ok(InForce { config, warnings, left_out }),
@@ -44,7 +44,7 @@ pub(crate) fn in_force(now: &BrokerConfig, mut dynamic: Dynamic) -> Result<InFor
             }
         }
         if left_out.len() == before {
-            // The complaints name what the file sets; a dynamic value stands against it.
+            // The errors name keys from the file, which conflict with some dynamic value.
             let Some(name) = dynamic.culprit(now, errors.0.len()) else { return Err(errors) };
             dynamic.remove(&name);
             left_out.push((name, errors.to_string()));
@@ -61,12 +61,12 @@ impl Dynamic {
         self.cluster.contains(name) || self.broker.contains(name)
     }
 
-    /// Takes the value out that counts: the broker's, or without one the cluster's.
+    /// Removes the effective value: the broker's, or else the cluster's.
     fn remove(&mut self, name: &str) -> bool {
         self.broker.remove(name).is_some() || self.cluster.remove(name).is_some()
     }
 
-    /// Returns a name without which there are fewer complaints, or else one of the keys that help only together.
+    /// Returns a key whose removal reduces the number of errors, or else one of the keys that help only together.
     fn culprit(&self, config: &BrokerConfig, complaints: usize) -> Option<String> {
         let names = self.broker.iter().chain(self.cluster.iter()).map(|(name, _)| name);
         let helps = |name: &&str| {

@@ -1,13 +1,14 @@
-//! Logs why batches were refused, at a bounded rate: a producer can send bad batches faster than a disk takes the lines.
+//! Logs why batches were rejected, at a bounded rate: a producer can send bad batches faster than the lines can be
+//! written.
 
 use ottla_vocabulary::{Duration, Instant, TopicPartition};
 use parking_lot::Mutex;
 
 const PERIOD: Duration = Duration::from_secs(10);
-/// The lines of one period: enough to show several faulty producers. The metrics count every refusal by topic.
+/// The number of lines per period, enough to show several faulty producers. The metrics count every rejection by topic.
 const LINES_MAX: u32 = 50;
 
-/// The log of refused batches, shared by all partitions of a node.
+/// The log of rejected batches, shared by all partitions of a node.
 #[derive(Debug, Default)]
 pub(crate) struct RefusalLog(Mutex<Allowance>);
 

@@ -1,7 +1,7 @@
 //! Moves replicas between the log directories of this broker (AlterReplicaLogDirs, KIP-113).
 //!
-//! A replica stays in service where it is while a copy of it grows in the other directory; [`crate::partition`] puts the copy in
-//! its place. A move that a stop interrupts begins anew at the next start. One that a disk refuses is given up.
+//! A replica stays in service while a copy grows in the target directory; [`crate::partition`] then swaps the copy in.
+//! A move that is interrupted by a stop restarts at the next start. One that hits an I/O error is abandoned.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -18,47 +18,47 @@ use crate::node::Node;
 use crate::partition::{Lacking, NotRelocated, Partition, end_of, follow};
 use crate::ranks;
 
-/// How many bytes are copied at once. Requests for the same disks wait that long at the most.
+/// The size of one copy step, which bounds the delay for other requests on the same disks.
 const PIECE_BYTES: u32 = 1 << 20;
 
-/// How little a copy may lack to take the place of the replica. Nobody can write while this is copied.
+/// A copy replaces the replica once it lacks less than this. Writes are blocked while the remainder is copied.
 const REST_BYTES: usize = 64 << 10;
 
-/// How often a move that is throttled looks whether it may go on.
+/// How often a throttled move checks whether it may continue.
 const THROTTLED: Duration = Duration::from_millis(100);
 
 type Key = (TopicId, PartitionIndex);
 
-/// The replicas that move.
+/// The relocations in progress.
 #[derive(Debug)]
 pub(crate) struct Relocations(Watched<Moving>);
 
 #[derive(Debug, Default)]
 struct Moving {
     wanted: BTreeMap<Key, Relocation>,
-    /// Those that have a task. It ends some time after the move is no longer wanted.
+    /// The replicas that have a task. A task ends some time after its move is cancelled.
     tasks: BTreeSet<Key>,
     is_closing: bool,
 }
 
-/// A replica on its way to another directory.
+/// The progress of one relocation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Relocation {
-    /// The number of the directory.
+    /// The index of the target directory.
     pub(crate) to: usize,
-    /// Where the copy ends.
+    /// The end offset of the copy.
     pub(crate) end: Offset,
-    /// Bytes of the copy.
+    /// The size of the copy.
     pub(crate) bytes: u64,
 }
 
-/// What the task of a move does next.
+/// The next step of a relocation task.
 enum Next {
     Copy {
         to: usize,
     },
     GiveUp,
-    /// The broker stops. What was copied stays, and tells the next start of the move.
+    /// The broker is stopping. The copy stays on disk, so the next start knows about the move.
     Stop,
 }
 
@@ -68,30 +68,31 @@ impl Relocations {
         Relocations(Watched::new(ranks::STANDING, moving, Offset::ZERO))
     }
 
-    /// All moves that are under way.
+    /// Returns all moves in progress.
     pub(crate) fn all(&self) -> Vec<(Key, Relocation)> {
         self.0.look(|moving| moving.wanted.iter().map(|(key, relocation)| (*key, *relocation)).collect())
     }
 
-    /// Returns the replicas that may have a copy, including those whose move was given up just now and could be wanted again.
+    /// Returns the replicas that may have a copy, including those whose move was just cancelled and could be requested
+    /// again.
     pub(crate) fn copying(&self) -> Vec<Key> {
         self.0.look(|moving| moving.tasks.iter().copied().collect())
     }
 
-    /// Ends all moves, and waits until no file is touched for them.
+    /// Stops all moves, and waits until they no longer touch any file.
     pub(crate) async fn stop(&self) {
         drop(self.0.turn(|moving| moving.is_closing = true).1);
         self.0.until(Offset::ZERO, |moving, _| moving.tasks.is_empty().then_some(())).await;
     }
 
-    /// Gives up the move of a replica, if there is one.
+    /// Cancels the move of a replica, if there is one.
     pub(crate) fn give_up(&self, key: Key) {
         if self.0.look(|moving| moving.wanted.contains_key(&key)) {
             drop(self.0.turn(|moving| moving.wanted.remove(&key)).1);
         }
     }
 
-    /// Wants a replica to lie in a directory. Returns whether a task must begin for that.
+    /// Sets the target directory of a replica. Returns whether a task must be started.
     fn want(&self, key: Key, from: usize, to: usize) -> bool {
         let (begins, woken) = self.0.turn(|moving| {
             if from == to {
@@ -107,7 +108,7 @@ impl Relocations {
         begins
     }
 
-    /// Returns what to do next for a replica. Its task ends unless that is to copy.
+    /// Returns the next step for a replica. Any step other than copying ends its task.
     fn next(&self, key: Key) -> Next {
         let (next, woken) = self.0.turn(|moving| {
             let next = match moving.wanted.get(&key) {
@@ -140,11 +141,11 @@ impl Relocations {
 }
 
 impl<F: Files> Node<F> {
-    /// Lets this broker's replica of a partition move to another log directory. Returns at once.
+    /// Starts moving this broker's replica of a partition to another log directory, and returns immediately.
     ///
     /// # Errors
-    /// Kafka's code: the directory is unknown, offline or cordoned, or there is no replica. One that is made later will lie in that
-    /// directory.
+    /// Kafka's error code if the directory is unknown, offline or cordoned, or if there is no replica. A replica that
+    /// is created later goes into that directory.
     pub fn relocate(&self, name: &TopicPartition, path: &str) -> Result<(), ErrorCode> {
         self.broker.relocate(name, Path::new(path))
     }
@@ -184,7 +185,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Begins the moves anew that the last stop interrupted.
+    /// Restarts the moves that the last stop interrupted.
     pub(crate) fn resume_relocations(self: &Arc<Self>) {
         let partitions = self.replicas.by_topic();
         for place in self.replicas.opened_directories() {
@@ -202,7 +203,7 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Moves a replica to where it is wanted, which may change meanwhile.
+    /// Moves a replica to its target directory, which may change meanwhile.
     async fn keep_relocating(self: Arc<Self>, key: Key, partition: Arc<Partition<F>>) {
         let relocations = &self.replicas.relocations;
         let mut copy: Option<(usize, LogCopy<F>)> = None;
@@ -275,7 +276,7 @@ impl<F: Files> Broker<F> {
         self.disks.later(disk, Work::Upkeep, begin).await
     }
 
-    /// Copies the next piece. If the copy lacks little after that, it takes the place of the replica, and `None` is returned.
+    /// Copies the next chunk. If little remains after that, swaps the copy in and returns `None`.
     async fn copy_piece(
         self: &Arc<Self>,
         partition: &Arc<Partition<F>>,
@@ -301,7 +302,7 @@ impl<F: Files> Broker<F> {
             if !lacks_little {
                 return Ok(Some(copy));
             }
-            // Before the replica is locked, because a sync can take long.
+            // Sync before the replica is locked, because it can take long.
             copy.log.flush()?;
             let from = partition.directory().place;
             let replaced = partition.relocate(copy, &to, this.replicas.unique(), now)?;
@@ -315,7 +316,7 @@ impl<F: Files> Broker<F> {
         self.disks.later(disk, Work::Upkeep, work).await
     }
 
-    /// Waits until more may be copied, or the move is wanted no longer.
+    /// Waits until the throttle allows more copying, or the move is cancelled.
     async fn throttle_relocation(&self, key: Key, to: usize) {
         while self.replicas.throttles.relocation.is_exceeded(self.disks.runtime().now().instant) {
             let ends = |moving: &mut Moving, _| {

@@ -1,9 +1,8 @@
-//! The replicas that lie on this node: which partitions there are, in which log directory each is, and how they come and
-//! go with the metadata.
+//! The local replicas: the table of partitions, their log directories, and their creation and deletion as the metadata
+//! changes.
 //!
-//! Given changes of the image, partitions appear and disappear here at once; their files follow on threads of their
-//! disks. Requests for a partition that is being opened wait for it. A directory whose disk hangs keeps only its own
-//! partitions waiting.
+//! Partitions appear in and disappear from the table immediately, and their files follow on disk threads. Requests for
+//! a partition that is being opened wait for it. A hanging disk blocks only its own partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -37,15 +36,15 @@ use crate::settings::{self, TopicSettings};
 use crate::throttle::Throttles;
 use crate::wall_clock::WallClock;
 
-/// Where each partition was found at the start, and of which topic it is, if its folder says so.
+/// The directories in which each partition was found at startup, with the topic id if the folder records one.
 type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
 
 type Partitions<F> = Map<(TopicId, PartitionIndex), Arc<Partition<F>>>;
 
-/// What became of the logs of a directory at the end.
+/// The outcome of closing the logs of a directory.
 struct ClosedLogs {
     positions: Vec<(TopicPartition, LogPositions)>,
-    /// One that was never opened.
+    /// A partition whose log was never opened.
     unopened: Option<TopicPartition>,
     failure: Option<FileError>,
 }
@@ -59,21 +58,21 @@ pub struct Replicas<F: Files> {
     pub(crate) entropy: Arc<Entropy>,
     pub(crate) directories: Vec<Arc<Directory<F>>>,
     table: RwLock<Partitions<F>>,
-    /// Until all partitions that the cluster had before the start have their place.
+    /// Set until all partitions that existed before startup have been placed.
     found: Lock<Option<FoundFolders>>,
     topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
-    /// What no topic of the present has: the traffic of deleted ones, and requests for unknown ones.
+    /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
     pub(crate) refusals: RefusalLog,
     pub(crate) decompressors: Mutex<Vec<Decompressor>>,
-    /// Produce requests that wait. Futures cannot be listed, so they are counted.
+    /// The number of waiting produce requests. They are futures, which cannot be enumerated.
     pub(crate) waiting_produces: Arc<AtomicUsize>,
     is_closing: AtomicBool,
-    /// A log was found without records that had been synced.
+    /// A log was found to have lost synced records.
     has_lost: AtomicBool,
-    /// Those that move from one directory to another.
+    /// The replicas that are moving between directories.
     pub(crate) relocations: Relocations,
-    /// In which directories replicas shall lie that are made later.
+    /// The requested directories of replicas that do not exist yet.
     preferred: Lock<BTreeMap<TopicPartition, usize>>,
     pub(crate) throttles: Throttles,
     pub(crate) wall_clock: WallClock,
@@ -129,22 +128,22 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// A log directory by its number.
+    /// Returns a log directory by its index.
     pub(crate) fn directory(&self, place: usize) -> Arc<Directory<F>> {
         Arc::clone(&self.directories[place])
     }
 
-    /// A random id.
+    /// Returns a random id.
     pub(crate) fn unique(&self) -> Uuid {
         self.entropy.uuid()
     }
 
-    /// Takes note of a directory for a replica that is made later, unless the controller names another.
+    /// Sets the directory for a replica that is created later. The controller's assignment takes precedence.
     pub(crate) fn prefer(&self, name: TopicPartition, place: usize) {
         self.preferred.with(|preferred| preferred.insert(name, place));
     }
 
-    /// Hears what a disk refused outside of the work of one partition.
+    /// Reports an I/O error that belongs to no single partition to its directory.
     pub(crate) fn on_refusal(&self, error: &FileError) {
         let directory = self.directories.iter().find(|directory| error.path.starts_with(&directory.path));
         if let Some(directory) = directory {
@@ -152,12 +151,12 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// A partition that lies here.
+    /// Returns a local partition.
     pub(crate) fn get(&self, topic: TopicId, index: PartitionIndex) -> Result<Arc<Partition<F>>, ErrorCode> {
         self.table.read().get(&(topic, index)).cloned().ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
-    /// Lets a partition do something, at once if its log is open and this thread may wait for its disk.
+    /// Runs a function on a partition, inline if its log is open and this thread may block on its disk.
     pub fn ask<T: Send + 'static>(
         &self,
         topic: TopicId,
@@ -170,27 +169,27 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// All partitions that lie here.
+    /// Returns all local partitions.
     pub(crate) fn all(&self) -> Vec<Arc<Partition<F>>> {
         self.table.read().values().cloned().collect()
     }
 
-    /// All partitions that lie here, with the ids of their topics.
+    /// Returns all local partitions with their topic ids.
     pub(crate) fn by_topic(&self) -> Vec<(TopicId, Arc<Partition<F>>)> {
         self.table.read().iter().map(|((topic, _), partition)| (*topic, Arc::clone(partition))).collect()
     }
 
-    /// Those of one directory.
+    /// Returns the partitions in one directory.
     pub(crate) fn of_directory(&self, place: usize) -> Vec<Arc<Partition<F>>> {
         self.table.read().values().filter(|partition| partition.directory().place == place).cloned().collect()
     }
 
-    /// The places of the directories that could be opened at the start.
+    /// Returns the indexes of the directories that could be opened at startup.
     pub(crate) fn opened_directories(&self) -> impl Iterator<Item = usize> {
         self.directories.iter().enumerate().filter(|(_, directory)| directory.id.is_some()).map(|(place, _)| place)
     }
 
-    /// Waits until all logs are open, or will not be. Goes on without those of a disk that hangs: requests for them wait.
+    /// Waits until all logs have opened or failed to. Does not wait for a hanging disk, whose requests keep waiting.
     pub(crate) async fn opened(self: &Arc<Self>) {
         let opened = self.opened_directories().map(|place| {
             let this = Arc::clone(self);
@@ -204,7 +203,7 @@ impl<F: Files> Replicas<F> {
         let mut left = partitions.len();
         for partition in &partitions {
             while before(self.disks.sleep(SILENCE_MAX), partition.opened()).await.is_none() {
-                // A disk that opened another log meanwhile is slow, and does not hang.
+                // A disk that opened another log meanwhile is slow, not hanging.
                 let opening = partitions.iter().filter(|one| one.standing().phase == Phase::Opening).count();
                 if opening == left {
                     let directory = self.directories[place].path.display();
@@ -216,7 +215,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// The counts of a topic's traffic.
+    /// Returns the traffic counters of a topic.
     pub(crate) fn counts_of(&self, topic: &TopicName) -> Arc<TrafficCounts> {
         if let Some(counts) = self.topic_counts.read().get(topic) {
             return Arc::clone(counts);
@@ -224,13 +223,13 @@ impl<F: Files> Replicas<F> {
         Arc::clone(self.topic_counts.write().entry(topic.clone()).or_default())
     }
 
-    /// The counts of all topics that have any.
+    /// Returns the traffic counters of all topics that have any.
     pub(crate) fn topic_counts(&self) -> Vec<(TopicName, Arc<TrafficCounts>)> {
         self.topic_counts.read().iter().map(|(topic, counts)| (topic.clone(), Arc::clone(counts))).collect()
     }
 
-    /// Makes a partition what the image says of it, and returns it if it has a replica here. Deletes a replica that was
-    /// reassigned to another broker.
+    /// Applies a partition's state from the image, and returns the partition if it has a replica here. Deletes a
+    /// replica that was reassigned to another broker.
     pub(crate) fn place(
         self: &Arc<Self>,
         config: &BrokerConfig,
@@ -272,11 +271,11 @@ impl<F: Files> Replicas<F> {
         Some(partition)
     }
 
-    /// The directory of a new replica: where it lies already, where the controller wants it, or as Kafka chooses for one
-    /// that is assigned to no directory: of those that can be written and are not cordoned, the one with the fewest.
+    /// Chooses the directory of a new replica: the one that already has its folder, else the one that the controller
+    /// assigned, else (as in Kafka) the writable, uncordoned directory with the fewest partitions.
     ///
-    /// One that the cluster had before the start and that is nowhere lies in a directory that could not be opened, if there
-    /// is such: in another it would begin anew, without its records.
+    /// A replica that existed before startup and was not found is assumed to be in a directory that could not be
+    /// opened, if there is one. Anywhere else it would start empty.
     fn choose(&self, config: &BrokerConfig, name: &TopicPartition, topic: TopicId, wanted: Option<Uuid>) -> usize {
         let (found, is_new) = self.found.with(|found| match found {
             Some(found) => (found.remove(name).unwrap_or_default(), false),
@@ -285,7 +284,7 @@ impl<F: Files> Replicas<F> {
         let is_wanted = |one: &Arc<Directory<F>>| one.keeps_partitions && one.id.is_some() && one.id == wanted;
         let wanted = || self.directories.iter().position(is_wanted);
         let ours = found.iter().filter(|(_, id)| id.is_none_or(|id| id == topic)).map(|(place, _)| *place);
-        // Of several copies only the one in the directory that the controller knows is sure to be whole.
+        // Of several copies, only the one in the directory that the controller knows is certain to be complete.
         let here = ours.clone().find(|place| Some(*place) == wanted()).or_else(|| ours.clone().next());
         let unopened = || self.directories.iter().position(|directory| directory.id.is_none()).filter(|_| !is_new);
         let preferred = self.preferred.with(|preferred| preferred.remove(name));
@@ -301,7 +300,7 @@ impl<F: Files> Replicas<F> {
         })
     }
 
-    /// Puts other settings in force for all partitions of a topic.
+    /// Applies the current settings to all partitions of a topic.
     pub(crate) fn resettle(&self, config: &BrokerConfig, image: &Image, topic: &Topic) {
         let settings = settings::of_topic(config, image, &topic.name);
         for index in topic.partitions.keys() {
@@ -311,7 +310,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Forgets a partition that was deleted or reassigned. Whoever waits for it learns that; its files go later.
+    /// Removes a deleted or reassigned partition and wakes its waiters. Its files are deleted later.
     pub(crate) fn delete(self: &Arc<Self>, topic: TopicId, index: PartitionIndex) {
         let removed = self.table.write().remove(&(topic, index));
         let Some(partition) = removed else { return };
@@ -321,7 +320,7 @@ impl<F: Files> Replicas<F> {
         self.disks.queue(partition.disk(), Work::Arrange, move || this.delete_files(&partition, topic));
     }
 
-    /// Forgets the traffic of a deleted topic by its name, so that the sum over all topics never falls.
+    /// Moves the counters of a deleted topic to `other_counts`, so that the sum over all topics never decreases.
     pub(crate) fn absorb_counts(&self, topic: &TopicName) {
         let removed = self.topic_counts.write().remove(topic);
         if let Some(counts) = removed {
@@ -329,7 +328,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Asks again for partitions that the disk refused to open.
+    /// Retries opening the logs that failed to open.
     pub(crate) fn retry_refused(self: &Arc<Self>, place: usize) {
         let all = self.table.read();
         let refused = all.iter().filter(|(_, partition)| partition.directory().place == place);
@@ -343,7 +342,7 @@ impl<F: Files> Replicas<F> {
     }
 }
 
-/// Work on files, done on the threads of their disks.
+/// File operations, which run on disk threads.
 impl<F: Files> Replicas<F> {
     fn open_soon(self: &Arc<Self>, partition: &Arc<Partition<F>>, topic: TopicId) {
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
@@ -362,7 +361,7 @@ impl<F: Files> Replicas<F> {
         match opened {
             Some(Ok(log)) => partition.open(log),
             Some(Err(error)) => {
-                // It is tried again each second, and said once.
+                // Opening is retried every second, but logged only once.
                 if partition.standing().phase != Phase::Refused {
                     tracing::error!(partition = %partition.name, "open the partition's log: {error}");
                 }
@@ -373,7 +372,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Opens the log of a partition that lies in the directory already, or makes one.
+    /// Opens a partition's log if the directory has it, and creates it otherwise.
     fn open_or_create(
         &self,
         directory: &mut LogDirectory<F>,
@@ -402,25 +401,26 @@ impl<F: Files> Replicas<F> {
         if self.found.with(|found| found.is_some()) && directory.had_records(name) {
             self.note_loss(name);
         }
-        // An attempt to create it that the disk refused half way is made again each second, and leaves nothing each time.
+        // A creation that failed halfway is retried every second, and must not leave a stray folder each time.
         if is_there && !directory.remove_unused(name, topic)? {
             self.set_aside(directory.path(), name)?;
         }
         directory.create_log(name, topic, log, now)
     }
 
-    /// The controller must not believe that this broker still has everything.
+    /// Records a loss of data, so that the registration does not claim a clean shutdown.
     fn note_loss(&self, partition: &TopicPartition) {
         tracing::error!(%partition, "records are missing that were on disk: others that have them should lead");
         self.has_lost.store(true, Ordering::Release);
     }
 
-    /// Returns whether records are missing that had been synced before the start.
+    /// Returns whether records that were synced before startup are missing.
     pub(crate) fn has_lost(&self) -> bool {
         self.has_lost.load(Ordering::Acquire)
     }
 
-    /// Takes a folder of a topic that is not in the cluster out of the way; a person may still want what is in it.
+    /// Renames the folder of an unknown topic as a stray instead of deleting it, because an administrator may still
+    /// want the data.
     fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<(), FileError> {
         let folder = directory.join(partition.to_string());
         let stray = directory.join(stray_folder(partition, self.entropy.uuid()));
@@ -435,7 +435,7 @@ impl<F: Files> Replicas<F> {
             let files = files.as_mut()?;
             let deleted = match log {
                 Some(log) => files.delete_log(&partition.name, log, unique).map(Some),
-                // Left there, its folder would be taken for the replica if the partition ever came back.
+                // If the folder stayed, it would be mistaken for the replica should the partition ever return.
                 None => files.delete_unopened(&partition.name, topic, unique),
             };
             deleted.transpose()
@@ -450,14 +450,14 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Removes a folder that was taken out of the way.
+    /// Queues the removal of a folder that was renamed for deletion.
     pub(crate) fn remove_soon(self: &Arc<Self>, place: usize, folder: String) {
         let this = Arc::clone(self);
         self.disks.queue(self.directories[place].disk, Work::Upkeep, move || this.remove(place, folder));
     }
 
-    /// Takes what lies here and is none of the cluster's out of the way, and removes what was deleted before. From now on
-    /// partitions are new.
+    /// Sets aside the folders of unknown partitions, and removes those already marked for deletion. Partitions that
+    /// appear after this are new.
     pub(crate) fn sort_out_strays(self: &Arc<Self>) {
         self.found.with(|found| *found = None);
         for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
@@ -486,15 +486,15 @@ impl<F: Files> Replicas<F> {
         deleted.into_iter().for_each(|folder| self.remove_soon(place, folder));
     }
 
-    /// Lets no further partition come to lie here.
+    /// Prevents any further partition from being created.
     pub(crate) fn refuse_more(&self) {
         self.is_closing.store(true, Ordering::Release);
     }
 
-    /// Closes all logs. Each directory of which all could be opened says that it was a clean stop, unless it is none.
+    /// Closes all logs. If `is_clean`, writes the clean-shutdown marker in each directory whose logs were all open.
     ///
     /// # Errors
-    /// When something could not be written; the stop is then not a clean one.
+    /// When something could not be written, which makes the stop unclean.
     pub(crate) async fn close(self: &Arc<Self>, epoch: BrokerEpoch, is_clean: bool) -> Result<(), FileError> {
         self.relocations.stop().await;
         let closing = self.opened_directories().map(|place| {
@@ -505,7 +505,7 @@ impl<F: Files> Replicas<F> {
         });
         let closed = all(closing.collect()).await;
         let mut outcome = closed.iter().find_map(|(_, logs)| logs.failure.clone()).map_or(Ok(()), Err);
-        // If one disk may have lost something, no directory may say that this broker lost nothing.
+        // If one disk may have lost data, no directory may claim that this broker lost nothing.
         let has_lost = closed.iter().any(|(_, logs)| logs.failure.as_ref().is_some_and(|error| error.act == Act::Sync));
         let epoch = if has_lost { BrokerEpoch(-1) } else { epoch };
         if has_lost {
@@ -539,7 +539,7 @@ impl<F: Files> Replicas<F> {
                 }
                 Err(error) => {
                     tracing::error!(partition = %partition.name, "close the log: {error}");
-                    // A sync that failed says more than anything else.
+                    // A failed sync takes precedence over other errors.
                     if closed.failure.is_none() || error.act == Act::Sync {
                         closed.failure = Some(error);
                     }
@@ -559,12 +559,12 @@ impl<F: Files> Replicas<F> {
         let files = self.directories[place].files.with(Option::take);
         let (Some(files), None) = (files, closed.failure) else { return Ok(()) };
         let positions = closed.positions.iter().map(|(partition, positions)| (partition, *positions));
-        // A partition without a folder has no log that the mark could speak of.
+        // A partition without a folder has no log that needs recovery.
         let has_folder =
             |name: &TopicPartition| !matches!(self.files.facts(&files.path().join(name.to_string())), Ok(None));
         match closed.unopened.filter(has_folder) {
             None if !is_clean => files.begin_checkpoint(Checkpoint::All).run(positions),
-            // The mark says of all logs that they need no recovery, and of this one nobody knows.
+            // The marker claims that no log needs recovery, which is unknown for this one.
             Some(unopened) => {
                 tracing::warn!(partition = %unopened, "its log was never opened: the directory gets no mark of a clean stop");
                 files.begin_checkpoint(Checkpoint::All).run(positions)
@@ -573,8 +573,8 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Removes from all directories what they say of past lives. One whose disk refuses everything keeps it, and counts only together
-    /// with the others.
+    /// Removes the record of earlier processes from all directories. A completely failed disk keeps its record, which
+    /// is harmless because all directories must agree.
     pub(crate) fn forget_lives(&self) {
         for place in self.opened_directories() {
             let (files, path) = (self.files.clone(), self.directories[place].path.clone());

@@ -1,4 +1,4 @@
-//! What a topic's configuration demands of its partitions, in the forms that `records` and `commit-log` take.
+//! Converts a topic's configuration into the settings that `records` and `commit-log` take.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,18 +13,18 @@ use ottla_vocabulary::{Duration, NodeId, PartitionIndex, TopicName};
 /// The settings of one topic's partitions. They change as a whole.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicSettings {
-    /// What a batch must be like; the version is each request's.
+    /// The validation rules for batches. Each request supplies its own version.
     pub(crate) rules: ProduceRules,
     pub(crate) log: Arc<LogSettings>,
-    /// `flush.messages`: after so many records the log is synced before they are acknowledged.
+    /// `flush.messages`: with this many unsynced records, the log is synced before they are acknowledged.
     pub(crate) flush_messages: i64,
-    /// `flush.ms`: no record stays unsynced longer.
+    /// `flush.ms`: the longest time that a record stays unsynced.
     pub(crate) flush_ms: i64,
     /// `min.insync.replicas`.
     pub(crate) in_sync_min: usize,
-    /// `leader.replication.throttled.replicas`: what is throttled if this broker leads it.
+    /// `leader.replication.throttled.replicas`: the partitions that are throttled when this broker leads them.
     pub(crate) throttled_to_followers: Throttled,
-    /// `follower.replication.throttled.replicas`: what is throttled if this broker follows.
+    /// `follower.replication.throttled.replicas`: the partitions that are throttled when this broker follows.
     pub(crate) throttled_from_leader: Throttled,
 }
 
@@ -36,7 +36,7 @@ pub(crate) enum Throttled {
 }
 
 impl Throttled {
-    /// Reads `*`, or entries of a partition and a broker with a colon between.
+    /// Parses `*` or a list of `partition:broker` entries.
     fn of(entries: &[String], own: NodeId) -> Throttled {
         if entries.iter().any(|entry| entry == "*") {
             return Throttled::All;
@@ -56,10 +56,10 @@ impl Throttled {
     }
 }
 
-/// The settings of a topic: its own over the broker's.
+/// Returns the settings of a topic: its overrides on top of the broker's defaults.
 pub(crate) fn of_topic(config: &BrokerConfig, image: &Image, name: &TopicName) -> TopicSettings {
     let overrides = image.configs.properties(&Resource::topic(name.as_str()));
-    // What is wrong in a record was said when it was altered, or comes from another version; it is passed over.
+    // Invalid values are ignored. They were reported when they were set, or come from another version.
     let (topic, _warnings) = config.topic_defaults.with_overrides(&overrides);
     of_config(config, &topic, name)
 }
@@ -86,13 +86,13 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
         lag_min_ms: topic.compaction_lag_min_ms,
         lag_max_ms: topic.compaction_lag_max_ms,
         delete_retention_ms: topic.delete_retention_ms,
-        // Clients wait while a coordinator loads its log, so that does not get to fill a segment of 100 MiB.
+        // Clients wait while a coordinator loads its log, so that log is rolled long before a segment reaches 100 MiB.
         early_roll_bytes: name.is_internal().then_some(config.offsets.load_buffer_bytes.into()),
     });
     let log = LogSettings {
         segment_bytes: topic.segment_bytes,
         segment_ms: compaction.map_or(topic.segment_ms, |compaction| compaction.lag_max_ms.min(topic.segment_ms)),
-        // Spreading rolls over time matters where thousands of logs are rolled in one moment; a share of half is fixed.
+        // Kafka draws a random jitter up to the configured value. We use half of it for every segment.
         segment_jitter_ms: topic.segment_jitter_ms / 2,
         index_bytes_max: topic.segment_index_bytes,
         index_interval_bytes: topic.index_interval_bytes,
@@ -102,7 +102,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
         file_delete_delay: Duration::from_millis(u64::try_from(topic.file_delete_delay_ms).unwrap_or(0)),
         producer_expiration_ms: millis(config.producers.id_expiration),
         decompressed_record_bytes_max: rules.max_decompressed_message_bytes,
-        // A batch in the log may be older than a lower max.message.bytes.
+        // A batch in the log may predate a reduction of max.message.bytes.
         decompressed_batch_bytes_max: rules
             .decompressed_batch_bytes_max
             .max(LogSettings::default().decompressed_batch_bytes_max),

@@ -1,8 +1,8 @@
-//! Snapshots of the metadata: the image as a file beside the log, so that a start need not replay everything and the log's
-//! beginning can go.
+//! Writes snapshots of the metadata image next to the log, so that startup need not replay everything and old segments
+//! can be deleted.
 //!
-//! Made of the published image, outside of every lock; how it looks is `metadata`'s matter. Two are kept: a replica may
-//! be fetching the older one while the newer is made.
+//! A snapshot is written from the published image without holding a lock, in the format defined by `metadata`. Two are
+//! kept, because a replica may be fetching the older one while the newer one is written.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ enum SnapshotFailure {
     Build(#[from] BuildError),
 }
 
-/// How often it is looked whether a snapshot is due.
+/// How often to check whether a snapshot is due.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 impl<F: Files> Broker<F> {
@@ -52,7 +52,8 @@ impl<F: Files> Broker<F> {
         let id = SnapshotId { end: image.end, epoch: image.epoch };
         let due = self.controller.act(|controller, _, _| {
             let is_large = config.quorum.snapshot_bytes <= controller.bytes_since_snapshot();
-            // A node that has not yet heard what is committed knows nothing. The snapshot 0-0, from formatting, must stay.
+            // A node that has not learned the high watermark yet has an empty image, which must not overwrite the
+            // bootstrap snapshot 0-0.
             let is_news = controller.latest_snapshot().map_or(Offset::ZERO, |latest| latest.end) < id.end;
             let is_due = is_news && (is_large || is_time);
             is_due.then(|| (controller.log_folder(), controller.snapshot_quorum(id.end, now.wall)))

@@ -1,4 +1,4 @@
-//! A snapshot of the metadata that is being written. Nobody sees it under its name before it is whole and on disk.
+//! A metadata snapshot that is being written. It gets its final name only when it is complete and synced.
 
 use std::io::IoSlice;
 use std::path::PathBuf;
@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use ottla_commit_log::{FileError, Files, LogFile};
 use ottla_metadata::SnapshotId;
 
-/// What Kafka calls a snapshot that is not finished.
+/// Kafka's suffix for an unfinished snapshot.
 const UNFINISHED: &str = ".part";
 
 #[derive(Debug)]
@@ -24,7 +24,7 @@ impl<F: Files> SnapshotFile<F> {
         Ok(SnapshotFile { files: files.clone(), folder, id, file, length: 0 })
     }
 
-    /// How much was written.
+    /// Returns the number of bytes written.
     pub(crate) fn length(&self) -> u64 {
         self.length
     }
@@ -35,7 +35,7 @@ impl<F: Files> SnapshotFile<F> {
         Ok(())
     }
 
-    /// Gives the snapshot its name.
+    /// Syncs the snapshot and renames it to its final name.
     pub(crate) fn finish(&self) -> Result<(), FileError> {
         self.file.sync()?;
         let name = self.id.file_name();
@@ -43,7 +43,7 @@ impl<F: Files> SnapshotFile<F> {
         self.files.sync_folder(&self.folder)
     }
 
-    /// Gives the snapshot up.
+    /// Deletes the unfinished snapshot.
     pub(crate) fn remove(self) {
         if let Err(error) = self.files.remove(&self.folder.join(self.id.file_name() + UNFINISHED)) {
             tracing::debug!("remove an unfinished snapshot: {error}");

@@ -30,7 +30,7 @@ impl Telemetry {
         }
     }
 
-    /// Follows a change of the subscriptions.
+    /// Reloads the subscriptions from the image.
     pub(crate) fn configure(&self, image: &Image) {
         let mut subscriptions = Subscriptions::default();
         for (resource, _) in image.configs.iter().filter(|(resource, _)| resource.kind == ResourceType::CLIENT_METRICS)
@@ -48,7 +48,7 @@ impl Telemetry {
         self.entropy.uuid()
     }
 
-    /// Returns what a client should push.
+    /// Returns the subscription that tells a client what to push.
     ///
     /// # Errors
     /// Kafka's code if the client asks too often.
@@ -58,7 +58,7 @@ impl Telemetry {
         Ok(subscription)
     }
 
-    /// Takes a client's metrics, which may have `bytes_max` bytes before and after decompression.
+    /// Accepts a client's metrics, which may have at most `bytes_max` bytes before and after decompression.
     ///
     /// # Errors
     /// Kafka's code if the push is refused.

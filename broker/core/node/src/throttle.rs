@@ -1,6 +1,6 @@
-//! Holds the copying of replicas back to a rate, so that moving partitions does not slow clients down (KIP-73).
+//! Limits the rate of replication, so that moving partitions does not slow down clients (KIP-73).
 //!
-//! Bytes that were copied are a debt, which shrinks with time at that rate. Nothing is copied while there is one.
+//! Copied bytes are a debt that shrinks at the configured rate. Nothing is copied while there is debt.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -21,15 +21,15 @@ pub(crate) struct Throttles {
     pub(crate) relocation: Throttle,
 }
 
-/// A rate that must not be exceeded.
+/// A rate limit.
 #[derive(Debug)]
 pub(crate) struct Throttle {
-    /// Bytes in a second; the highest number is no limit.
+    /// Bytes per second; `i64::MAX` or more means unlimited.
     rate: AtomicU64,
     debt: Lock<Debt>,
 }
 
-/// How many bytes too many were copied up to some time.
+/// The bytes copied in excess of the rate, as of some time.
 #[derive(Clone, Copy, Debug)]
 struct Debt {
     bytes: u64,
@@ -37,7 +37,7 @@ struct Debt {
 }
 
 impl Throttles {
-    /// Follows the configuration.
+    /// Applies the configured rates.
     pub(crate) fn configure(&self, config: &BrokerConfig) {
         let replication = &config.replication;
         self.leader.rate.store(replication.leader_rate_max, Ordering::Relaxed);
@@ -54,7 +54,7 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// Returns whether nothing may be copied now.
+    /// Returns whether copying must pause.
     pub(crate) fn is_exceeded(&self, now: Instant) -> bool {
         self.rate().is_some_and(|rate| self.debt.with(|debt| 0 < debt.left(rate, now)))
     }

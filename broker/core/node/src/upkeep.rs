@@ -1,7 +1,7 @@
-//! What a node does for its logs apart from requests: retention, syncing by time, checkpoints, removal of what was deleted,
-//! and the survey for the [`crate::cleaner`].
+//! Background maintenance of logs: retention, time-based syncs, checkpoints, removal of deleted partitions, and the
+//! survey for the [`crate::cleaner`].
 //!
-//! Each log directory has a task and threads of its own, so a slow disk delays only its own upkeep.
+//! Each log directory has its own task and threads, so a slow disk delays only its own maintenance.
 
 use std::sync::Arc;
 
@@ -14,12 +14,13 @@ use ottla_waiting::Work;
 use crate::partition::Partition;
 use crate::replicas::Replicas;
 
-/// How often a directory is looked at.
+/// How often a directory is checked for due work.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// How many producers the replicas of a log directory remember before some expire early: about 200 MiB.
+/// The number of producers per log directory above which some are expired early. They take about 200 MiB.
 const PRODUCERS_MAX: usize = 1_000_000;
-/// The shortest is far longer than a producer retries a batch by default, so no duplicate comes of it.
+/// The idle times for early expiration. Even the shortest far exceeds a producer's default retry period, so no
+/// duplicates result.
 const EARLY_EXPIRATIONS: [Duration; 3] =
     [Duration::from_secs(4 * 3600), Duration::from_secs(3600), Duration::from_secs(900)];
 
@@ -31,11 +32,11 @@ struct Schedule {
     log_starts: Instant,
     producers: Instant,
     retention: Instant,
-    /// When the last survey for the cleaner began: its interval can be changed at any time.
+    /// When the last survey for the cleaner began. The start is stored because the interval can change at any time.
     surveyed: Instant,
 }
 
-/// What is due of it.
+/// The work that is due now.
 #[derive(Clone, Debug)]
 struct Tasks {
     checkpoints: Vec<Checkpoint>,
@@ -72,7 +73,7 @@ impl Schedule {
             (high_watermarks, Checkpoint::HighWatermarks),
             (log_starts, Checkpoint::LogStarts),
         ];
-        // The first says everything that the others do.
+        // A full checkpoint includes the other two.
         let due = due.into_iter().filter(|(is_due, which)| *is_due && (!all || *which == Checkpoint::All));
         let survey = config.log.cleaner && config.log.cleaner_backoff <= now.since(self.surveyed);
         if survey {
@@ -87,7 +88,7 @@ impl Schedule {
     }
 }
 
-/// Keeps one directory up until the task is dropped.
+/// Maintains one directory until the task is dropped.
 pub(crate) async fn keep_up<F: Files>(replicas: Arc<Replicas<F>>, config: Arc<ArcSwap<BrokerConfig>>, place: usize) {
     let (disks, disk) = (replicas.disks.clone(), replicas.directories[place].disk);
     let mut due = Schedule::new(&config.load(), disks.runtime().now().instant);
@@ -111,7 +112,7 @@ pub(crate) async fn keep_up<F: Files>(replicas: Arc<Replicas<F>>, config: Arc<Ar
 }
 
 impl<F: Files> Replicas<F> {
-    /// Those whose directory has not failed: of the others nothing is to be hoped, and it was said once.
+    /// Returns the partitions of a directory, or none if it has failed. The failure was already logged.
     pub(crate) fn writable(&self, place: usize) -> Vec<Arc<Partition<F>>> {
         match self.directories[place].health.failure() {
             None => self.of_directory(place),
@@ -119,7 +120,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Syncs segments that are full, and logs whose `flush.ms` is over. What failed was said by the partition.
+    /// Syncs rolled segments, and logs whose `flush.ms` has elapsed. The partitions log their own errors.
     fn sync_late(&self, place: usize, now: Instant) {
         for partition in self.writable(place) {
             let _told = partition.sync_if_late(now);
@@ -144,7 +145,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Removes the folder of a deleted partition. What cannot be removed is found by the next start.
+    /// Removes the folder of a deleted partition. If that fails, the next start tries again.
     pub(crate) fn remove(&self, place: usize, folder: String) {
         let directory = &self.directories[place];
         let work = directory.files.with(|files| files.as_ref().map(|files| files.begin_removal(vec![folder])));
@@ -158,8 +159,8 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Writes down how far each log is on disk, so that a start after a crash looks only at what came later. Runs on the
-    /// upkeep thread only, so no checkpoint overtakes another.
+    /// Writes checkpoint files, so that recovery after a crash reads only later records. Runs only on the upkeep
+    /// thread, so checkpoints cannot overtake each other.
     pub(crate) fn checkpoint(&self, place: usize, which: Checkpoint) {
         let directory = &self.directories[place];
         if directory.health.failure().is_some() {
@@ -178,7 +179,7 @@ impl<F: Files> Replicas<F> {
     }
 }
 
-/// Expires producers, and while too many are left, those that have been silent for ever shorter times. `expire` returns how many are left.
+/// Expires producers, with ever shorter idle times while too many remain. `expire` returns the number that remain.
 fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
     let mut left = expire(None);
     for silence in EARLY_EXPIRATIONS {
@@ -190,7 +191,7 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
     }
 }
 
-/// Removes the segments of a log that have had their time, or without `expires` only those that are too many.
+/// Applies retention to a log. Without `expires`, only the size limit applies.
 fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
     let Some((retained, work)) = partition.with_log(|log| {
         let retained = log.retain(expires, now);

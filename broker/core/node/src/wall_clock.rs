@@ -1,17 +1,17 @@
-//! Whether the wall clock can be trusted to say that records have had their time.
+//! Decides whether the wall clock can be trusted for time-based retention.
 //!
-//! A clock that leaps years ahead would have every topic deleted, here and then on all followers. So after a leap nothing is deleted for
-//! its age for an hour, in which the clock or its administrator can mend it.
+//! A clock that jumps years ahead would empty every topic, here and then on all followers. So time-based deletion
+//! pauses for an hour after a jump, which leaves time to correct the clock.
 
 use ottla_vocabulary::{Duration, Instant, Now};
 use ottla_waiting::Lock;
 
 use crate::ranks;
 
-/// How far a clock may be moved at once. Time services correct larger errors only when a machine starts.
+/// The largest tolerated jump. Time services correct larger errors only at boot.
 const LEAP_MS: i64 = 5 * 60 * 1000;
 
-/// How long nothing is deleted for its age after a leap.
+/// How long time-based deletion pauses after a jump.
 const DOUBT: Duration = Duration::from_secs(60 * 60);
 
 /// Watches the wall clock.
@@ -20,7 +20,7 @@ pub(crate) struct WallClock(Lock<Option<Watch>>);
 
 #[derive(Clone, Copy, Debug)]
 struct Watch {
-    /// The wall clock's time at the start of the monotonic clock.
+    /// The wall-clock time at which the monotonic clock was zero.
     start_ms: i64,
     doubted_until: Instant,
 }
@@ -30,7 +30,7 @@ impl WallClock {
         WallClock(Lock::new(ranks::TABLE, None))
     }
 
-    /// Returns whether records may be deleted for their age. To be asked often, so that a leap is noticed.
+    /// Returns whether records may be deleted by age. Call it often, so that a jump is noticed.
     pub(crate) fn is_trusted(&self, now: Now) -> bool {
         let start_ms = now.wall.0.saturating_sub_unsigned(now.instant.as_millis());
         self.0.with(|watch| {

@@ -12,7 +12,8 @@ use crate::partition::Partition;
 #[derive(Debug)]
 pub(crate) struct Schedule<F: Files> {
     logs: BTreeMap<TopicPartition, Known<F>>,
-    /// By name, because a topic that was deleted and created again has the same files as its predecessor, whose pass may not have ended.
+    /// Keyed by name, because a recreated topic uses the same files as its predecessor, whose pass may still be
+    /// running.
     running: BTreeSet<TopicPartition>,
     /// Bytes that passes have read and written ahead of the allowed rate, and when that was computed.
     debt: (f64, Instant),
@@ -25,14 +26,14 @@ pub(crate) struct Schedule<F: Files> {
 #[derive(Debug)]
 struct Known<F: Files> {
     partition: Weak<Partition<F>>,
-    /// Its log directory.
+    /// The index of its log directory.
     place: usize,
     backlog: CompactionBacklog,
-    /// Set from an error until a pass succeeds: when the next attempt may begin.
+    /// The earliest time of the next attempt. Set by an error and cleared by a successful pass.
     parked_until: Option<Instant>,
 }
 
-/// The cleaner at one moment.
+/// A snapshot of the cleaner's metrics.
 #[derive(Clone, Debug, Default)]
 pub struct CleanerMeasures {
     /// The backlog of each compacted log, as of its last survey.
@@ -41,11 +42,11 @@ pub struct CleanerMeasures {
     pub uncleanable: Vec<(String, usize, u64)>,
     /// The time since the last survey.
     pub since_survey: Duration,
-    /// Passes that were completed since the start.
+    /// The number of passes completed since startup.
     pub passes: u64,
-    /// What the last of them did.
+    /// The result of the last pass.
     pub last_pass: CompactionProgress,
-    /// How long that took.
+    /// The duration of the last pass.
     pub last_pass_time: Duration,
 }
 
@@ -70,7 +71,7 @@ impl<F: Files> Schedule<F> {
 
     pub(super) fn on_surveyed(&mut self, partition: &Arc<Partition<F>>, backlog: CompactionBacklog) {
         let known = self.known(partition);
-        // A pass has succeeded, or retention has removed what could not be compacted.
+        // A pass has succeeded, or retention has removed the segments that could not be compacted.
         if known.backlog.first_dirty < backlog.first_dirty {
             known.parked_until = None;
         }
@@ -100,7 +101,7 @@ impl<F: Files> Schedule<F> {
         self.last_pass = (progress, time);
     }
 
-    /// Leaves a log alone until its next survey.
+    /// Skips a log until its next survey.
     pub(super) fn postpone(&mut self, name: &TopicPartition) {
         if let Some(known) = self.logs.get_mut(name) {
             known.backlog.is_due = false;
@@ -111,17 +112,17 @@ impl<F: Files> Schedule<F> {
         self.known(partition).parked_until = Some(until);
     }
 
-    /// Counts bytes against a rate in bytes per second. Returns how long passes must wait to keep to it.
+    /// Charges bytes against a rate in bytes per second. Returns how long passes must wait to stay within it.
     pub(super) fn charge(&mut self, bytes: u64, rate: f64, now: Instant) -> Duration {
         let (rate, (debt, at)) = (rate.max(1.0), self.debt);
-        // The time that a step took pays for its bytes, but an idle cleaner saves up for no more than a second.
+        // The duration of a step pays for its bytes, but an idle cleaner accumulates at most one second of credit.
         let paid = rate * now.since(at).as_secs_f64();
         let debt = ((debt - paid).max(-rate) + bytes as f64).max(0.0);
         self.debt = (debt, now);
         Duration::from_millis((debt / rate * 1000.0) as u64)
     }
 
-    /// Takes the measures, given the path of each log directory by its number.
+    /// Returns the metrics, given the index and path of each log directory.
     pub(crate) fn measure(&self, directories: impl Iterator<Item = (usize, String)>, now: Instant) -> CleanerMeasures {
         let uncleanable = directories.map(|(place, path)| {
             let parked = self.logs.values().filter(|known| known.place == place && known.parked_until.is_some());
@@ -137,7 +138,7 @@ impl<F: Files> Schedule<F> {
         }
     }
 
-    /// Returns the entry of a partition, which starts anew if it was another partition's or another directory's.
+    /// Returns the entry of a partition, after resetting it if it belonged to another partition or directory.
     fn known(&mut self, partition: &Arc<Partition<F>>) -> &mut Known<F> {
         let (weak, place) = (Arc::downgrade(partition), partition.directory().place);
         let new =

@@ -1,7 +1,7 @@
-//! Appending what was decided, and syncing it.
+//! Appends the records of decisions to the metadata log, and syncs it.
 //!
-//! A decision's records are one batch, replayed as soon as they are in the log. What does not fit, or finds no room on the
-//! disk, is refused: the reply says so, and nothing has changed. Any other failure ends this node's leadership.
+//! The records of a decision form one batch, which is replayed as soon as it is in the log. If the batch is too large
+//! or the disk is full, the request fails and nothing changes. Any other failure ends this node's leadership.
 
 use ottla_commit_log::{FileError, Files, FlushOutcome, FlushWork};
 use ottla_config::BrokerConfig;
@@ -17,29 +17,30 @@ use ottla_wire::{ErrorCode, MetadataRecord};
 use super::{Controller, Saw};
 use crate::boot::BootError;
 
-/// How long after a flush that found too many files open the next attempt is made.
+/// The delay before a flush is retried after a transient error, such as too many open files.
 const FLUSH_BACKOFF: Duration = Duration::from_millis(100);
 
 impl<F: Files> Controller<F> {
-    /// Appends the records of one decision as one batch, replays them, and returns what the reply depends on.
+    /// Appends the records of one decision as one batch and replays them. Returns the log position that the reply
+    /// depends on.
     ///
     /// # Errors
-    /// When nothing was appended: the decision made too many records, the disk refuses, or this node leads no longer.
+    /// When nothing was appended: there are too many records, the disk failed, or this node is no longer the leader.
     pub fn append(&mut self, records: &[Record], now: Now) -> Result<Saw, ErrorCode> {
         self.append_whole(records, now);
         self.saw()
     }
 
-    /// Like [`Controller::append`], for any number of records each of which holds by itself.
+    /// Like [`Controller::append`], but for any number of records that need not be atomic.
     ///
     /// # Errors
-    /// When the disk refuses, or this node leads no longer. Some of the records may have been appended.
+    /// When the disk fails or this node is no longer the leader. Some of the records may have been appended.
     pub fn append_independent(&mut self, records: &[Record], now: Now) -> Result<Saw, ErrorCode> {
         self.append_in_parts(records, now);
         self.saw()
     }
 
-    /// Appends records as one batch or not at all; why not is noted in `refusal`.
+    /// Appends records as one batch or not at all. A failure is stored in `refusal`.
     pub(super) fn append_whole(&mut self, records: &[Record], now: Now) {
         if !self.may_append(records) {
             return;
@@ -54,8 +55,8 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Appends records each of which holds by itself, in as many batches as they need: what must happen to a broker with
-    /// very many partitions is refused to nobody.
+    /// Appends independent records in as many batches as necessary, so that a change to a broker with very many
+    /// partitions is never rejected for its size.
     pub(super) fn append_in_parts(&mut self, records: &[Record], now: Now) {
         if !self.may_append(records) {
             return;
@@ -80,7 +81,7 @@ impl<F: Files> Controller<F> {
         must && self.leading.is_some()
     }
 
-    /// The batch of these records; `None` when the log takes none so large.
+    /// Encodes records as one batch. Returns `None` if it is too large for the log.
     fn encode(&self, records: &[Record], now: Now) -> Option<Vec<u8>> {
         let finalized = self.leading.as_ref()?.state.image().features.metadata_version();
         let batch = encode_batch(records, finalized, self.log.end_offset(), self.quorum.epoch(), now.wall).ok()?;
@@ -96,7 +97,7 @@ impl<F: Files> Controller<F> {
         let Some(leading) = &mut self.leading else { return };
         let mut replayed = (base.0..).zip(records).map(|(offset, record)| leading.state.replay(Offset(offset), record));
         if let Some(error) = replayed.find_map(Result::err) {
-            // A decision made a record that replay refuses: the state is of no more use.
+            // A decision produced a record that replay rejects, so the state is unusable.
             return self.fail(&error.to_string());
         }
         leading.state.advance(self.log.end_offset(), self.quorum.epoch());
@@ -111,7 +112,7 @@ impl<F: Files> Controller<F> {
         let epoch = self.quorum.epoch();
         match self.log.append(batch, epoch, now) {
             Ok(()) => {}
-            // The log has failed if a part of the batch could not be cut off.
+            // The log counts as failed if a partial batch could not be truncated.
             Err(BootError::File(error)) if error.may_pass() && !self.log.has_failed() => {
                 tracing::error!("the metadata log takes no records now: {error}");
                 self.refusal = Some(ErrorCode::KafkaStorageError);
@@ -126,12 +127,12 @@ impl<F: Files> Controller<F> {
         true
     }
 
-    /// Whether a flush is to be begun.
+    /// Returns whether a flush should start.
     pub(crate) fn wants_flush(&self) -> bool {
         self.unflushed && !self.flushing && self.flushing_rests_until.is_none()
     }
 
-    /// Takes up everything appended so far: to be run outside of the lock.
+    /// Starts a flush of everything appended so far. The returned work runs outside the lock.
     pub(crate) fn begin_flush(&mut self, now: Instant) -> Option<FlushWork<F>> {
         if !self.wants_flush() {
             return None;
@@ -150,7 +151,7 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Hears how that went: what is synced is one voter's vote for committing it.
+    /// Handles the outcome of a flush. Synced records count towards the majority that commits them.
     pub(crate) fn finish_flush(&mut self, config: &BrokerConfig, outcome: FlushOutcome, now: Now) {
         self.flushing = false;
         if let Err(error) = self.log.finish_flush(outcome) {
@@ -159,8 +160,8 @@ impl<F: Files> Controller<F> {
         self.on_event(config, Event::Synced { end: self.log.synced_end() }, now);
     }
 
-    /// A lack of room or of descriptors passes, unless the log itself had failed by it: then nothing is lost, and the next
-    /// flush has it all to do.
+    /// Handles a failed flush. Running out of space or file descriptors is transient unless the log has failed: nothing
+    /// is lost, and the next flush covers the same records.
     fn not_flushed(&mut self, error: &FileError, now: Instant) {
         if !error.may_pass() || self.log.has_failed() {
             return self.fail(&error.to_string());
@@ -171,7 +172,7 @@ impl<F: Files> Controller<F> {
     }
 }
 
-/// Whether a record makes a replica leader that may lack committed records.
+/// Returns whether a record elects a leader that may lack committed records.
 fn is_unclean_election(record: &Record) -> bool {
     let recovering = LeaderRecovery::Recovering.code();
     matches!(record, MetadataRecord::PartitionChange(change) if change.leader_recovery_state == recovering)

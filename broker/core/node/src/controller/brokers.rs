@@ -1,7 +1,7 @@
-//! Brokers and controllers say who they are, that they live, and that they need producer ids; who is silent for too long
-//! is fenced.
+//! Requests from brokers and controllers (registration, heartbeats, ISR changes, producer ids), and the fencing of
+//! brokers whose sessions expire.
 //!
-//! This node's own broker sends the same requests as others, in process.
+//! This node's own broker sends the same requests in process.
 
 use std::net::SocketAddr;
 
@@ -23,14 +23,14 @@ use ottla_wire::{
 
 use super::{Controller, Leading, Saw, context_of};
 
-/// A reply to a broker, and what it depends on.
+/// A reply to a broker, and the log position that it depends on.
 pub type Replied<T> = (Result<T, Refusal>, Result<Saw, ErrorCode>);
 
-/// How long a broker has to be heard of again when its connection was closed. One that lives sends a heartbeat over another at
-/// once; one that was killed leads nothing any more after this time, and not only after its session.
+/// How long a broker has to send a heartbeat after its connection closes. A live broker reconnects immediately, while a
+/// killed one loses its leaderships after this time instead of after its session timeout.
 pub(super) const GRACE: Duration = Duration::from_millis(500);
 
-/// How long after a fencing that could not be written the next attempt is made.
+/// The delay before fencing is retried after its records could not be written.
 const FENCING_BACKOFF: Duration = Duration::from_secs(1);
 
 impl<F: Files> Controller<F> {
@@ -41,8 +41,8 @@ impl<F: Files> Controller<F> {
         request: &BrokerRegistrationRequest<'_>,
         now: Now,
     ) -> Replied<BrokerEpoch> {
-        // This process holds the lock on the directories, so the broker that was registered before is not alive: its
-        // session need not run out first, or every restart after a crash would take as long.
+        // This process holds the directory locks, so the previously registered broker is dead. Waiting for its session
+        // to expire would delay every restart after a crash.
         let before = self.leading.as_ref().map(|leading| leading.sessions.clone());
         if let Some(leading) = &mut self.leading {
             leading.sessions.forget(NodeId(request.broker_id));
@@ -51,7 +51,7 @@ impl<F: Files> Controller<F> {
         if self.refusal.is_some()
             && let (Some(leading), Some(before)) = (&mut self.leading, before)
         {
-            // Until it is registered anew, the silence of the former one must be noticed.
+            // The registration failed, so the previous session must still expire.
             leading.sessions = before;
         }
         (decided, self.saw())
@@ -69,14 +69,14 @@ impl<F: Files> Controller<F> {
         if let Some(leading) = &mut self.leading
             && !leading.sessions.was_heard(broker)
         {
-            // Its former life would have been heard of by now, for a new controller hears of all that live.
+            // Live brokers contact a new controller immediately, so the previous process is probably gone.
             leading.sessions.hasten(broker, GRACE, now.instant);
         }
         let decided = self.take_in(config, request, says_previous_epoch, now);
         (decided, self.saw())
     }
 
-    /// Hears a heartbeat of a broker.
+    /// Handles a broker's heartbeat.
     pub fn heartbeat(
         &mut self,
         config: &BrokerConfig,
@@ -87,7 +87,7 @@ impl<F: Files> Controller<F> {
         (decided, self.saw())
     }
 
-    /// A broker was heard of over this connection, and so not over another any more.
+    /// Records the connection that a broker's heartbeats now arrive on.
     pub fn on_way(&mut self, way: SocketAddr, broker: NodeId) {
         if self.is_active() && self.ways.get(&way) != Some(&broker) {
             self.ways.retain(|_, other| *other != broker);
@@ -95,7 +95,7 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// A connection was closed.
+    /// Shortens the session of the broker whose heartbeat connection was closed, if there is one.
     pub fn on_way_closed(&mut self, way: SocketAddr, now: Now) {
         if let Some(broker) = self.ways.remove(&way)
             && let Some(leading) = &mut self.leading
@@ -104,7 +104,7 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Hears of a broker in which of its log directories replicas lie.
+    /// Records the log directories of a broker's replicas.
     pub fn assign_directories(
         &mut self,
         config: &BrokerConfig,
@@ -117,7 +117,7 @@ impl<F: Files> Controller<F> {
         (decision.reply, self.saw())
     }
 
-    /// Gives a broker a block of producer ids.
+    /// Allocates a block of producer ids to a broker.
     pub fn allocate(
         &mut self,
         config: &BrokerConfig,
@@ -130,7 +130,7 @@ impl<F: Files> Controller<F> {
         (decision.reply, self.append(&decision.records, now))
     }
 
-    /// Hears of a leader who is in sync with it.
+    /// Handles a leader's request to change ISRs.
     pub fn alter_partitions(
         &mut self,
         config: &BrokerConfig,
@@ -156,7 +156,7 @@ impl<F: Files> Controller<F> {
         (decision.reply, self.append(&decision.records, now))
     }
 
-    /// Removes the registration of a broker that will not come back. One that lives registers again.
+    /// Removes the registration of a decommissioned broker. A broker that is still running registers again.
     pub fn unregister(&mut self, config: &BrokerConfig, broker: NodeId, now: Now) -> Replied<()> {
         let decision = self.decide(config, |context, _| decide_unregister_broker(context, broker));
         let Some(decision) = decision else { return (Err(Refusal::of(ErrorCode::NotController)), self.saw()) };
@@ -175,7 +175,7 @@ impl<F: Files> Controller<F> {
         now: Now,
     ) -> Result<BrokerEpoch, Refusal> {
         let Some(leading) = &self.leading else { return Err(Refusal::of(ErrorCode::NotController)) };
-        // The epoch is the offset of the registration, which comes last of the decision's records.
+        // The broker epoch is the offset of the decision's first record, as in Kafka.
         let (context, end) = (self.context(leading, config), self.log.end_offset());
         let sessions = &leading.sessions;
         let decision = decide_register_broker(context, sessions, request, says_previous_epoch, end, now.instant);
@@ -206,7 +206,7 @@ impl<F: Files> Controller<F> {
         decision.reply
     }
 
-    /// Ends a broker's session, unless what ends it could not be written.
+    /// Ends a broker's session, unless the records of the last decision could not be written.
     fn forget(&mut self, broker: NodeId) {
         if self.refusal.is_none()
             && let Some(leading) = &mut self.leading
@@ -215,7 +215,7 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Fences the brokers whose sessions are over.
+    /// Fences the brokers whose sessions have expired.
     pub(super) fn fence_silent(&mut self, config: &BrokerConfig, now: Now) {
         while self.fencing_rests_until <= now.instant
             && let Some(leading) = &self.leading

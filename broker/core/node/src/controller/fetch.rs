@@ -1,7 +1,7 @@
 //! Replicates the metadata log from its leader, as a follower or as an observer.
 //!
-//! Sends one fetch at a time. The fetch offset of a voter counts towards the high watermark, so a controller syncs its log before
-//! it fetches again. Brokers do not count, and do not wait for the disk.
+//! One fetch is in flight at a time. The fetch offset of a voter counts towards the high watermark, so a controller
+//! syncs its log before it fetches again. Brokers do not count, and do not wait for the disk.
 
 use std::sync::Arc;
 
@@ -22,11 +22,11 @@ use crate::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID};
 use crate::network::Address;
 use crate::peers::{PeerAnswer, Unanswered};
 
-/// How long a leader lets a fetch wait for something new: Kafka's time. It must stay well below the fetch timeout, after
-/// which a voter takes its leader for dead.
+/// How long the leader may hold a fetch without new data, as in Kafka. It must stay well below the fetch timeout, after
+/// which a voter presumes its leader dead.
 const WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// How long to wait after an error that will not pass soon.
+/// The delay after an error that is unlikely to clear soon.
 const REST: Duration = Duration::from_secs(1);
 
 /// A fetch and its destination.
@@ -76,7 +76,7 @@ impl<F: Files> ControllerThread<F> {
                 }
                 None => return, // it has stopped
             };
-            // A new leader must not wait until the fetch from a hanging one times out.
+            // A fetch from a hanging leader is abandoned as soon as another leader is known.
             let Some(next) = before(changed, self.fetch(*fetch)).await else { continue };
             failures = if let Next::Rest(_) = next { failures + 1 } else { 0 };
             if let Next::Rest(time) = next {
@@ -111,7 +111,7 @@ impl<F: Files> ControllerThread<F> {
                 }
             },
             next => {
-                // After the sync that is due, if one is: work of one kind is done in its order.
+                // Waits for a pending sync, if there is one: work of the same kind runs in order.
                 self.disks.later(METADATA_DISK, Work::Sync, || ()).await;
                 next
             }
@@ -210,7 +210,8 @@ impl<F: Files> Controller<F> {
         let (end, epoch) = (Offset(told.snapshot_id.end_offset), LeaderEpoch(told.snapshot_id.epoch));
         let needs_snapshot = Offset::ZERO < end && LeaderEpoch(0) <= epoch;
         let high_watermark = Offset(told.high_watermark);
-        // A leader tells it only once it knows all that is committed. This log may end far before.
+        // A leader reports a high watermark only once it knows everything that is committed. The local log may be far
+        // behind it.
         if follows && Offset::ZERO <= high_watermark {
             self.first_high_watermark.get_or_insert(high_watermark);
         }
@@ -235,7 +236,7 @@ impl<F: Files> Controller<F> {
         if refusal.is_some() && !is_news { Next::Rest(config.quorum.retry_backoff) } else { Next::Fetch }
     }
 
-    /// Appends fetched records. A disk error stops this controller, unless it may pass.
+    /// Appends fetched records. A disk error stops this controller, unless it is transient.
     fn append_fetched(&mut self, config: &BrokerConfig, records: &[u8], now: Now) -> Result<(), BootError> {
         let (mut names_voters, voters) = (false, &mut self.voters);
         let appended = self.log.append_replicated(records, now, &mut |offset, control| {
@@ -265,12 +266,12 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Whether this node follows the leader of this epoch.
+    /// Returns whether this node follows the leader of this epoch.
     pub(super) fn follows_in(&self, epoch: LeaderEpoch) -> bool {
         self.quorum.epoch() == epoch && matches!(self.quorum.role(), Role::Follower(_))
     }
 
-    /// Continues the log at the end of a snapshot that was fetched.
+    /// Restarts the log at the end of a fetched snapshot.
     pub(super) fn on_snapshot_fetched(
         &mut self,
         config: &BrokerConfig,

@@ -1,4 +1,4 @@
-//! Fetching a snapshot of the metadata, piece by piece, when what a replica needs next is no longer in the leader's log.
+//! Fetches a metadata snapshot in chunks when the leader's log no longer has the records that a replica needs.
 
 use std::sync::Arc;
 
@@ -34,7 +34,7 @@ pub(super) enum SnapshotNotFetched {
     Stopped,
 }
 
-/// What is fetched, and for whom.
+/// The snapshot to fetch, and the identity of the requester.
 struct Wanted {
     from: Address,
     epoch: LeaderEpoch,
@@ -43,7 +43,7 @@ struct Wanted {
     cluster_id: String,
 }
 
-/// A piece that came.
+/// A fetched chunk.
 struct Piece {
     standing: Standing,
     /// The length of the whole snapshot.
@@ -52,7 +52,7 @@ struct Piece {
 }
 
 impl<F: Files> ControllerThread<F> {
-    /// Fetches a snapshot from the leader of an epoch, and lets the log go on behind it.
+    /// Fetches a snapshot from the leader of an epoch, and restarts the log at its end.
     pub(super) async fn fetch_snapshot(
         self: &Arc<Self>,
         from: Address,
@@ -70,17 +70,17 @@ impl<F: Files> ControllerThread<F> {
             let appending = move || file.append(&piece.bytes).map(|()| file);
             file = self.disks.later(METADATA_DISK, Work::Upkeep, appending).await?;
             let alive = FetchAnswer { standing: piece.standing, refusal: None, high_watermark: None, diverging: None };
-            // A long snapshot must not make this voter take its leader for dead.
+            // A long transfer must not make this voter presume its leader dead.
             self.ask(move |controller, config, now| controller.on_event(config, Event::FetchAnswer(alive), now)).await;
             if piece.size <= file.length() {
                 break;
             }
         }
-        // In one piece of work, which is done even if this voter has lost patience with its leader meanwhile.
+        // One job does both steps, so they complete even if this future is dropped because the leader changed.
         let this = Arc::clone(self);
         let finishing = self.disks.later(METADATA_DISK, Work::Upkeep, move || {
             let taken = this.act(|controller, config, now| {
-                // Another leader's log may go on differently, and what was appended of it may be committed by now.
+                // Another leader's log may differ, and records fetched from it may be committed by now.
                 if !controller.follows_in(epoch) {
                     return Err(SnapshotNotFetched::Outdated);
                 }

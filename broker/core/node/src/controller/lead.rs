@@ -1,4 +1,4 @@
-//! What the quorum says becomes files and letters: votes, epochs, the high watermark; and leading begins and ends.
+//! Carries out the quorum's actions (votes, epochs, the high watermark), and starts and ends this node's leadership.
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
@@ -17,7 +17,7 @@ use super::{Controller, Leading, context_of, voters_record};
 use crate::boot::BootError;
 
 impl<F: Files> Controller<F> {
-    /// It got later.
+    /// Does the periodic work that is due.
     pub(crate) fn tick(&mut self, config: &BrokerConfig, now: Now) {
         if self.quorum.next_timeout().is_some_and(|at| at <= now.instant) {
             self.on_event(config, Event::Time, now);
@@ -29,7 +29,7 @@ impl<F: Files> Controller<F> {
         self.sweep_tokens(config, now);
     }
 
-    /// Returns the id of the delegation token with this HMAC. Finds none unless this node leads.
+    /// Returns the id of the delegation token with this HMAC. Returns `None` unless this node is the leader.
     pub fn find_token(&mut self, config: &BrokerConfig, hmac: &[u8]) -> Option<String> {
         let leading = self.leading.as_mut()?;
         // The key changes only by a restart, so the index stays valid.
@@ -49,7 +49,7 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Gives leaderships back to the replicas that should have them, from time to time.
+    /// Periodically moves leaderships back to the preferred replicas.
     fn balance_leaders(&mut self, config: &BrokerConfig, now: Now) {
         let is_due = |leading: &Leading| leading.balance_at.is_some_and(|at| at <= now.instant);
         if !self.leading.as_ref().is_some_and(is_due) {
@@ -68,7 +68,7 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Holds the unclean elections that were not allowed when their partitions lost their leaders, and are now.
+    /// Runs unclean elections for leaderless partitions whose configuration now allows them.
     fn elect_unclean(&mut self, config: &BrokerConfig, now: Now) {
         if self.leading.as_ref().is_none_or(|leading| now.instant < leading.unclean_at) {
             return;
@@ -86,8 +86,8 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Something happened to the quorum. When it was a request, its answer is returned, unless what must be on disk before
-    /// it cannot be written.
+    /// Passes an event to the quorum. For a request it returns the answer, unless the state that must be persisted
+    /// first cannot be written.
     pub fn on_event(&mut self, config: &BrokerConfig, event: Event, now: Now) -> Option<Answer> {
         if self.failure.is_some() {
             return None; // it must not promise anything any more
@@ -143,7 +143,7 @@ impl<F: Files> Controller<F> {
         Ok(answer)
     }
 
-    /// Drops what the leader does not have. It was never committed, so nobody was told of it.
+    /// Truncates records that the leader does not have. They were never committed, so no client has seen them.
     fn truncate(&mut self, config: &BrokerConfig, end: Offset, now: Now) -> Result<(), BootError> {
         tracing::info!(end = end.0, "cut the metadata log back to what its leader has");
         self.log.truncate(end, now)?;
@@ -154,7 +154,7 @@ impl<F: Files> Controller<F> {
         Ok(())
     }
 
-    /// The log names other voters than before.
+    /// Tells the quorum that the voter set in the log has changed.
     pub(super) fn on_voters(&mut self, config: &BrokerConfig, now: Now) {
         let (voters, was_voter) = (self.voters.latest().voters.clone(), self.quorum.is_voter());
         self.on_event(config, Event::VotersChanged(voters), now);
@@ -176,7 +176,7 @@ impl<F: Files> Controller<F> {
             if self.voters.latest().kraft_version < 1 {
                 tracing::info!("the metadata log names its voters from now on: kraft.version is 1, and was 0");
             }
-            // The records after the first one, which says who leads.
+            // These records follow the LeaderChange record.
             self.voters.note(Offset(base.0 + 1), &Control::KRaftVersion(1));
             self.voters.note(Offset(base.0 + 2), &Control::Voters(voters));
         }
@@ -184,7 +184,7 @@ impl<F: Files> Controller<F> {
         Ok(())
     }
 
-    /// Begins to decide: on an empty log what formatting decided comes first.
+    /// Makes this controller active. On an empty log it first appends the bootstrap records.
     fn activate(&mut self, config: &BrokerConfig, now: Now) -> Result<(), BootError> {
         let state = self.replay_all()?;
         let in_transaction = state.open_transaction().is_some();
@@ -193,7 +193,7 @@ impl<F: Files> Controller<F> {
         let decision = decide_activate(context, &self.bootstrap, in_transaction);
         let mut sessions = Sessions::begin(state.image(), config.session.session_timeout, now.instant);
         if let Some(former) = self.last_leader {
-            // With the process that led, its broker may be gone.
+            // The previous leader's process may have hosted a broker, which is then gone too.
             sessions.hasten(former, GRACE, now.instant);
         }
         let replication = &config.replication;
@@ -204,7 +204,7 @@ impl<F: Files> Controller<F> {
             Some(Leading { state, sessions, balance_at, unclean_at, sweep_at, token_index: TokenIndex::default() });
         self.append_whole(&decision.records, now);
         if self.refusal.is_some() {
-            // What an empty log begins with is missing; nothing can be decided on top of that.
+            // Nothing can be decided without the bootstrap records.
             self.fail("its first records cannot be written");
         } else if self.failure.is_none() {
             tracing::info!(epoch = self.quorum.epoch().0, "this node leads the metadata log");
@@ -212,8 +212,8 @@ impl<F: Files> Controller<F> {
         Ok(())
     }
 
-    /// The state that the whole log makes, what is not committed included. What this node has replayed as a follower need not
-    /// be replayed again.
+    /// Returns the state of the whole log, including uncommitted records. Continues from the image that this node has
+    /// already replayed.
     fn replay_all(&mut self) -> Result<Metadata, BootError> {
         let mut state = Metadata::from(self.replayed.load().as_ref().clone());
         if let Some(id) = self.log.latest_snapshot_id().filter(|id| state.image().end < id.end) {
@@ -225,7 +225,7 @@ impl<F: Files> Controller<F> {
         Ok(state)
     }
 
-    /// What is not committed by now may never be.
+    /// Drops the leader's state, whose uncommitted part may never be committed.
     fn deactivate(&mut self) {
         if self.leading.take().is_some() {
             (self.term, self.resigned_at) = (self.term + 1, self.log.high_watermark());

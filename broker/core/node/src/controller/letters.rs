@@ -1,8 +1,8 @@
-//! Requests to other voters: Vote, BeginQuorumEpoch and EndQuorumEpoch. The controller queues them as letters; tasks send them,
-//! and pass the responses back as events.
+//! Requests to other voters: Vote, BeginQuorumEpoch and EndQuorumEpoch. The controller queues them; tasks send them and
+//! pass the responses back as events.
 //!
-//! A letter is resent until it is answered, or until a later round or a new leader makes it obsolete. Otherwise a voter that is
-//! still starting would cost a whole election timeout.
+//! A request is retried until it is answered, or until a later round or a new leader makes it obsolete. Otherwise a
+//! voter that is still starting would cost a whole election timeout.
 
 use std::sync::Arc;
 
@@ -52,14 +52,14 @@ impl<F: Files> Controller<F> {
         self.letters.push(Letter { round: self.round, to, address, cluster_id, from, content });
     }
 
-    /// Takes the queued letters.
+    /// Takes the queued requests.
     pub(super) fn take_letters(&mut self) -> Vec<Letter> {
         std::mem::take(&mut self.letters)
     }
 }
 
 impl<F: Files> ControllerThread<F> {
-    /// Sends a letter until it is answered or obsolete.
+    /// Sends a request until it is answered or obsolete.
     pub(super) async fn send(self: Arc<Self>, letter: Letter) {
         while self.term.look(|term| term.round == letter.round) {
             let (patience, backoff) = {
@@ -81,7 +81,7 @@ impl<F: Files> ControllerThread<F> {
 }
 
 impl Letter {
-    /// Sends the letter once, and returns the response as an event for the quorum.
+    /// Sends the request once, and returns the response as an event for the quorum.
     async fn send(&self, peers: &Peers, patience: Duration) -> Result<Event, Unanswered> {
         match &self.content {
             Content::Vote { epoch, last, pre_vote } => {
@@ -142,7 +142,7 @@ impl Letter {
             cluster_id: self.cluster_id(),
             voter_id: self.to.id.0,
             topics: vec![topic].into(),
-            // Voters know where voters are.
+            // Voters already know each other's endpoints.
             ..BeginQuorumEpochRequest::default()
         }
     }
@@ -173,7 +173,7 @@ impl Letter {
     }
 }
 
-/// Returns leader and epoch as a response names them.
+/// Converts the leader and epoch of a response.
 pub(super) fn standing_of(leader: i32, epoch: i32) -> Standing {
     Standing { epoch: LeaderEpoch(epoch), leader: Some(NodeId(leader)).filter(|leader| 0 <= leader.0) }
 }

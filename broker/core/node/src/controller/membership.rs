@@ -16,8 +16,7 @@ use ottla_wire::ErrorCode;
 
 use super::{Controller, Replied, voters_record};
 
-/// How long a controller that was removed from the voters waits before it joins again by itself, so that whoever removed it can
-/// stop it.
+/// How long a removed voter waits before it auto-joins again, which gives the administrator time to stop it.
 const REMOVAL_GRACE: Duration = Duration::from_secs(60);
 
 /// A change of the voters.
@@ -27,7 +26,7 @@ pub enum VoterChange {
     Join(ReplicaKey, Vec<Endpoint>),
     /// Removes a voter.
     Leave(ReplicaKey),
-    /// Changes where a voter is reached, as it says itself in this leader epoch.
+    /// Updates a voter's endpoints, at its own request in this leader epoch.
     Update(Voter, LeaderEpoch),
 }
 
@@ -41,8 +40,8 @@ impl<F: Files> Controller<F> {
         (decided.map(|_| ()), self.saw())
     }
 
-    /// Returns the next change that makes this node a voter, if `controller.quorum.auto.join.enable` is set and it is none. After the
-    /// loss of its disk, the old replica is removed first.
+    /// Returns the next change that makes this node a voter, if `controller.quorum.auto.join.enable` is set and it is
+    /// not one. After a disk loss, the old replica is removed first.
     pub(crate) fn wants_to_vote(&self, config: &BrokerConfig) -> Option<VoterChange> {
         let (own, electorate) = (self.quorum.own_key(), self.voters.latest());
         if !config.quorum.auto_join || self.quorum.is_voter() || electorate.kraft_version < 1 {
@@ -54,7 +53,7 @@ impl<F: Files> Controller<F> {
         })
     }
 
-    /// Returns the change by which others learn where this node is reached now, if it votes and they know something else.
+    /// Returns the change that updates this voter's endpoints, if the log has outdated ones.
     pub(crate) fn wants_to_be_updated(&self, config: &BrokerConfig) -> Option<VoterChange> {
         let (own, electorate) = (self.quorum.own_key(), self.voters.latest());
         let known = electorate.voters.get(own.id).filter(|voter| voter.key == own && 1 <= electorate.kraft_version)?;
@@ -62,7 +61,7 @@ impl<F: Files> Controller<F> {
         (own != *known).then(|| VoterChange::Update(own, self.quorum.epoch()))
     }
 
-    /// Returns whether this node was removed from the voters so recently that it must not join again by itself.
+    /// Returns whether this node was removed from the voters so recently that it must not auto-join.
     pub(crate) fn was_just_removed(&self, now: Instant) -> bool {
         self.removed_at.is_some_and(|removed_at| now < removed_at + REMOVAL_GRACE)
     }

@@ -1,16 +1,17 @@
-//! The controller: this node's replica of the metadata log, and while it leads, who decides what goes into it.
+//! The controller: this node's replica of the metadata log and, while it is the leader, the decisions that go into that
+//! log.
 //!
-//! Whoever decides something looks at the state with [`Controller::decide`] and hands the records to
-//! [`Controller::append`], which replays them at once into the state that the next decision sees and returns what the
-//! decision [`Saw`]: its reply is true once that is committed. Deciding is `metadata`'s, voting `quorum`'s; here their
-//! actions become files and letters. All of it happens on a thread of its own ([`ControllerThread`]), so a slow data disk
-//! never looks like a dead controller.
+//! A caller reads the state with [`Controller::decide`] and passes the resulting records to [`Controller::append`].
+//! That replays them immediately, so the next decision sees them, and returns a [`Saw`]: the log position that must be
+//! committed before the reply is sent. The crate `metadata` makes the decisions and `quorum` runs the elections; this
+//! module turns their output into file writes and requests. It runs on a dedicated thread ([`ControllerThread`]), so a
+//! slow data disk never looks like a dead controller.
 //!
-//! Every node has one: a broker that does not vote follows the log like a voter that does not lead.
+//! Every node has a controller. On a broker-only node it is an observer, which replicates the log like a follower.
 //!
-//! Reading order: `lead` what the quorum's actions become, `append` how decisions get into the log, `brokers` and
-//! `questions` what others ask, `letters`, `fetch` and `fetch_snapshot` what this node asks others, `voters` who votes and
-//! `membership` how that changes, `thread` where all of it happens.
+//! Reading order: `lead` (the quorum's actions), `append` (writing decisions), `brokers` and `queries` (incoming
+//! requests), `outbox`, `fetch` and `fetch_snapshot` (outgoing requests), `voters` and `membership` (the voter set),
+//! `thread`.
 
 mod append;
 mod brokers;
@@ -52,11 +53,12 @@ use crate::entropy::Entropy;
 use crate::metadata_log::MetadataLog;
 use crate::network::Address;
 
-/// What a decision saw of the log: its reply is true once everything before `until` is committed in the same term.
+/// The log position that a decision depends on. Its reply is valid once everything before `until` is committed in the
+/// same term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Saw {
     pub(crate) until: Offset,
-    /// Which of this node's terms as the leader it was.
+    /// Which of this node's terms as leader the decision was made in.
     pub(crate) term: u64,
 }
 
@@ -69,58 +71,58 @@ pub struct Controller<F: Files> {
     voters: VoterHistory,
     /// When this node was last removed from the voters.
     removed_at: Option<Instant>,
-    /// While this node leads.
+    /// Set while this node is the leader.
     leading: Option<Leading>,
-    /// What this node has replayed of what is committed: a new leader goes on from there.
+    /// The committed metadata that this node has replayed. A new leader continues from it.
     replayed: Arc<ArcSwap<Image>>,
     bootstrap: Vec<Record>,
     /// The high watermark that this node first learned from a leader, or reached as one.
     first_high_watermark: Option<Offset>,
-    /// How often this node has stopped to lead.
+    /// The number of times that this node has lost leadership.
     term: u64,
-    /// The high watermark when it last did.
+    /// The high watermark when it last lost leadership.
     resigned_at: Offset,
     entropy: Arc<Entropy>,
-    /// The listener of controllers, by whose name connections to them are secured.
+    /// The name of the controller listener, which determines how connections to controllers are secured.
     listener: String,
-    /// Letters to other voters that are to be sent, and the number of their round: those of an earlier one are void.
+    /// Queued requests to other voters. Those of an earlier `round` are obsolete.
     letters: Vec<Letter>,
     round: u64,
-    /// Where the leader is reached, when it says so itself: an observer may not know who votes.
+    /// The leader's address from a fetch response. An observer may not know the voter set.
     told_leader: Option<(NodeId, Address)>,
-    /// Who led last, as far as this node knows.
+    /// The last known leader.
     last_leader: Option<NodeId>,
-    /// Over which connection each broker was heard of last.
+    /// The connection of each broker's latest heartbeat.
     ways: BTreeMap<SocketAddr, NodeId>,
-    /// A flush is under way.
+    /// A flush is in progress.
     flushing: bool,
-    /// Something was appended that no flush has taken up.
+    /// Records were appended since the last flush began.
     unflushed: bool,
-    /// Until when none is begun, because too many files were open for the last one.
+    /// No flush starts before this time, because the last one failed with a transient error.
     flushing_rests_until: Option<Instant>,
-    /// Why nothing of the last decision was appended, if so: its reply is this refusal.
+    /// Why the last decision was not appended, if it was not. This error replaces its reply.
     refusal: Option<ErrorCode>,
-    /// Until when nobody is fenced, because the last attempt could not be written.
+    /// No broker is fenced before this time, because the last attempt could not be written.
     fencing_rests_until: Instant,
-    /// The log cannot be written any more; this node must not lead on.
+    /// Set when the log can no longer be written. This node must then not lead.
     failure: Option<String>,
-    /// Brokers fenced for silence, for metrics.
+    /// The number of brokers fenced for an expired session, for metrics.
     pub(crate) timed_out_heartbeats: u64,
-    /// Leaders elected that may lack committed records, for metrics.
+    /// The number of unclean leader elections, for metrics.
     unclean_elections: u64,
-    /// How often the log was synced, and how long that took in sum.
+    /// The number of syncs of the log, and their total duration.
     syncs: u64,
     sync_time: Duration,
 }
 
-/// What only a leader has. It is dropped with the leadership: some of it may never be committed.
+/// The state of an active controller. It is dropped with the leadership, because part of it may never be committed.
 #[derive(Debug)]
 struct Leading {
-    /// The state with everything that was decided.
+    /// The metadata, including uncommitted decisions.
     state: Metadata,
-    /// Who was heard of when.
+    /// The heartbeat sessions of brokers.
     sessions: Sessions,
-    /// When leaderships go back to the replicas that should have them.
+    /// When the next preferred leader election is due.
     balance_at: Option<Instant>,
     /// When partitions without a leader are checked for an unclean election.
     unclean_at: Instant,
@@ -129,7 +131,7 @@ struct Leading {
     token_index: TokenIndex,
 }
 
-/// What a controller begins with.
+/// The arguments of [`Controller::open`].
 pub(crate) struct ControllerSetup<'a, F: Files> {
     pub(crate) config: &'a BrokerConfig,
     pub(crate) cluster_id: String,
@@ -137,12 +139,12 @@ pub(crate) struct ControllerSetup<'a, F: Files> {
     pub(crate) log: MetadataLog<F>,
     pub(crate) replayed: Arc<ArcSwap<Image>>,
     pub(crate) entropy: Arc<Entropy>,
-    /// The records of a file `bootstrap.checkpoint` of an older Kafka, where there is one.
+    /// The records of `bootstrap.checkpoint`, if an older Kafka wrote that file.
     pub(crate) older_bootstrap: Option<Vec<Record>>,
 }
 
 impl<F: Files> Controller<F> {
-    /// Finds out from the log who votes, and begins to vote. A node that is the only voter leads when this returns.
+    /// Reads the voter set from the log and joins the quorum. A sole voter is the leader when this returns.
     pub(crate) fn open(setup: ControllerSetup<'_, F>, now: Now) -> Result<Controller<F>, BootError> {
         let ControllerSetup { config, cluster_id, key, mut log, replayed, entropy, older_bootstrap } = setup;
         let own = own_voter(config, key);
@@ -189,13 +191,13 @@ impl<F: Files> Controller<F> {
         Ok(controller)
     }
 
-    /// Whether this node leads the metadata log, and so decides.
+    /// Returns whether this is the active controller.
     pub fn is_active(&self) -> bool {
         self.leading.is_some()
     }
 
-    /// Makes a decision about the cluster, with everything in it that was decided before. `None` while this node does not
-    /// lead.
+    /// Makes a decision on the state that includes all earlier decisions. Returns `None` unless this node is the
+    /// leader.
     pub fn decide<T>(
         &self,
         config: &BrokerConfig,
@@ -217,14 +219,14 @@ impl<F: Files> Controller<F> {
         Address { listener: self.listener.clone(), host: host.to_owned(), port }
     }
 
-    /// Where a voter is reached.
+    /// Returns a voter's address.
     fn address_of(&self, node: NodeId) -> Option<Address> {
         let endpoints = &self.quorum.voters().get(node)?.endpoints;
         let ours = endpoints.iter().find(|endpoint| endpoint.listener == self.listener);
         ours.or(endpoints.first()).map(|endpoint| self.address(&endpoint.host, endpoint.port))
     }
 
-    /// Where the leader is reached.
+    /// Returns the leader's address.
     fn leader_address(&self, leader: NodeId) -> Option<Address> {
         let told = self.told_leader.as_ref().filter(|(node, _)| *node == leader).map(|(_, address)| address.clone());
         self.address_of(leader).or(told)
@@ -242,8 +244,8 @@ impl<F: Files> Controller<F> {
         self.log.bytes()
     }
 
-    /// Returns whether this node knows everything that the cluster had committed when the node started. What is older must not be
-    /// acted on: by it, replicas that are needed today would be deleted.
+    /// Returns whether this node has everything that the cluster had committed when the node started. Acting on older
+    /// metadata would delete replicas that are still needed.
     pub(crate) fn has_caught_up(&self) -> bool {
         self.first_high_watermark.is_some_and(|first| first <= self.log.high_watermark())
     }
@@ -264,15 +266,15 @@ impl<F: Files> Controller<F> {
         self.log.folder().to_owned()
     }
 
-    /// What a snapshot that ends here says of the quorum.
+    /// Returns the quorum state for a snapshot that ends at `end`.
     pub(crate) fn snapshot_quorum(&self, end: Offset, last_record: Timestamp) -> ottla_metadata::snapshot::Quorum {
         let electorate = self.voters.as_of(end);
-        // Voters that the log does not name belong to the configuration.
+        // Static voters come from the configuration and are not written.
         let voters = (0 < electorate.kraft_version).then(|| voters_record(&electorate.voters));
         ottla_metadata::snapshot::Quorum { last_record, kraft_version: electorate.kraft_version, voters }
     }
 
-    /// Hears of a new snapshot.
+    /// Registers a new local snapshot.
     pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) {
         self.voters.forget_before(id.end);
         if let Err(error) = self.log.on_snapshot(id, now) {
@@ -291,7 +293,7 @@ impl<F: Files> Controller<F> {
         election.into_iter().chain(others.into_iter().flatten()).min()
     }
 
-    /// What the reply to the latest decision depends on, or why nothing came of the decision.
+    /// Returns the log position that the latest decision depends on, or why it was not appended.
     fn saw(&mut self) -> Result<Saw, ErrorCode> {
         match self.refusal.take() {
             Some(code) => Err(code),
@@ -300,12 +302,12 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Ends: what was appended is synced.
+    /// Syncs and closes the log.
     pub(crate) fn close(self, now: Now) -> Result<(), ottla_commit_log::FileError> {
         self.log.close(now)
     }
 
-    /// What decisions look at.
+    /// Returns the context for decisions.
     fn context<'a>(&'a self, leading: &'a Leading, config: &'a BrokerConfig) -> decide::Context<'a> {
         context_of(&leading.state, config, &self.cluster_id, self.voters.latest().kraft_version)
     }
@@ -320,8 +322,8 @@ fn context_of<'a>(
     decide::Context { image: state.image(), config, cluster_id, kraft_version }
 }
 
-/// Who votes, as formatting, the latest snapshot and the log say, the later before the earlier; where none of them does, as
-/// the configuration says. What formatting decided otherwise is added to `bootstrap`.
+/// Reads the voter set from the bootstrap snapshot, the latest snapshot and the log; later sources override earlier
+/// ones, and the configuration is the fallback. The records of the bootstrap snapshot, if any, replace `bootstrap`.
 fn open_voters<F: Files>(
     log: &mut MetadataLog<F>,
     bootstrap: &mut Vec<Record>,

@@ -1,4 +1,4 @@
-//! What the controller tells others without deciding anything: the quorum, the metadata log, its snapshots.
+//! Read-only requests to the controller: the quorum's state, the metadata log and its snapshots.
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
@@ -14,34 +14,34 @@ use crate::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID};
 use crate::network::Address;
 use crate::partition::{PartitionRequest, Read, TopicKey};
 
-/// A piece of a snapshot.
+/// A chunk of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotPiece {
     /// Its bytes.
     pub bytes: Vec<u8>,
-    /// How long the whole snapshot is.
+    /// The length of the whole snapshot.
     pub size: u64,
 }
 
 impl<F: Files> Controller<F> {
-    /// The quorum as its leader sees it; `None` while another node leads.
+    /// Returns the leader's view of the quorum, or `None` if this node is not the leader.
     pub fn describe_quorum(&self, now: Now) -> Option<Description> {
         self.quorum.describe(now.wall)
     }
 
-    /// Who leads the metadata log, and in which epoch, as far as this node knows.
+    /// Returns the known leader of the metadata log and its epoch.
     pub fn standing(&self) -> (Option<NodeId>, LeaderEpoch) {
         (self.quorum.leader(), self.quorum.epoch())
     }
 
-    /// Where the leader is reached.
+    /// Returns the leader's id and address.
     pub fn leader_endpoint(&self) -> Option<(NodeId, Address)> {
         let leader = self.quorum.leader()?;
         Some((leader, self.leader_address(leader)?))
     }
 
-    /// Reads the metadata log for another node: a replica gets all there is and by its fetch says what it has, anybody else
-    /// gets what is committed.
+    /// Serves a fetch of the metadata log. A replica reads up to the log end, and its fetch offset reports its
+    /// progress. Other readers get only committed records.
     pub fn fetch(
         &mut self,
         config: &BrokerConfig,
@@ -58,7 +58,7 @@ impl<F: Files> Controller<F> {
         if !is_metadata || asked.place.partition.0 != 0 {
             return answer(Read::failed(ErrorCode::UnknownTopicOrPartition));
         }
-        // A reader need not say what it knows of epochs; a replica must.
+        // Only replicas are required to send epochs.
         let is_replica = 0 <= replica.id.0;
         let known = |epoch: LeaderEpoch, otherwise| match epoch {
             LeaderEpoch::NONE if !is_replica => otherwise,
@@ -100,7 +100,7 @@ impl<F: Files> Controller<F> {
         if continuity != Continuity::Follows || bound <= asked.offset {
             return answer(read);
         }
-        // Kafka's replicas name no size for the partition.
+        // Kafka's replicas send no per-partition limit.
         let of_partition = if asked.bytes_max == 0 { bytes_max } else { asked.bytes_max };
         match self.log.read(asked.offset, bound, bytes_max.min(of_partition)) {
             Ok(span) => {
@@ -111,15 +111,16 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Up to where others are told that the log is committed; −1 before the first commit of a leader that was just elected.
+    /// Returns the high watermark to report to others, which is −1 until a new leader's first commit.
     pub(super) fn known_commit(&self) -> Offset {
         self.quorum.told_high_watermark().unwrap_or(Offset::NONE)
     }
 
-    /// Reads a piece of a snapshot for a replica that knows this epoch.
+    /// Reads a chunk of a snapshot for a replica whose leader epoch is `known`.
     ///
     /// # Errors
-    /// Kafka's code.
+    /// Kafka's error code if the epoch is not current, this node is not the leader, or the snapshot or position does
+    /// not exist.
     pub fn fetch_snapshot(
         &mut self,
         config: &BrokerConfig,
@@ -150,18 +151,18 @@ impl<F: Files> Controller<F> {
         if size <= position { Err(ErrorCode::PositionOutOfRange) } else { Ok(SnapshotPiece { bytes, size }) }
     }
 
-    /// What is committed from an offset on, for this node's own broker; `None` when the disk does not give it.
+    /// Reads committed records from an offset, for this node's broker. Returns `None` if the read fails.
     pub(crate) fn read_committed(&mut self, from: Offset, bytes_max: u32) -> Option<ottla_commit_log::SpanOf<F>> {
         let committed = self.log.high_watermark();
         self.log.read(from, committed, bytes_max).ok().flatten()
     }
 
-    /// The latest snapshot, for a broker that begins to follow or has fallen behind the log's start.
+    /// Reads the latest snapshot, for a broker that is starting or has fallen behind the log start.
     pub(crate) fn snapshot(&self) -> Result<Option<(SnapshotId, Vec<u8>)>, ottla_commit_log::FileError> {
         let Some(id) = self.log.latest_snapshot_id() else { return Ok(None) };
         Ok(self.log.read_snapshot(id)?.map(|bytes| (id, bytes)))
     }
 }
 
-/// A piece is read into memory, on the thread that decides. Kafka's replicas ask for a mebibyte.
+/// A chunk is read into memory on the controller's thread. Kafka's replicas request one mebibyte.
 const PIECE_BYTES_MAX: usize = 1 << 20;

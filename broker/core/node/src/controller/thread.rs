@@ -1,8 +1,8 @@
-//! The controller's thread: whoever wants something of the [`Controller`] hands it over here and waits for the result.
+//! The controller's thread. Callers submit work for the [`Controller`] here and wait for the result.
 //!
-//! Decisions are made one after the other, in the order in which they were asked for. The log is synced on another thread
-//! meanwhile, in one go for everything that was appended until then. What others need to know all the time (who leads, up
-//! to where the log is committed) stands in [`Term`], which no disk holds up.
+//! Decisions run one at a time, in submission order. Meanwhile another thread syncs the log, covering all earlier
+//! appends in one go. State that others need constantly (the leader, the high watermark) is published in [`Term`],
+//! which never waits for a disk.
 
 use std::sync::Arc;
 
@@ -25,44 +25,45 @@ use crate::ranks;
 /// The disk of the metadata log. It has threads of its own even if it shares a device with data.
 pub(crate) const METADATA_DISK: Disk = Disk(0);
 
-/// How long a controller that goes waits for the next one: it is elected within milliseconds, or not soon.
+/// How long a resigning controller waits for its successor. An election either takes milliseconds or is not going to
+/// succeed soon.
 const SUCCESSION_MAX: Duration = Duration::from_secs(1);
 
-/// For who waits for something that only ever changes with a turn.
+/// The mark for waiters that are woken only by [`Watched::turn`], never by a rising mark.
 pub(super) const TURNS_ONLY: Offset = Offset(i64::MAX);
 
-/// Who decides about the cluster.
+/// The location of the active controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ActiveController {
     /// This node.
     Here,
-    /// Another one, reached there.
+    /// Another node, at this address.
     At(Arc<Address>),
-    /// Nobody that is known here.
+    /// No active controller is known.
     Nobody,
 }
 
-/// What is known of the controller without asking it.
+/// The controller's published state, which can be read without its thread.
 #[derive(Clone, Debug)]
 pub(crate) struct Term {
     /// As in [`Saw`].
     number: u64,
-    /// Up to where the log was committed when the former term ended.
+    /// The high watermark at the end of the previous term.
     former_end: Offset,
-    /// The latest round of letters.
+    /// The latest round of requests to other voters.
     pub(super) round: u64,
     pub(crate) active: ActiveController,
-    /// Whether everything is known that was committed when the node started.
+    /// Whether this node has everything that was committed when it started.
     pub(crate) has_caught_up: bool,
     /// Why the metadata log can no longer be written.
     pub(crate) failure: Option<String>,
     pub(crate) measures: QuorumMeasures,
 }
 
-/// What replicas of the metadata log wait for. It has no mark, for the log's end can fall.
+/// The state that fetches of the metadata log wait on. It has no mark, because the log end can move back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Tail {
-    /// Who leads, in which epoch, and whether this node follows.
+    /// The leader, its epoch, and whether this node is a follower.
     pub(super) standing: (Option<NodeId>, LeaderEpoch, bool),
     end: Offset,
     high_watermark: Offset,
@@ -71,15 +72,15 @@ pub(super) struct Tail {
 /// The controller and its thread.
 #[derive(Debug)]
 pub struct ControllerThread<F: Files> {
-    /// Gone once the broker has stopped.
+    /// `None` once the node has stopped.
     controller: Lock<Option<Controller<F>>>,
     /// The mark is the log's high watermark.
     pub(crate) term: Watched<Term>,
     pub(super) tail: Watched<Tail>,
     pub(crate) peers: Arc<Peers>,
-    /// When the controller next has something to do by itself.
+    /// The controller's next deadline.
     due: Due,
-    /// Requests that wait for it.
+    /// Bounds the memory of queued requests.
     pub backlog: Arc<Backlog>,
     pub(super) config: Arc<ArcSwap<BrokerConfig>>,
     pub(super) disks: Disks,
@@ -99,20 +100,20 @@ impl<F: Files> ControllerThread<F> {
         Arc::new(ControllerThread { controller, term, tail, peers, due, backlog: Arc::default(), config, disks })
     }
 
-    /// Who decides about the cluster, as far as this node knows.
+    /// Returns the active controller, as far as this node knows.
     pub fn active(&self) -> ActiveController {
         self.term.look(|term| term.active.clone())
     }
 
-    /// Who leads the metadata log, as far as this node knows.
+    /// Returns the leader of the metadata log, as far as this node knows.
     pub fn leader(&self) -> Option<NodeId> {
         self.term.look(|term| term.measures.leader)
     }
 
-    /// Asks another node's controller.
+    /// Sends a request to another node's controller.
     ///
     /// # Errors
-    /// When there is no answer that can be read.
+    /// When no valid response arrives.
     pub async fn ask_other<'a, Request: Message<'a>>(
         &self,
         to: &Address,
@@ -122,17 +123,17 @@ impl<F: Files> ControllerThread<F> {
         self.peers.ask(to, request, patience).await
     }
 
-    /// Waits until somebody decides about the cluster.
+    /// Waits until an active controller is known.
     pub async fn is_led(&self) {
         self.term.until(TURNS_ONLY, |term, _| (term.active != ActiveController::Nobody).then_some(())).await;
     }
 
-    /// Waits until somebody else decides.
+    /// Waits until the active controller is no longer `active`.
     pub(crate) async fn moves_from(&self, active: ActiveController) {
         self.term.until(TURNS_ONLY, |term, _| (term.active != active).then_some(())).await;
     }
 
-    /// Waits until the metadata log goes beyond an offset, more of it is committed than that, or somebody else leads.
+    /// Waits until the log end exceeds `end`, the high watermark exceeds `committed`, or the leader changes.
     pub async fn has_news(&self, end: Offset, committed: Offset) {
         let standing = self.tail.look(|tail| tail.standing);
         let is_news = |tail: &mut Tail, _| {
@@ -142,8 +143,8 @@ impl<F: Files> ControllerThread<F> {
         self.tail.until(TURNS_ONLY, is_news).await;
     }
 
-    /// Lets the controller do something, after everything that it was asked for before. `None` once it has stopped. It is
-    /// done even if nobody waits for the result.
+    /// Runs a function on the controller after all earlier submissions, even if the future is dropped. Returns `None`
+    /// once the controller has stopped.
     pub fn ask<T: Send + 'static>(
         self: &Arc<Self>,
         act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T + Send + 'static,
@@ -152,7 +153,7 @@ impl<F: Files> ControllerThread<F> {
         self.disks.later(METADATA_DISK, Work::Arrange, move || this.act(act))
     }
 
-    /// The same on a thread that may wait for the disk.
+    /// Runs a function on the controller from the current thread, which must be allowed to block on the disk.
     pub(crate) fn act<T>(self: &Arc<Self>, act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T) -> Option<T> {
         let (config, now) = (self.config.load_full(), self.disks.runtime().now());
         let (done, wants_flush, letters, woken) = self.controller.with(|controller| {
@@ -171,7 +172,7 @@ impl<F: Files> ControllerThread<F> {
         Some(done)
     }
 
-    /// Tells everybody what the controller has become.
+    /// Publishes the controller's state to its waiters.
     fn show(&self, controller: &Controller<F>) -> [Woken; 3] {
         let due = self.due.set(controller.next_deadline());
         let tail = controller.tail();
@@ -194,7 +195,7 @@ impl<F: Files> ControllerThread<F> {
         [due, tail, term]
     }
 
-    /// Syncs everything that was appended so far: this voter's vote for committing it.
+    /// Syncs everything appended so far, so that it counts towards a commit.
     fn sync(self: &Arc<Self>) {
         let begun = self.act(|controller, _, now| controller.begin_flush(now.instant)).flatten();
         if let Some(work) = begun {
@@ -211,12 +212,12 @@ impl<F: Files> ControllerThread<F> {
     /// Waits until a decision is committed.
     ///
     /// # Errors
-    /// Kafka's code, when the time is over or this node leads no longer.
+    /// REQUEST_TIMED_OUT, or NOT_CONTROLLER if this node is no longer the leader.
     pub(crate) async fn committed(&self, saw: Saw, timeout: Duration) -> Result<(), ErrorCode> {
         let committed = self.term.until(Offset(saw.until.0 - 1), |term, committed| {
-            // First: another leader may have committed something else up to there.
+            // Check the term first: another leader may have committed different records at these offsets.
             if term.number != saw.term {
-                // A leader that is removed from the voters resigns with the commit of that.
+                // A leader that removes itself from the voters resigns as soon as that change is committed.
                 let was_committed = term.number == saw.term + 1 && saw.until <= term.former_end;
                 return Some(if was_committed { Ok(()) } else { Err(ErrorCode::NotController) });
             }
@@ -226,7 +227,7 @@ impl<F: Files> ControllerThread<F> {
         committed.unwrap_or(Err(ErrorCode::RequestTimedOut))
     }
 
-    /// Keeps the controller's own deadlines until it stops.
+    /// Runs the controller's timers until it stops.
     pub(crate) async fn keep_time(self: Arc<Self>) {
         loop {
             let is_due = self.due.has_come(&self.disks).await;
@@ -236,7 +237,7 @@ impl<F: Files> ControllerThread<F> {
         }
     }
 
-    /// Lets another voter lead before this node goes, if there is one that can.
+    /// Hands leadership over to another voter, if there is one, before this node stops.
     pub(crate) async fn resign(self: &Arc<Self>) {
         let is_active = self.ask(|controller, config, now| {
             let (is_active, others) = (controller.is_active(), 1 < controller.quorum().voters().len());
@@ -251,7 +252,7 @@ impl<F: Files> ControllerThread<F> {
         }
     }
 
-    /// Ends the controller: what was appended is synced.
+    /// Stops the controller after syncing its log.
     pub(crate) async fn close(self: &Arc<Self>) -> Result<(), FileError> {
         let this = Arc::clone(self);
         let closing = self.disks.later(METADATA_DISK, Work::Arrange, move || {
@@ -262,7 +263,7 @@ impl<F: Files> ControllerThread<F> {
     }
 }
 
-/// What a replica is in the quorum.
+/// Returns the name of a replica's role, for metrics.
 fn state_of(quorum: &Quorum) -> &'static str {
     match quorum.role() {
         Role::Leader(_) => "leader",

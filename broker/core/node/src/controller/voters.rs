@@ -1,7 +1,7 @@
-//! Voters: as the quorum knows them, as the metadata log's record names them, and which of these records count.
+//! The history of the voter set, and conversions between the quorum's voters and the log's records.
 //!
-//! The latest record counts, committed or not. When the log is cut, the one before counts again; and a snapshot says who
-//! voted at its own end.
+//! The latest record applies, whether or not it is committed. Truncation restores the previous one, and a snapshot
+//! holds the voter set as of its end offset.
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::log::Control;
@@ -10,28 +10,28 @@ use ottla_vocabulary::{NodeId, Offset, Uuid};
 use ottla_wire::VotersRecord;
 use ottla_wire::voters_record::{Endpoint as VoterEndpoint, KRaftVersionFeature, Voter as VoterOnDisk};
 
-/// What the quorum's own levels are.
+/// The range of `kraft.version` that this node supports.
 const KRAFT_VERSIONS: (i16, i16) = (0, 1);
 
-/// Who votes from which offset on.
+/// The voter sets by the offset at which they took effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct VoterHistory {
-    /// By rising offset; never empty. The first is from before the log, or from its earliest snapshot.
+    /// Sorted by offset and never empty. The first entry predates the log or comes from its earliest snapshot.
     entries: Vec<Electorate>,
 }
 
-/// Who votes, and by which rules.
+/// A voter set and its `kraft.version`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Electorate {
-    /// The offset of the record that says so.
+    /// The offset of the record that established it.
     pub(super) since: Offset,
-    /// kraft.version: from 1 on the log names the voters.
+    /// From version 1 on, the log holds the voter set.
     pub(super) kraft_version: i16,
     pub(super) voters: Voters,
 }
 
 impl VoterHistory {
-    /// Begins with what is known before the first record that is left in the log.
+    /// Starts with the voter set that precedes the first record in the log.
     pub(super) fn beginning_with(since: Offset, kraft_version: i16, voters: Voters) -> VoterHistory {
         VoterHistory { entries: vec![Electorate { since, kraft_version, voters }] }
     }
@@ -40,12 +40,12 @@ impl VoterHistory {
         self.entries.last().expect("there is always one")
     }
 
-    /// As the records before an offset say.
+    /// Returns the voter set established by the records before `end`.
     pub(super) fn as_of(&self, end: Offset) -> &Electorate {
         self.entries.iter().rfind(|entry| entry.since < end).unwrap_or(&self.entries[0])
     }
 
-    /// Takes note of a control record.
+    /// Applies a control record.
     pub(super) fn note(&mut self, offset: Offset, control: &Control) {
         let next = match control {
             Control::KRaftVersion(version) => Electorate { kraft_version: *version, ..self.latest().clone() },
@@ -55,7 +55,7 @@ impl VoterHistory {
         self.entries.push(Electorate { since: offset, ..next });
     }
 
-    /// Forgets what records say that were cut off; answers whether there were any.
+    /// Removes the entries of truncated records. Returns whether there were any.
     pub(super) fn truncate(&mut self, end: Offset) -> bool {
         let before = self.entries.len();
         let keep = self.entries.partition_point(|entry| entry.since < end).max(1);
@@ -63,15 +63,15 @@ impl VoterHistory {
         keep < before
     }
 
-    /// Forgets what no snapshot will ask for any more.
+    /// Removes the entries that no future snapshot needs.
     pub(super) fn forget_before(&mut self, end: Offset) {
         let last = self.entries.iter().rposition(|entry| entry.since < end).unwrap_or(0);
         self.entries.drain(..last);
     }
 }
 
-/// The voters that `controller.quorum.voters` names. The directories of others are not known; that of this node is, and
-/// alone it can say in the log who votes.
+/// Returns the voters in `controller.quorum.voters`. Only this node's directory id is known, so only a sole voter can
+/// write the voter set to the log.
 pub(super) fn static_voters(config: &BrokerConfig, own: &Voter) -> Voters {
     let named = config.quorum.voters.as_slice();
     if let [only] = named
@@ -93,7 +93,7 @@ pub(super) fn static_voters(config: &BrokerConfig, own: &Voter) -> Voters {
     Voters::new(named.iter().map(voter), Offset::NONE)
 }
 
-/// This node as a voter.
+/// Describes this node as a voter.
 pub(crate) fn own_voter(config: &BrokerConfig, key: ReplicaKey) -> Voter {
     let endpoints = config.listeners.advertised_controller.iter().map(|listener| ottla_quorum::Endpoint {
         listener: listener.endpoint.name.clone(),
@@ -104,7 +104,7 @@ pub(crate) fn own_voter(config: &BrokerConfig, key: ReplicaKey) -> Voter {
     Voter { key, endpoints: endpoints.collect(), kraft_version_min, kraft_version_max }
 }
 
-/// The voters as the log's record names them.
+/// Converts a voter set into its log record.
 pub(crate) fn voters_record(voters: &Voters) -> VotersRecord<'static> {
     let voters = voters.iter().map(|voter| VoterOnDisk {
         voter_id: voter.key.id.0,

@@ -1,7 +1,7 @@
 //! The group coordinators of this node: one for each partition of `__consumer_offsets` that it leads.
 //!
-//! A request is answered by the coordinator of its group, as a future that ends when the reply is committed. What a request
-//! means stands in `groups`.
+//! The coordinator of a group handles its requests, each as a future that completes when the reply is committed. The
+//! protocol logic is in the crate `groups`.
 
 mod transactional;
 
@@ -30,9 +30,10 @@ use crate::partition::Partition;
 /// The topic in which the state of groups is kept.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The size up to which a change of a consumer group is written, whatever `max.message.bytes` says: one heartbeat may change the target
-/// of every member, and the group is stuck if that is refused. Several batches would let a crash leave half of a change behind.
-/// This is enough for a million partitions, and fits into a segment of the default size.
+/// The size limit for a change of a consumer group, regardless of `max.message.bytes`. One heartbeat may change the
+/// target assignment of every member, and the group is stuck if that is rejected. Splitting the batch would let a crash
+/// leave half a change behind. The limit is enough for a million partitions, and fits into a segment of the default
+/// size.
 const CONSUMER_BATCH_BYTES_MAX: usize = 32 << 20;
 
 type GroupShard = Shard<To<Reply>>;
@@ -56,7 +57,7 @@ pub struct Coordinators<F: Files> {
 }
 
 impl<F: Files> Coordinators<F> {
-    /// A node that coordinates nothing yet. `load_bytes` is `offsets.load.buffer.size`.
+    /// Creates an empty set of coordinators. `load_bytes` is `offsets.load.buffer.size`.
     pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> Coordinators<F> {
         let limits = Limits { load_bytes, commit_timeout: shared.settings.commit_timeout };
         Coordinators {
@@ -82,16 +83,17 @@ impl<F: Files> Coordinators<F> {
         self.host.resign(index);
     }
 
-    /// Topics are gone, and with them what groups had read of them.
+    /// Removes the committed offsets of deleted topics.
     pub(crate) fn on_topics_deleted(&self, topics: &[TopicName]) {
         self.host.every().into_iter().for_each(|coordinator| coordinator.on_topics_deleted(topics));
     }
 
-    /// Asks the coordinator of a partition of `__consumer_offsets`; `None` while the topic does not exist.
+    /// Sends a request to the coordinator of a partition of `__consumer_offsets`. `partition` is `None` while that
+    /// topic does not exist.
     ///
     /// # Errors
-    /// Kafka's code, when the partition has no coordinator here, its groups are still being read, or the reply is not
-    /// committed in time.
+    /// Kafka's error code if the partition has no coordinator here, is still loading, or the reply is not committed in
+    /// time.
     pub async fn ask(&self, partition: Option<PartitionIndex>, mut request: Request) -> Result<Reply, ErrorCode> {
         match &mut request {
             Request::Join(join) => join.unique = hyphenated(self.entropy.uuid()),
@@ -104,8 +106,8 @@ impl<F: Files> Coordinators<F> {
         coordinator.ask(request).await
     }
 
-    /// Returns the topics that match the regular expression of a subscription. That may take a few tenths of a second, so all
-    /// expressions take turns on one thread that serves no connections.
+    /// Returns the topics that match the regular expression of a subscription. Matching may take a few tenths of a
+    /// second, so it runs on a single thread that serves no connections.
     pub fn match_topics(&self, image: Arc<Image>, pattern: String) -> BoxFuture<Result<Vec<String>, PatternError>> {
         self.disks.if_wanted(METADATA_DISK, Work::Compute, move || {
             let names = image.topics.iter().map(|topic| topic.name.as_str());
@@ -114,7 +116,7 @@ impl<F: Files> Coordinators<F> {
         })
     }
 
-    /// Asks many questions, some at a time, each of which is made when it is asked. The replies are in their order.
+    /// Sends many requests with bounded concurrency, building each one lazily. Returns the replies in order.
     pub async fn ask_each(
         self: &Arc<Self>,
         questions: impl Iterator<Item = (Option<PartitionIndex>, Request)>,
@@ -126,7 +128,7 @@ impl<F: Files> Coordinators<F> {
         some_at_a_time(questions.map(ask)).await
     }
 
-    /// Asks all coordinators of this node.
+    /// Sends a request to every coordinator on this node.
     pub async fn ask_all(&self, request: Request) -> Vec<Result<Reply, ErrorCode>> {
         let all_here = self.host.every().into_iter();
         let asked = all_here.map(|one| Box::pin(one.ask(request.clone())) as BoxFuture<Result<Reply, ErrorCode>>);
@@ -135,7 +137,7 @@ impl<F: Files> Coordinators<F> {
 }
 
 impl<F: Files> Coordinator<F, GroupShard> {
-    /// Asks the shard; ends when the reply is committed.
+    /// Submits a request to the shard, and completes when the reply is committed.
     async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
         self.submit(|shard, journal, to| {
             observe(shard, journal);
@@ -193,14 +195,14 @@ impl<F: Files> Hosted<F> for GroupShard {
     }
 }
 
-/// Shows the shard the current metadata and configuration.
+/// Gives the shard the current metadata and configuration.
 fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>) {
     let shared = &journal.coordinator.context;
     shard.observe(&shared.image.load(), &shared.config.load().consumer_groups);
     shard.set_record_bytes_max(journal.batch_bytes_max());
 }
 
-/// Does what the shard asks for, and what comes of that, in order.
+/// Carries out the shard's actions and their follow-up actions, in order.
 fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>, actions: Vec<Action<To<Reply>>>) {
     let mut actions = VecDeque::from(actions);
     while let Some(action) = actions.pop_front() {
@@ -211,7 +213,7 @@ fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupSha
                     Ok(offset) => shard.on_appended(journal.now, offset, &records, then),
                     Err(code) => shard.on_append_failed(journal.now, code, then),
                 };
-                // What comes of an append comes before whatever was asked for after it.
+                // The follow-up actions of an append come before the actions queued after it.
                 for action in more.into_iter().rev() {
                     actions.push_front(action);
                 }
@@ -229,7 +231,7 @@ fn append<F: Files>(journal: &Journal<'_, F, GroupShard>, records: &[Record]) ->
     }
 }
 
-/// An id as Java prints a UUID, which is what the ids of members end in.
+/// Formats an id like Java's `UUID.toString`, as used in the suffix of member ids.
 fn hyphenated(id: Uuid) -> String {
     let hex: String = id.0.iter().map(|byte| format!("{byte:02x}")).collect();
     [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")

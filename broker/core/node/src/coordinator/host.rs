@@ -11,7 +11,7 @@ use super::hosted::{Coordinator, Hosted, Limits};
 use crate::partition::Partition;
 use crate::ranks;
 
-/// A request may name very many groups or transactions. Only this many questions are in progress at a time, as each takes memory.
+/// The maximum number of concurrent operations for one request, which may name very many groups or transactions.
 const ASKED_AT_ONCE: usize = 100;
 
 /// Starts and stops coordinators as leadership comes and goes.
@@ -28,8 +28,8 @@ impl<F: Files, S: Hosted<F>> Host<F, S> {
         Host { context: Arc::new(context), limits, disks, table: Lock::new(ranks::TABLE, BTreeMap::new()) }
     }
 
-    /// Starts the coordinator of a partition that this node leads. A new leader epoch changes nothing as long as nobody else led
-    /// in between.
+    /// Starts the coordinator of a partition that this node leads. A new leader epoch changes nothing unless another
+    /// broker led in between.
     pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
         let (index, led_since) = (partition.index(), partition.standing().role.led_since);
         if self.at(index).is_some_and(|coordinator| coordinator.is_of(partition, led_since)) {
@@ -59,7 +59,7 @@ impl<F: Files, S: Hosted<F>> Host<F, S> {
     }
 }
 
-/// Awaits many questions, some at a time, and returns the replies in their order.
+/// Awaits many futures with bounded concurrency, and returns their results in order.
 pub(crate) async fn some_at_a_time<T>(mut questions: impl Iterator<Item = BoxFuture<T>>) -> Vec<T> {
     let mut replies = Vec::with_capacity(questions.size_hint().0);
     loop {

@@ -1,7 +1,7 @@
 //! One coordinator: a shard with the partition that makes its state durable.
 //!
-//! The coordinator loads the shard, lets one caller at a time act on it, and keeps its deadlines. A reply says up to where the log
-//! must be committed before it is true, and the request that gets it waits for that.
+//! The coordinator loads the shard, serializes access to it, and runs its timers. Each reply carries the offset up to
+//! which the log must be committed, and its request waits for that.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -19,22 +19,22 @@ use crate::due::Due;
 use crate::partition::{Partition, Phase};
 use crate::ranks;
 
-/// When a partition that could not be read is read again. Clients look for another coordinator meanwhile.
+/// The delay before a failed load is retried. Clients look for another coordinator meanwhile.
 const READ_AGAIN: Duration = Duration::from_secs(10);
 
 /// How long a request waits for the shard to be loaded, before its client is told to retry. A client retries after 100 ms, so
 /// most are served sooner by waiting.
 const READ_WAIT: Duration = Duration::from_secs(1);
 
-/// A shard, as its coordinator drives it.
+/// The interface through which a coordinator drives its shard.
 pub(crate) trait Hosted<F: Files>: Debug + Send + Sized + 'static {
-    /// What all shards of this kind are made from.
+    /// The state shared by all shards of this kind.
     type Context: Debug + Send + Sync + 'static;
 
     /// Returns an empty shard.
     fn empty(context: &Self::Context) -> Self;
 
-    /// Applies an entry of the partition while it is loaded.
+    /// Applies an entry of the partition during loading.
     fn load(&mut self, entry: Entry<'_>) -> Replayed;
 
     /// Starts the shard after the last entry.
@@ -63,22 +63,22 @@ pub(crate) struct Limits {
 #[derive(Debug)]
 pub(crate) struct Coordinator<F: Files, S: Hosted<F>> {
     pub(crate) partition: Arc<Partition<F>>,
-    /// Since when this node has led the partition without a break.
+    /// The leader epoch since which this node has led the partition without interruption.
     pub(crate) led_since: LeaderEpoch,
     pub(crate) disks: Disks,
     pub(crate) context: Arc<S::Context>,
     limits: Limits,
     slot: Lock<Slot<S>>,
     knowledge: Watched<Knowledge>,
-    /// When the shard next has something to do by itself.
+    /// The shard's next deadline.
     due: Due,
 }
 
 #[derive(Debug)]
 struct Slot<S> {
-    /// Absent until the partition was read, and after it is led elsewhere.
+    /// `None` until the partition is loaded, and after the coordinator resigns.
     shard: Option<S>,
-    /// Topics that were deleted while there was no shard. It is told of them when it starts.
+    /// Topics deleted while there was no shard. They are passed to the shard when it starts.
     deleted: BTreeSet<TopicName>,
 }
 
@@ -117,7 +117,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         Arc::ptr_eq(&self.partition, partition) && self.led_since == led_since
     }
 
-    /// Loads the shard and then keeps its deadlines, until the coordinator resigns.
+    /// Loads the shard and then runs its timers, until the coordinator resigns.
     pub(super) async fn run(self: Arc<Self>) {
         loop {
             self.partition.opened().await;
@@ -144,7 +144,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         self.knowledge() == Knowledge::Resigned
     }
 
-    /// Reads the partition. May take as long as a disk does; nobody waits for a lock meanwhile.
+    /// Loads the partition. May block on the disk, but holds no lock meanwhile.
     fn read(self: &Arc<Self>) {
         let mut shard = S::empty(&self.context);
         let name = &self.partition.name;
@@ -157,7 +157,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
                 self.install(shard);
                 Knowledge::Complete
             }
-            // A log that the disk refused to open is opened later, and then read.
+            // Only a closed log is final. One that failed to open is opened later, and then loaded.
             Err(LoadError::NotOpen) if self.partition.standing().phase == Phase::Closed => Knowledge::Resigned,
             Err(error) => {
                 tracing::error!(partition = %name, "load the coordinator: {error}");
@@ -208,7 +208,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         Ok(reply)
     }
 
-    /// Waits until the shard is loaded, but not for long.
+    /// Waits briefly for the shard to be loaded.
     async fn knows(&self) -> Result<(), ErrorCode> {
         if self.knowledge() == Knowledge::Complete {
             return Ok(());
@@ -249,7 +249,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         });
     }
 
-    /// Does [`Coordinator::step`] on a thread that may wait for the disk.
+    /// Runs [`Coordinator::step`] on a thread that may block on the disk.
     pub(crate) fn step_soon<T: Send + 'static>(
         self: &Arc<Self>,
         act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T + Send + 'static,
@@ -258,7 +258,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         self.disks.soon(self.partition.disk(), move || this.step(act))
     }
 
-    /// Acts on the shard. Returns `None` if it is not loaded. May take as long as the disk does.
+    /// Runs a function on the shard. Returns `None` if it is not loaded. May block on the disk.
     pub(crate) fn step<T>(self: &Arc<Self>, act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T) -> Option<T> {
         let (done, _woken) = self.slot.with(|slot| {
             let done = slot.shard.as_mut().map(|shard| act(shard, &Journal::new(self)));

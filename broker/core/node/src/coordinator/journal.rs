@@ -1,4 +1,4 @@
-//! What a shard can do during one step of its coordinator: append records, and reply.
+//! The operations available to a shard during one step of its coordinator: appending records and replying.
 
 use std::sync::Arc;
 
@@ -12,13 +12,13 @@ use ottla_wire::{ErrorCode, WireError};
 use super::hosted::{Coordinator, Hosted};
 use crate::partition::{Admission, Marker};
 
-/// A request that waits for its reply.
+/// The channel to a request that waits for its reply.
 pub(crate) type To<T> = oneshot::Sender<Answered<T>>;
 
-/// The key and the value of a record; no value is a tombstone.
+/// The key and the value of a record. A missing value is a tombstone.
 pub(crate) type Encoded = Result<(Vec<u8>, Option<Vec<u8>>), WireError>;
 
-/// A reply, and up to where the log must be committed before it is true.
+/// A reply, and the offset up to which the log must be committed before it is sent.
 #[derive(Debug)]
 pub(crate) struct Answered<T> {
     pub(super) reply: T,
@@ -47,7 +47,7 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
         let _nobody_waits = to.send(Answered { reply, until: self.end() });
     }
 
-    /// Returns `max.message.bytes` of the topic, as it is now.
+    /// Returns the topic's current `max.message.bytes`.
     pub(crate) fn batch_bytes_max(&self) -> usize {
         usize::try_from(self.coordinator.partition.settings.load().rules.max_message_bytes).unwrap_or(0)
     }
@@ -88,7 +88,8 @@ impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
         self.append_batch(options, records, self.batch_bytes_max(), admission)
     }
 
-    /// Appends a transaction's marker. An error is the partition's own, which the transaction's coordinator expects.
+    /// Appends a transaction marker. Errors are returned untranslated, as the transaction coordinator expects them from
+    /// any partition.
     pub(crate) fn append_marker(&self, marker: Marker) -> Result<(), ErrorCode> {
         let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
         partition.append_marker(disks, marker, Some(*led_since), self.now).map(drop)

@@ -1,7 +1,7 @@
-//! Reading a coordinator's partition from its start to its end.
+//! Replays a coordinator's partition from start to end.
 //!
-//! A record that cannot be read ends the loading: a coordinator that had skipped a generation, an offset or a transaction would
-//! give wrong answers. Only kinds of records that are not known at all are skipped, as Kafka does: a newer release may have been here.
+//! An unreadable record fails the load, because a coordinator that skipped a generation, an offset or a transaction
+//! would give wrong answers. Like Kafka, it skips only unknown record types, which a newer release may have written.
 
 use ottla_commit_log::{FileError, Files, ReadError, ReadLimits};
 use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, batches};
@@ -28,45 +28,45 @@ pub(crate) enum Kind {
 /// The result of applying an entry to a shard.
 pub(crate) type Replayed = Result<Kind, Box<dyn std::error::Error>>;
 
-/// Coordinators write batches of at most max.message.bytes; what claims to unpack to more than this is not theirs.
+/// The limit for a decompressed batch. Coordinators never write batches that come close to it.
 const UNPACKED_BYTES_MAX: usize = 256 << 20;
 
-/// Why a partition could not be read. Whatever the reason, it has no coordinator.
+/// Why a partition could not be loaded, which leaves it without a coordinator.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LoadError {
-    /// Its log was closed or removed, or the disk refused to open it.
+    /// The log was closed or deleted, or failed to open.
     #[error("the log is not open")]
     NotOpen,
-    /// The log does not have what it should.
+    /// The log cannot serve the read.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The disk refused.
+    /// A file operation failed.
     #[error(transparent)]
     Storage(#[from] FileError),
-    /// A batch is not what was written.
+    /// A batch is corrupt.
     #[error("at offset {0}: {1}")]
     Batch(Offset, BatchError),
-    /// A record is none that a coordinator writes.
+    /// A record cannot be decoded or applied.
     #[error("at offset {0}: {1}")]
     Record(Offset, Box<dyn std::error::Error>),
-    /// A record says nothing of what it is about.
+    /// A record has no key.
     #[error("at offset {0}: a record without a key")]
     NoKey(Offset),
-    /// The file ends where the log says that there is more.
+    /// The file ends before the log end offset.
     #[error("at offset {0}: there should be more")]
     Short(Offset),
 }
 
-/// What reading a partition came to.
+/// The statistics of a load.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Loaded {
-    /// Records that were replayed.
+    /// The number of records replayed.
     pub(crate) records: u64,
-    /// Records of kinds that are not known, and stay where they are.
+    /// The number of skipped records of unknown types.
     pub(crate) unknown: u64,
 }
 
-/// Replays the partition, `bytes_max` at a time; a batch that is larger is read whole.
+/// Replays the partition in reads of `bytes_max`. A larger batch is read whole.
 pub(super) fn load<F: Files>(
     partition: &Partition<F>,
     bytes_max: u32,
@@ -75,7 +75,7 @@ pub(super) fn load<F: Files>(
     let mut loading = Loading::default();
     let mut reached = None;
     loop {
-        // The lock is held to find the bytes and not while they are read: producers of other groups go on.
+        // The lock is held only to locate the bytes, not while they are read.
         let (from, span) = {
             let read = partition.with_log(|log| {
                 let from = reached.unwrap_or(log.log_start());

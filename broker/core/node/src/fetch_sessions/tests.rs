@@ -1,4 +1,4 @@
-//! The rules by which sessions begin, go on and give way. What a session is told is tested with whole nodes.
+//! Creating, continuing and evicting sessions. Their responses are tested with whole nodes.
 
 use ottla_disk::Disk;
 use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex, Uuid};
@@ -36,13 +36,13 @@ fn sessions(slots_max: usize) -> Arc<FetchSessions<Disk>> {
     Arc::new(FetchSessions::new(slots_max, 7))
 }
 
-/// Begins a session over so many partitions; 0 when the client is served without one.
+/// Creates a session with this many partitions. Returns its id, or 0 if the client gets no session.
 fn open(sessions: &Arc<FetchSessions<Disk>>, now: Instant, partitions: i32) -> i32 {
     let asked = (0..partitions).map(asked).collect();
     sessions.begin(now, &owner(), SessionFields { id: 0, epoch: 0 }, BY_ID, asked, &[]).unwrap().id
 }
 
-/// Goes on with a session; gives the partitions that it has then.
+/// Continues a session and returns its partitions.
 fn resume(
     sessions: &Arc<FetchSessions<Disk>>,
     id: i32,

@@ -1,6 +1,6 @@
-//! Whether a node that was never started makes a cluster of its own.
+//! When a new node formats itself as a single-node cluster.
 
-// A test: what cannot be read is a failure.
+// Tests may unwrap.
 #![allow(clippy::unwrap_used)]
 
 use std::path::Path;
@@ -58,7 +58,7 @@ fn a_node_whose_controller_alone_is_named_makes_a_cluster() {
         (here, both, "bootstrap.servers=Node2.a.svc.:9093"),
         (open, broker, "bootstrap.servers=node2:9093"),
         ("PLAINTEXT://:9092,CONTROLLER://10.0.0.2:9093", None, "bootstrap.servers=10.0.0.2:9093"),
-        // The id settles it.
+        // The id is enough.
         (open, broker, "voters=2@elsewhere:9093"),
     ] {
         check(listeners, advertised, quorum, true);
@@ -102,12 +102,12 @@ fn a_format_that_was_cut_off_is_done_again() {
     let text = "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.quorum.voters=2@node2:9093\n";
     let folder = tempfile::tempdir().unwrap();
     assert!(begin(folder.path(), text).unwrap().is_some());
-    // Killed before its last file had its name.
+    // The process was killed before it renamed the last file.
     std::fs::rename(folder.path().join("meta.properties"), folder.path().join("meta.properties.tmp")).unwrap();
     assert!(begin(folder.path(), text).unwrap().is_some());
     assert!(folder.path().join("meta.properties").exists());
 
-    // A metadata log that has more than its beginning was somebody's.
+    // A metadata log with a segment has been in use.
     std::fs::remove_file(folder.path().join("meta.properties")).unwrap();
     std::fs::write(folder.path().join("__cluster_metadata-0/00000000000000000000.log"), "x").unwrap();
     assert!(begin(folder.path(), text).unwrap().is_none());

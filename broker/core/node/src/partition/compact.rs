@@ -1,4 +1,4 @@
-//! Compacting a partition's log, whoever leads it. The log is locked only between the steps of a pass.
+//! Compacts a partition's log, on leaders and followers alike. The log is locked only between the steps of a pass.
 
 use ottla_commit_log::{Compaction, CompactionBacklog, CompactionError, CompactionLimits, FileError, Files};
 use ottla_vocabulary::{Now, Timestamp};
@@ -6,13 +6,13 @@ use ottla_vocabulary::{Now, Timestamp};
 use super::Partition;
 
 impl<F: Files> Partition<F> {
-    /// Returns the log's backlog, after rolling its active segment if compaction should get to that.
+    /// Returns the log's backlog, after rolling the active segment if it is due for compaction.
     pub(crate) fn compaction_backlog(&self, wall: Option<Timestamp>, now: Now) -> Result<CompactionBacklog, FileError> {
         let (backlog, _woken) = self.log.with(|slot| {
             let Some(kept) = slot else { return (Ok(CompactionBacklog::default()), None) };
             let rolled = kept.log.decide_compaction_roll(wall).and_then(|is_due| Ok(is_due && kept.log.roll(now)?));
             kept.rolled |= rolled == Ok(true);
-            // The log may have failed by it.
+            // The error may have failed the log.
             let woken = rolled.is_err().then(|| self.show(kept).1);
             (rolled.and_then(|_| kept.log.compaction_backlog(wall)), woken)
         });
@@ -33,7 +33,8 @@ impl<F: Files> Partition<F> {
         begun.unwrap_or(Ok(None))
     }
 
-    /// Does the next step of a pass, given the free space of the volume if that is known. Returns whether there is another.
+    /// Runs the next step of a pass, given the free space of the volume if that is known. Returns whether there are
+    /// more steps.
     pub(crate) fn compact(&self, pass: &mut Compaction<F>, free_bytes: Option<u64>) -> Result<bool, CompactionError> {
         let mut step = || {
             if self.directory().health.failure().is_some() {

@@ -1,4 +1,4 @@
-//! The leader's state of its followers: their log end offsets, and the in-sync replicas.
+//! The leader's view of its followers: their log end offsets, and the in-sync replicas.
 //!
 //! A record is committed once the whole *maximal ISR* has it: the ISR that the controller confirmed last, the replicas of a pending
 //! AlterPartition request (KIP-497), and those about to be proposed. So every replica that the controller may elect has all
@@ -18,7 +18,7 @@ use super::{PartitionRequest, Role};
 pub struct Follower {
     /// The node.
     pub node: NodeId,
-    /// The epoch of its registration, if it says so.
+    /// Its broker epoch, if the request has one.
     pub epoch: Option<BrokerEpoch>,
 }
 
@@ -27,7 +27,7 @@ pub struct Follower {
 pub(crate) struct Followers {
     own: NodeId,
     described: Described,
-    /// When the present leader epoch began.
+    /// When the current leader epoch began.
     since: Instant,
     /// The ISR of an AlterPartition request whose outcome is not known yet, with the broker epochs at that time.
     asked: Option<Vec<(NodeId, Option<BrokerEpoch>)>>,
@@ -37,7 +37,7 @@ pub(crate) struct Followers {
     joining: BTreeSet<NodeId>,
     /// The highest high watermark calculated in this epoch.
     committed: Offset,
-    /// The first epoch of those in which this node leads without a break.
+    /// The leader epoch since which this node has led without interruption.
     led_since: LeaderEpoch,
     progress: BTreeMap<NodeId, Progress>,
 }
@@ -80,7 +80,7 @@ impl Followers {
             (self.progress, self.since) = (BTreeMap::new(), now);
             self.joining.clear();
             self.committed = Offset::ZERO;
-            // Of two changes at once the first may have made another the leader.
+            // If two changes arrive together, the first may have made another broker the leader.
             let goes_on = self.described.leader == Some(self.own)
                 && described.leader == Some(self.own)
                 && described.leader_epoch.0 == self.described.leader_epoch.0 + 1;
@@ -92,7 +92,8 @@ impl Followers {
             (self.asked, self.is_waiting) = (None, false);
         }
         self.described = described.clone();
-        // A replica that was reassigned fetches no more. Records must not wait for it until it counts as lagging.
+        // A replica that was reassigned no longer fetches, and must not hold back the high watermark until it counts as
+        // lagging.
         self.progress.retain(|node, _| described.replicas.contains(node));
         self.joining.retain(|node| described.replicas.contains(node));
     }
@@ -115,8 +116,8 @@ impl Followers {
         }
         let caught_up_at = match self.progress.get(&node) {
             _ if log_end <= offset => now,
-            // It has reached the log end of its previous fetch, so it was caught up at that time (Kafka's rule).
-            // The broker was restarted, so its earlier progress is void.
+            // A restart voids the broker's earlier progress. Otherwise Kafka's rule applies: a follower that has
+            // reached the log end as of its previous fetch was caught up at that time.
             Some(known) if known.epoch != follower.epoch => self.since,
             Some(known) if known.log_end_then <= offset => known.caught_up_at.max(known.fetched_at),
             Some(known) => known.caught_up_at,
@@ -160,9 +161,9 @@ impl Followers {
         Some(committed)
     }
 
-    /// Returns the ISR to ask the controller for, if it differs from the present one and no request is pending. Replicas that lag for
-    /// longer than `lag_max` are left out. `is_eligible` returns whether a replica may join: its broker is unfenced
-    /// under this broker epoch, and its log directory is online.
+    /// Returns the ISR to request from the controller, if it differs from the current one and no request is pending.
+    /// Replicas that lag for longer than `lag_max` are left out. `is_eligible` returns whether a replica may join: its
+    /// broker is unfenced under this broker epoch, and its log directory is online.
     pub(crate) fn propose(
         &mut self,
         (topic, index): (TopicId, PartitionIndex),
@@ -229,14 +230,14 @@ impl Followers {
             Err(ErrorCode::IneligibleReplica | ErrorCode::InvalidRequest) => {
                 (self.asked, self.is_waiting) = (None, false);
             }
-            // The partition has changed already, perhaps by this request; the next partition record tells.
+            // The partition has already changed, perhaps through this request. The next partition record settles it.
             Err(ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch | ErrorCode::NewLeaderElected) => {}
             Err(_) => self.is_waiting = false,
         }
     }
 
-    /// Returns the follower from which a consumer near these nodes should read (KIP-392): one of the nodes that is in sync and has
-    /// the offset, the most caught-up first. Returns `None` if the leader is near, too, or nobody else is.
+    /// Returns the follower that a consumer should read from (KIP-392): the most caught-up one in `near` that is in
+    /// sync and has the offset. Returns `None` if the leader is in `near` or there is no such follower.
     pub(crate) fn nearest(&self, near: &[NodeId], offset: Offset) -> Option<NodeId> {
         if near.contains(&self.own) {
             return None;
@@ -248,7 +249,7 @@ impl Followers {
         followers.max_by_key(|(node, one)| (one.end, one.caught_up_at, **node)).map(|(node, _)| *node)
     }
 
-    /// Returns the offset before which no replica in sync has records, given where the own log begins.
+    /// Returns the lowest log start offset in the ISR, given the leader's own.
     pub(crate) fn start_in_sync(&self, own: Offset) -> Offset {
         let others = self.described.isr.iter().filter(|node| **node != self.own);
         let starts = others.map(|node| self.progress.get(node).map_or(Offset::ZERO, |progress| progress.start));
@@ -260,7 +261,7 @@ impl Followers {
         self.described.isr.contains(&node)
     }
 
-    /// What this node is for the partition.
+    /// Returns this node's role for the partition.
     pub(crate) fn role(&self) -> Role {
         Role {
             leader: self.described.leader,
@@ -288,7 +289,7 @@ mod tests {
         Follower { node: NodeId(id), epoch: Some(BrokerEpoch(life)) }
     }
 
-    /// Node 1 leads from offset 10 on, with node 2 in sync and node 3 not.
+    /// Node 1 leads since offset 10. Node 2 is in sync and node 3 is not.
     fn leading() -> Followers {
         let described = Described {
             replicas: [1, 2, 3].map(NodeId).into(),
@@ -349,7 +350,7 @@ mod tests {
         fetch(&mut followers, node(2, 1), 20, 20, 1);
         fetch(&mut followers, node(3, 1), 20, 20, 1);
         assert_eq!(followers.committed(Offset(21), 2), Some(Offset(20)));
-        // The answer to a request tells of the new epoch, but not of the replicas.
+        // The response has the new epoch but not the replicas.
         let changed = Described {
             replicas: [1, 2].map(NodeId).into(),
             leader_epoch: LeaderEpoch(1),
@@ -367,7 +368,7 @@ mod tests {
         let mut followers = leading();
         fetch(&mut followers, node(2, 1), 20, 20, 1);
         fetch(&mut followers, node(3, 1), 20, 20, 1);
-        // It was started again, and has not fetched since.
+        // Node 3 has restarted and has not fetched since.
         assert_eq!(proposed(&mut followers, 20, 2, [1, 1, 2]), None);
         fetch(&mut followers, node(2, 1), 21, 21, 3);
         assert_eq!(followers.committed(Offset(21), 2), Some(Offset(21)));

@@ -10,19 +10,19 @@ use ottla_wire::ErrorCode;
 
 use super::{Partition, Phase, Standing};
 
-/// Which records a reader wants to see.
+/// Which records a reader may see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Isolation {
     /// Everything below the high watermark.
     ReadUncommitted,
     /// Everything below the first open transaction.
     ReadCommitted,
-    /// Everything: for a replica.
+    /// Everything up to the log end, for followers.
     Replicate,
 }
 
 impl Isolation {
-    /// The level of this number; an unknown one reads everything, as in Kafka.
+    /// Converts an isolation level from a request. Unknown values mean `ReadUncommitted`, as in Kafka.
     pub fn of(level: i8) -> Isolation {
         if level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
     }
@@ -42,7 +42,7 @@ pub struct Scope {
 pub struct Place {
     /// The topic.
     pub topic: TopicKey,
-    /// The partition of it.
+    /// The partition index.
     pub partition: PartitionIndex,
 }
 
@@ -55,50 +55,50 @@ pub enum TopicKey {
     Name(Arc<str>),
 }
 
-/// What a fetch wants of one partition.
+/// The fetch request for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionRequest {
     /// The partition.
     pub place: Place,
     /// The offset of the first record.
     pub offset: Offset,
-    /// The log start offset of a replica that fetches.
+    /// The follower's log start offset.
     pub log_start: Offset,
-    /// The most bytes that the partition may give.
+    /// The byte limit for this partition.
     pub bytes_max: u32,
-    /// The leader epoch that the client knows; −1 for none.
+    /// The client's current leader epoch; −1 if unknown.
     pub current_epoch: LeaderEpoch,
-    /// The epoch of the last record that the client has; −1 for none.
+    /// The epoch of the client's last record; −1 if there is none.
     pub last_fetched_epoch: LeaderEpoch,
 }
 
-/// What was read of one partition, apart from the records.
+/// The result of reading one partition, without the records.
 #[derive(Clone, Debug, Default)]
 pub struct Read {
-    /// Why nothing was read.
+    /// The error, if the read failed.
     pub code: ErrorCode,
-    /// The offset up to which all in-sync replicas have the log.
+    /// The high watermark.
     pub high_watermark: Offset,
-    /// The offset up to which the outcome of all transactions is known.
+    /// The last stable offset.
     pub last_stable: Offset,
-    /// The offset at which the log begins.
+    /// The log start offset.
     pub log_start: Offset,
-    /// Where the reader's history parts from the log's.
+    /// The epoch and offset at which the reader's log diverges.
     pub diverging: Option<(LeaderEpoch, Offset)>,
-    /// A snapshot that is to be fetched first.
+    /// A snapshot that the reader must fetch first.
     pub snapshot: Option<(LeaderEpoch, Offset)>,
-    /// The leader, when it is not this node or no longer under the epoch that the client knows.
+    /// The current leader, if the client has the wrong node or a stale epoch.
     pub leader: Option<(NodeId, LeaderEpoch)>,
-    /// The replica from which the reader should go on; nothing was read here.
+    /// The preferred read replica. If it is set, nothing was read.
     pub preferred: Option<NodeId>,
-    /// The aborted transactions among the records, for a reader of committed ones: producer id and first offset.
+    /// For `read_committed` readers, the producer id and first offset of each aborted transaction among the records.
     pub aborted: Option<Vec<(i64, Offset)>>,
     /// The length of the records in bytes.
     pub length: u32,
 }
 
 impl Read {
-    /// Nothing, for a reason.
+    /// Returns a failed read.
     pub(crate) fn failed(code: ErrorCode) -> Read {
         let none = Offset::NONE;
         Read { code, high_watermark: none, last_stable: none, log_start: none, ..Read::default() }
@@ -108,19 +108,19 @@ impl Read {
 /// Which offset of a partition is looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OffsetSpec {
-    /// Of the first record with this timestamp or a later one.
+    /// The first record with this timestamp or a later one.
     Time(Timestamp),
-    /// The end of what the reader may see.
+    /// The end of the records that the reader may see.
     Latest,
     /// The start of the log.
     Earliest,
-    /// Of the record with the greatest timestamp.
+    /// The record with the highest timestamp.
     MaxTimestamp,
-    /// The start of what is on local disks: without tiers, of the log.
+    /// The local log start, which is the log start without tiered storage.
     EarliestLocal,
-    /// The end of what is in another tier: nothing.
+    /// The last offset in tiered storage, of which there is none.
     LatestTiered,
-    /// The start of what has still to go to another tier: without tiers, unknown.
+    /// The first offset waiting for upload to tiered storage, of which there is none.
     EarliestPendingUpload,
 }
 
@@ -129,7 +129,7 @@ pub enum OffsetSpec {
 pub struct ListedOffset {
     /// The offset.
     pub offset: Offset,
-    /// The record's timestamp, where the question was about one.
+    /// The record's timestamp, for lookups by time.
     pub timestamp: Timestamp,
     /// The epoch in which that record was written.
     pub epoch: LeaderEpoch,
@@ -141,26 +141,26 @@ impl ListedOffset {
         ListedOffset { offset: Offset::NONE, timestamp: Timestamp::NONE, epoch: LeaderEpoch::NONE };
 }
 
-/// A registration at a partition.
+/// A registered watch on a partition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Watch {
-    /// For records.
+    /// Waits for appended records.
     Appended(Ticket),
-    /// For a higher high watermark.
+    /// Waits for a higher high watermark.
     Committed(Ticket),
 }
 
-/// What a partition gave to a fetch.
+/// The result of a fetch from one partition.
 #[derive(Debug)]
 pub(crate) struct Fetched<F: Files> {
     pub(crate) read: Read,
     pub(crate) span: Option<SpanOf<F>>,
-    /// From when on there may be more.
+    /// The state to watch from for further data.
     pub(crate) seen: Seen,
 }
 
 impl<F: Files> Partition<F> {
-    /// What a fetch gets that has read everything: no disk is needed for that, and it is what most fetches find.
+    /// Serves a fetch that is already at the end of the log, without touching the disk. This is the most common case.
     pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched<F>> {
         let isolation = scope.isolation;
         let appended = self.appended.seen(); // first: what comes after it is news
@@ -181,7 +181,7 @@ impl<F: Files> Partition<F> {
         is_at_end.then(|| Fetched { read: read(), span: None, seen })
     }
 
-    /// What a fetch is told of a partition that was not read in time.
+    /// Returns the response for a partition that was not read in time.
     pub(crate) fn unread(&self) -> Read {
         let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
         match standing.phase {
@@ -199,10 +199,10 @@ impl<F: Files> Partition<F> {
         }
     }
 
-    /// Whether a fetch that knows this epoch may be served here.
+    /// Checks whether a fetch with this leader epoch may be served here.
     ///
-    /// A follower that copies nothing, for lack of a leader or of a disk that can be written, refuses consumers: they would wait for
-    /// records that never come.
+    /// A follower that is not replicating, because it has no leader or its disk has failed, rejects consumers. They
+    /// would otherwise wait for records that never arrive.
     fn check_reader(&self, standing: &Standing, known: LeaderEpoch, scope: Scope) -> Result<(), ErrorCode> {
         let role = standing.role;
         if role.is_leader || !scope.any_replica || role.leader.is_none() {
@@ -213,8 +213,8 @@ impl<F: Files> Partition<F> {
         if has_failed { Err(ErrorCode::KafkaStorageError) } else { Ok(()) }
     }
 
-    /// Lets an inbox know when there may be more than was seen: for a replica more records, for others more of them
-    /// committed.
+    /// Notifies an inbox when there may be data beyond `seen`: appended records for a follower, committed ones for a
+    /// consumer.
     pub(crate) fn watch(&self, isolation: Isolation, seen: Seen, inbox: &Arc<Inbox>, key: u32) -> Watch {
         match isolation {
             Isolation::Replicate => Watch::Appended(self.appended.watch(seen, inbox, key)),
@@ -222,7 +222,7 @@ impl<F: Files> Partition<F> {
         }
     }
 
-    /// Lets an inbox know when more is committed than was seen.
+    /// Notifies an inbox when the high watermark passes `seen`.
     pub(crate) fn watch_committed(&self, seen: Seen, inbox: &Arc<Inbox>, key: u32) -> Watch {
         Watch::Committed(self.standing.watch(seen, inbox, key))
     }
@@ -256,7 +256,7 @@ impl<F: Files> Partition<F> {
             let Some(kept) = slot else { return Fetched { read: Read::failed(standing.absence()), span: None, seen } };
             let (read, span) = read(&mut kept.log, role.epoch, asked, isolation, bytes_max, at_least_one)
                 .unwrap_or_else(|error| {
-                    // A replica whose log ends before ours begins learns where to go on.
+                    // A follower whose log ends before our log start needs to know where to continue.
                     let log_start = if isolation == Isolation::Replicate { kept.log.log_start() } else { Offset::NONE };
                     (Read { log_start, ..Read::failed(read_code(&error, &self.name)) }, None)
                 });
@@ -264,7 +264,7 @@ impl<F: Files> Partition<F> {
         })
     }
 
-    /// Looks an offset up, for a client that knows this leader epoch.
+    /// Looks up an offset for a client whose leader epoch is `known`.
     ///
     /// # Errors
     /// When the partition is not led here in that epoch, or its log cannot be read.
@@ -290,8 +290,8 @@ impl<F: Files> Partition<F> {
                 },
                 _ => ListedOffset::NOTHING,
             };
-            // A new leader may know less of what is committed than the one before it told (KIP-207), and so may the same one after a
-            // restart.
+            // A new or restarted leader may have a lower high watermark than the one that clients have already seen
+            // (KIP-207).
             let led_from = self.standing().led_from().map(|led_from| led_from.max(found_end));
             let knows_end = 1 == role.replicas || led_from.is_some_and(|led_from| led_from <= log.high_watermark());
             match spec {
@@ -318,10 +318,10 @@ impl<F: Files> Partition<F> {
         })
     }
 
-    /// The largest epoch that is not above the one asked for, and where it ended; `None` for an epoch before all.
+    /// Returns the largest epoch not above `epoch`, with its end offset. Returns `None` if there is no such epoch.
     ///
     /// # Errors
-    /// When the partition is not led here in the epoch that the client knows.
+    /// When this node is not the leader in the client's epoch.
     pub fn epoch_end(
         &self,
         known: LeaderEpoch,
@@ -335,7 +335,7 @@ impl<F: Files> Partition<F> {
         })
     }
 
-    /// The producers that write with idempotence or transactions.
+    /// Describes the idempotent and transactional producers of the partition.
     ///
     /// # Errors
     /// When the partition is not led here.
@@ -347,14 +347,14 @@ impl<F: Files> Partition<F> {
 }
 
 impl Standing {
-    /// A read without records.
+    /// Returns a read without records.
     fn empty(&self, high_watermark: Offset) -> Read {
         Read { high_watermark, last_stable: self.last_stable, log_start: self.log_start, ..Read::default() }
     }
 }
 
-/// Where the records of an epoch end in the log of the leader of `current`, and of which epoch these really are. What an
-/// epoch wrote elsewhere, and nobody here has, ended before this leader began.
+/// Returns the largest epoch not above `epoch` in the log of the leader of `current`, with its end offset. An epoch
+/// that left no records here ended before this leader began.
 pub(super) fn end_of_epoch<F: Files>(
     log: &Log<F>,
     epoch: LeaderEpoch,

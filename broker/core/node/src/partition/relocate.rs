@@ -1,4 +1,4 @@
-//! Moving a partition to another log directory: a copy of its log follows the log as a follower does, and then takes its place.
+//! Moves a partition to another log directory: a copy replicates the log like a follower, and then replaces it.
 
 use std::sync::Arc;
 
@@ -12,20 +12,20 @@ use super::replicate::end_of_common_past;
 use super::{Partition, Phase};
 use crate::directory::Directory;
 
-/// What a copy needs next to become like the log.
+/// The next step that brings a copy closer to the log.
 #[derive(Debug)]
 pub(crate) enum Lacking<R> {
-    /// Nothing: it is like the log.
+    /// The copy is up to date.
     Nothing,
-    /// These records at its end.
+    /// Append these records.
     Records(R),
-    /// To be cut, because the log ends an epoch earlier.
+    /// Truncate, because an epoch ends earlier in the log.
     Cut(LeaderEpoch, Offset),
-    /// To begin anew here, because the log has nothing that the copy could follow.
+    /// Restart at this offset, because the copy has nothing in common with the log.
     Start(Offset),
 }
 
-/// Why a partition stays where it is.
+/// Why a relocation failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NotRelocated {
     #[error("its log was closed")]
@@ -40,7 +40,7 @@ pub(crate) enum NotRelocated {
     Unwritable(#[from] AppendError),
 }
 
-/// Returns what a copy lacks that ends at `end` with a record of `epoch`.
+/// Returns the next step for a copy that ends at `end` with a record of `epoch`.
 fn lacking<F: Files>(
     log: &mut Log<F>,
     (epoch, end): (LeaderEpoch, Offset),
@@ -71,12 +71,12 @@ impl<D: Descriptor> Lacking<Span<D>> {
     }
 }
 
-/// The end of a copy, as [`Partition::lacking`] takes it.
+/// Returns the last epoch and the end offset of a copy, for [`Partition::lacking`].
 pub(crate) fn end_of<F: Files>(copy: &Log<F>) -> (LeaderEpoch, Offset) {
     (copy.epochs().latest().map_or(LeaderEpoch::NONE, |latest| latest.epoch), copy.log_end())
 }
 
-/// Gives a copy what it lacks.
+/// Applies a step to a copy.
 pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>, now: Now) -> Result<(), AppendError> {
     match lacking {
         Lacking::Nothing => {}
@@ -91,7 +91,7 @@ pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>
 }
 
 impl<F: Files> Partition<F> {
-    /// Reads what a copy lacks, for as long as the disk takes.
+    /// Reads the next step for a copy. May block on the disk.
     pub(crate) fn lacking(&self, end: (LeaderEpoch, Offset), bytes_max: u32) -> Result<Lacking<Vec<u8>>, NotRelocated> {
         let found = self.with_log(|log| {
             // A pass could remove a tombstone whose older value is in the copy already. No pass begins during a move.
@@ -101,8 +101,8 @@ impl<F: Files> Partition<F> {
         Ok(found.ok_or(NotRelocated::Closed)??.read()?)
     }
 
-    /// Goes on with a copy in another directory. What it still lacks is copied while nobody can write; that should be little.
-    /// The syncs take 4 ms on an idle SSD, and 36 on one that writes as fast as it can.
+    /// Replaces the log with its copy in another directory. Writes are blocked while the remainder is copied, so that
+    /// should be small. The syncs take 4 ms on an idle SSD and 36 ms on a saturated one.
     pub(crate) fn relocate(
         &self,
         mut copy: LogCopy<F>,
@@ -111,7 +111,7 @@ impl<F: Files> Partition<F> {
         now: Now,
     ) -> Result<Replaced, NotRelocated> {
         let (replaced, woken) = self.log.with(|slot| {
-            // One that is being deleted keeps its log until its disk has time.
+            // A deleted partition keeps its log until the disk thread gets to it.
             let kept = slot.as_mut().filter(|_| self.standing().phase != Phase::Closed).ok_or(NotRelocated::Closed)?;
             if let Some(failure) = kept.log.failure() {
                 return Err(NotRelocated::Storage(failure.clone()));
@@ -137,7 +137,7 @@ impl<F: Files> Partition<F> {
 }
 
 impl NotRelocated {
-    /// What a disk refused, if that is the reason.
+    /// Returns the I/O error, if that is the cause.
     pub(crate) fn refusal(&self) -> Option<&FileError> {
         match self {
             NotRelocated::Storage(error)

@@ -1,4 +1,4 @@
-//! Replication of one partition, on the side of the follower and on that of the leader.
+//! Replication of one partition, on the follower and on the leader.
 //!
 //! Followers truncate only to where the leader reports a diverging epoch (KIP-320), never to the high watermark (KIP-101).
 
@@ -12,31 +12,31 @@ use ottla_waiting::{BoxFuture, Disks, Seen, Work};
 
 use super::{Follower, Partition, PartitionRequest, Phase};
 
-/// What a follower asks for.
+/// A follower's fetch position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Wanted {
-    /// The epoch of the leader that it follows.
+    /// The current leader epoch.
     pub(crate) leader_epoch: LeaderEpoch,
-    /// Where its log ends.
+    /// The log end offset.
     pub(crate) offset: Offset,
-    /// The epoch of its last record; −1 for none.
+    /// The epoch of the last record; −1 if there is none.
     pub(crate) last_epoch: LeaderEpoch,
     pub(crate) log_start: Offset,
 }
 
-/// What a leader answers.
+/// The leader's response for one partition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Copied<'a> {
     pub(crate) high_watermark: Offset,
     pub(crate) log_start: Offset,
-    /// Where the histories part.
+    /// The epoch and offset at which the logs diverge.
     pub(crate) diverging: Option<(LeaderEpoch, Offset)>,
-    /// The follower's log ends outside of the leader's.
+    /// The fetch offset is outside the leader's log.
     pub(crate) is_out_of_range: bool,
     pub(crate) records: &'a [u8],
 }
 
-/// Following.
+/// The follower's side.
 impl<F: Files> Partition<F> {
     /// Returns what to fetch from this leader; `None` if another broker leads, or the log cannot be written now.
     pub(crate) fn wanted(&self, leader: NodeId) -> Option<Wanted> {
@@ -55,7 +55,7 @@ impl<F: Files> Partition<F> {
         })
     }
 
-    /// Does the same on a thread of the disk. Until that is done, the partition is not fetched again.
+    /// Runs [`Partition::take_copies`] on a disk thread. The partition is not fetched again until that is done.
     pub(crate) fn take_copies_later(
         self: &Arc<Self>,
         disks: &Disks,
@@ -73,8 +73,8 @@ impl<F: Files> Partition<F> {
         })
     }
 
-    /// Applies a fetch response: appends records, or truncates the log. Records that `flush.messages` demands on disk are synced before
-    /// this returns, because the next fetch acknowledges them. Returns false if the log failed.
+    /// Applies a fetch response: appends records, or truncates the log. If `flush.messages` requires it, records are
+    /// synced before this returns, because the next fetch acknowledges them. Returns false on an error.
     pub(crate) fn take_copies(&self, asked: &Wanted, copied: Copied<'_>, now: Now) -> bool {
         let taken = self.log.with(|slot| {
             let directory = self.directory();
@@ -111,7 +111,7 @@ impl<F: Files> Partition<F> {
             if !is_cut {
                 return Ok(Some((is_due, woken)));
             }
-            // Offsets above the cut may hold other records later, so the mark by which producers wait has to fall.
+            // Truncated offsets may be reused for other records, so the mark that producers wait on must move back.
             let committed = kept.log.high_watermark();
             Ok(Some((is_due, woken.and(self.standing.begin_anew(committed, |_| ()).1))))
         });
@@ -136,7 +136,7 @@ impl<F: Files> Partition<F> {
     }
 }
 
-/// Leading others.
+/// The leader's side.
 impl<F: Files> Partition<F> {
     /// Handles a fetch of a follower, which can raise the high watermark. Returns the high watermark.
     pub(crate) fn on_follower(self: &Arc<Self>, disks: &Disks, follower: Follower, asked: &PartitionRequest) -> Seen {
@@ -154,7 +154,7 @@ impl<F: Files> Partition<F> {
         self.standing.seen()
     }
 
-    /// Returns the follower from which a consumer near these nodes should read, if it should not read here.
+    /// Returns the follower that a consumer near these nodes should read from instead, if there is one.
     pub(crate) fn nearest(&self, near: &[NodeId], asked: &PartitionRequest) -> Option<NodeId> {
         if near.is_empty() {
             return None;
@@ -171,7 +171,7 @@ impl<F: Files> Partition<F> {
         });
     }
 
-    /// Returns the ISR to ask the controller for, if it has to change.
+    /// Returns the ISR to request from the controller, if it must change.
     pub(crate) fn propose(
         self: &Arc<Self>,
         disks: &Disks,
@@ -195,7 +195,7 @@ impl<F: Files> Partition<F> {
         proposed
     }
 
-    /// The controller answered.
+    /// Handles the controller's response to an ISR change.
     pub(crate) fn on_altered(self: &Arc<Self>, disks: &Disks, answer: &Altered) {
         self.take_role(disks, |followers| followers.on_answer(answer));
     }

@@ -1,4 +1,4 @@
-//! Syncing a partition's log on threads of its disk. Producers that wait for a sync share it.
+//! Syncs a partition's log on disk threads. Producers that wait at the same time share one sync.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -11,20 +11,20 @@ use ottla_wire::ErrorCode;
 use super::{Partition, Phase, Standing};
 
 impl<F: Files> Partition<F> {
-    /// Whether so many records are unsynced that the next acknowledgement must wait for a sync.
+    /// Returns whether so many records are unsynced that the next acknowledgement must wait for a sync.
     pub(super) fn is_sync_due(&self, log: &Log<F>) -> bool {
         let unsynced = log.log_end().0 - log.recovery_point().0;
         0 < unsynced && self.settings.load().flush_messages <= unsynced && log.failure().is_none()
     }
 
-    /// Syncs the log on a thread of its disk. Everything that is appended until it begins shares the sync.
+    /// Queues a sync on a disk thread. It covers everything appended before it starts.
     pub(super) fn sync_soon(self: &Arc<Self>, disks: &Disks) {
         if !self.is_syncing.swap(true, Ordering::AcqRel) {
             let this = Arc::clone(self);
             disks.queue(self.disk(), Work::Sync, move || {
                 loop {
                     this.is_syncing.store(false, Ordering::Release);
-                    // What is appended during a sync needs the next one.
+                    // Records appended during a sync need another one.
                     if !this.sync() || this.is_syncing.swap(true, Ordering::AcqRel) {
                         break;
                     }
@@ -33,19 +33,19 @@ impl<F: Files> Partition<F> {
         }
     }
 
-    /// Syncs what is in the log; answers whether more must be synced at once.
+    /// Syncs the log. Returns whether another sync is already due.
     pub(super) fn sync(&self) -> bool {
         self.flush().is_ok_and(|is_due| is_due)
     }
 
-    /// Syncs segments that are full, and records for which `flush.ms` is over.
+    /// Syncs rolled segments, and records older than `flush.ms`.
     pub(crate) fn sync_if_late(&self, now: Instant) -> Result<(), FileError> {
         let flush_ms = self.settings.load().flush_ms;
         let allowed = Duration::from_millis(u64::try_from(flush_ms).unwrap_or(u64::MAX));
         let (is_late, has_rolled) = self.log.with(|slot| {
             let Some(kept) = slot else { return (false, false) };
             let is_late = kept.unsynced_since.is_some_and(|since| allowed <= now.since(since));
-            // A sync that lacked a descriptor is made up for here.
+            // This also retries a sync that failed for lack of a file descriptor.
             (is_late || self.is_sync_due(&kept.log), std::mem::take(&mut kept.rolled))
         });
         match (is_late, has_rolled) {
@@ -60,7 +60,7 @@ impl<F: Files> Partition<F> {
         self.flush().map(drop)
     }
 
-    /// Syncs the log up to its end, without its lock. Returns whether more must be synced at once.
+    /// Syncs the log up to its end without holding its lock. Returns whether another sync is already due.
     fn flush(&self) -> Result<bool, FileError> {
         let (begun, since) = self.log.with(|slot| {
             let Some(kept) = slot else { return (Ok(None), None) };
@@ -69,13 +69,13 @@ impl<F: Files> Partition<F> {
         self.finish_flush(begun.map(|work| work.map(FlushWork::run)), since)
     }
 
-    /// Syncs all segments but the last, whose records remain unsynced since the same time.
+    /// Syncs all segments but the active one, which keeps its `unsynced_since`.
     fn flush_rolled(&self) -> Result<bool, FileError> {
         let begun = self.with_log(Log::begin_flush_of_rolled).unwrap_or(Ok(None));
         self.finish_flush(begun.map(|work| work.map(FlushWork::run)), None)
     }
 
-    /// Tells the log how a flush went; answers whether more must be synced at once.
+    /// Applies the outcome of a flush. Returns whether another sync is already due.
     pub(super) fn finish_flush(
         &self,
         outcome: Result<Option<FlushOutcome>, FileError>,
@@ -103,7 +103,7 @@ impl<F: Files> Partition<F> {
         flushed
     }
 
-    /// Waits until everything is committed up to an offset that was appended in a leadership that began in this epoch.
+    /// Waits until an offset is committed. Fails if the leadership that began in `led_since` ends first.
     pub(crate) async fn committed(&self, last_offset: Offset, led_since: LeaderEpoch) -> Result<(), ErrorCode> {
         let is_decided = |standing: &mut Standing, high_watermark: Offset| {
             let role = standing.role;
@@ -120,7 +120,7 @@ impl<F: Files> Partition<F> {
         self.standing.until(last_offset, is_decided).await
     }
 
-    /// Waits until this node has everything up to an offset, whoever else does.
+    /// Waits until the leader has accepted an offset, regardless of its followers.
     pub(crate) async fn accepted(&self, last_offset: Offset, led_since: LeaderEpoch) -> Result<(), ErrorCode> {
         let is_decided = |(): &mut (), _| {
             let standing = self.standing();
@@ -135,12 +135,12 @@ impl<F: Files> Partition<F> {
         self.appended.until(Offset(i64::MAX), is_decided).await
     }
 
-    /// Whether this node has everything up to an offset.
+    /// Returns whether the leader has accepted an offset.
     pub(crate) fn is_accepted(&self, last_offset: Offset) -> bool {
         self.standing.look(|standing| last_offset < standing.accepted)
     }
 
-    /// Whether everything is committed up to an offset that was appended in a leadership that began in this epoch.
+    /// Returns whether an offset is committed, and the leadership that began in `led_since` still holds.
     pub(crate) fn is_committed(&self, last_offset: Offset, led_since: LeaderEpoch) -> bool {
         let (role, seen) = self.standing.look_closely(|standing, _| standing.role);
         role.is_leader && role.led_since == led_since && last_offset < seen.mark

@@ -1,8 +1,8 @@
 //! A partition's part in transactions: which transactional batches it admits, and the markers that end them.
 //!
-//! The first batch of a transaction is appended only after the coordinator has confirmed that the partition is part of it (KIP-890).
-//! The transaction may end while that confirmation is on its way, and the batch would then open one that nobody ends. So the partition
-//! issues a [`Guard`] before the coordinator is asked, and a marker revokes it.
+//! The first batch of a transaction is appended only after the coordinator has confirmed that the partition is part of
+//! it (KIP-890). The transaction may end while that confirmation is in flight, and the batch would then open a hanging
+//! transaction. So the partition issues a [`Guard`] before the coordinator is asked, and a marker revokes it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use ottla_wire::ErrorCode;
 use super::write::Appender;
 use super::{Acks, Appended, NotWritten, Partition};
 
-/// How many producers a partition keeps guards for. Beyond it the oldest guard is revoked, and its producer retries.
+/// The maximum number of guards per partition. Beyond it the oldest guard is revoked, and its producer retries.
 const GUARDS_MAX: usize = 1024;
 /// How long an unused guard is kept: longer than a producer retries a batch by default.
 const GUARD_LIFETIME: Duration = Duration::from_secs(600);
@@ -29,11 +29,11 @@ const GUARD_LIFETIME: Duration = Duration::from_secs(600);
 pub struct Marker {
     /// The producer whose transaction ends.
     pub producer: Producer,
-    /// How it ends.
+    /// Whether it commits or aborts.
     pub outcome: Outcome,
     /// Fences the markers of earlier coordinators.
     pub coordinator_epoch: i32,
-    /// The protocol by which it ends.
+    /// The transaction protocol version.
     pub version: TransactionVersion,
 }
 
@@ -71,8 +71,8 @@ struct Issued {
     guard: Guard,
     at: Instant,
     epoch: ProducerEpoch,
-    /// The sequence with which a producer that the partition does not know must begin. Otherwise its second batch could overtake
-    /// a first one whose verification has to be retried.
+    /// The sequence number that an unknown producer must start with. Otherwise its second batch could overtake a first
+    /// one whose verification has to be retried.
     first_sequence: Sequence,
     version: TransactionVersion,
 }
@@ -120,7 +120,7 @@ impl Guards {
                 return refuse(ErrorCode::InvalidProducerEpoch, "The marker belongs to an earlier transaction");
             }
             Admission::Unchecked | Admission::BumpedMarker => return Ok(()),
-            // The log itself refuses a fenced producer.
+            // The log itself rejects a fenced producer.
             _ if is_open(entry, epoch) || is_fenced(entry, epoch) => return Ok(()),
             Admission::Open => {
                 return refuse(ErrorCode::InvalidTxnState, "Record was not part of an ongoing transaction");
@@ -190,7 +190,7 @@ impl<F: Files> Partition<F> {
         })
     }
 
-    /// Appends a marker. With `led_since`, only if the partition has been led here without a break since that epoch.
+    /// Appends a marker. With `led_since`, it does so only if this node has led without interruption since that epoch.
     pub(crate) fn append_marker(
         self: &Arc<Self>,
         disks: &Disks,
@@ -219,8 +219,8 @@ impl<F: Files> Partition<F> {
         self.append(disks, batch, appender, now).map(|(appended, _)| appended).map_err(|refused| refused.code)
     }
 
-    /// Forgets the producers that have been silent for `producer.id.expiration.ms` or for `early`, and guards that were never used.
-    /// Returns how many producers are left.
+    /// Expires unused guards, and producers that have been idle for `producer.id.expiration.ms` or for `early`. Returns
+    /// the number of remaining producers.
     pub(crate) fn expire_producers(&self, now: Now, early: Option<Duration>) -> usize {
         let _woken = self.log.with(|slot| {
             let kept = slot.as_mut()?;

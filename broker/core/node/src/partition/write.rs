@@ -13,10 +13,10 @@ use super::{Admission, Partition, Phase, Role, Standing};
 use crate::produce::ProduceOptions;
 use crate::refusal_log::RefusalLog;
 
-/// When a producer counts a batch as written.
+/// When a batch is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Acks {
-    /// When it was sent.
+    /// Never: the producer expects no response.
     None,
     /// When the leader has it.
     Leader,
@@ -29,24 +29,24 @@ pub enum Acks {
 pub struct Written {
     /// The offset of its first record.
     pub base_offset: Offset,
-    /// The broker's time, for topics that keep it.
+    /// The log append time, for topics that use it.
     pub append_time: Timestamp,
-    /// The offset at which the log begins.
+    /// The log start offset.
     pub log_start: Offset,
 }
 
 /// Why a batch was not written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NotWritten {
-    /// Kafka's code.
+    /// Kafka's error code.
     pub code: ErrorCode,
-    /// The reason, for a person.
+    /// A human-readable reason.
     pub message: Option<String>,
-    /// The records at fault: their places in the batch, and why.
+    /// The invalid records, each with its index in the batch and the reason.
     pub records: Vec<(i32, String)>,
-    /// The offset at which the log begins, when that is known.
+    /// The log start offset, if it is known.
     pub log_start: Option<Offset>,
-    /// The leader, when it is not this node or no longer under the epoch that the client knows.
+    /// The current leader, if the client has the wrong node or a stale epoch.
     pub leader: Option<(NodeId, LeaderEpoch)>,
 }
 
@@ -63,28 +63,28 @@ impl NotWritten {
     }
 }
 
-/// Who appends a batch, and under which conditions.
+/// The origin of a batch and the conditions for appending it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Appender {
     pub(super) origin: Origin,
     pub(super) acks: Acks,
-    /// The epoch since which the partition must have been led here without a break.
+    /// The epoch since which this node must have led without interruption.
     pub(super) led_since: Option<LeaderEpoch>,
     pub(super) admission: Admission,
 }
 
-/// A batch that went into the log.
+/// An appended batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Appended {
     pub(crate) written: Written,
     /// The offset that must be committed before the batch is acknowledged.
     pub(crate) last_offset: Offset,
-    /// Since when this node had led without a break.
+    /// The epoch since which this node had led without interruption.
     pub(crate) led_since: LeaderEpoch,
 }
 
 impl<F: Files> Partition<F> {
-    /// Appends one batch.
+    /// Validates and appends a producer's batch.
     pub(crate) fn produce(
         self: &Arc<Self>,
         disks: &Disks,
@@ -114,7 +114,7 @@ impl<F: Files> Partition<F> {
         appended.map(|(appended, _)| appended)
     }
 
-    /// Appends what a coordinator on this node keeps, if the partition has been led here without a break since this epoch.
+    /// Appends a batch of a local coordinator, if this node has led without interruption since `led_since`.
     pub(crate) fn append_own(
         self: &Arc<Self>,
         disks: &Disks,
@@ -128,7 +128,7 @@ impl<F: Files> Partition<F> {
         appended.map(|(appended, _)| appended).map_err(|refused| refused.code)
     }
 
-    /// Answers where the batch is and how many records are new.
+    /// Appends a batch. Returns its position and the number of new records.
     pub(super) fn append(
         self: &Arc<Self>,
         disks: &Disks,
@@ -165,10 +165,10 @@ impl<F: Files> Partition<F> {
                 ottla_records::TimestampType::CreateTime => Timestamp::NONE,
             };
             let written = Written { base_offset: appended.base_offset, append_time, log_start };
-            // A repeated batch is acknowledged like the first one, which may not have been committed yet.
+            // A duplicate batch is acknowledged like the original, which may not be committed yet.
             let records = if appended.duplicate_of.is_some() { 0 } else { batch.header.records_count as u64 };
             let (is_due, woken) = self.show(kept);
-            // The batch is in the log: to refuse it now would make its producer send it again.
+            // The batch is already in the log, so returning an error would make the producer send it again.
             let write_back = kept.log.begin_write_back().unwrap_or_else(|error| {
                 let _told = self.refused(&error);
                 None
@@ -192,7 +192,7 @@ impl<F: Files> Partition<F> {
         Ok(appended)
     }
 
-    /// Moves the start of the log up to an offset, or for −1 to the high watermark, and returns it.
+    /// Advances the log start offset to `before`, or to the high watermark for −1, and returns it.
     ///
     /// # Errors
     /// When the partition is not led here, its topic is only compacted, or the offset is beyond the high watermark.
@@ -208,14 +208,14 @@ impl<F: Files> Partition<F> {
                 DeleteRecordsError::Storage(error) => self.refused(&error).code,
             })?;
             let _ = self.show(kept);
-            // Whoever waits with an offset before the start learns that it is out of range.
+            // Wakes waiting fetches whose offsets are now out of range.
             Ok((start, self.standing.turn(|_| ()).1))
         })?;
         drop(woken);
         Ok(start)
     }
 
-    /// Waits until no replica in sync has records before an offset, so that every later leader has deleted them.
+    /// Waits until no in-sync replica has records before an offset, so that no later leader can have them.
     pub(crate) async fn is_deleted(&self, before: Offset) -> Result<(), ErrorCode> {
         let is_decided = |standing: &mut Standing, _| {
             if !standing.role.is_leader || standing.phase != Phase::Open {
@@ -227,9 +227,9 @@ impl<F: Files> Partition<F> {
     }
 }
 
-/// Disks that refuse.
+/// Disk errors.
 impl<F: Files> Partition<F> {
-    /// Nothing is written to a directory whose disk failed.
+    /// Fails if the log directory is offline.
     fn check_writable(&self) -> Result<(), ErrorCode> {
         self.directory().health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))
     }
@@ -259,7 +259,7 @@ impl<F: Files> Partition<F> {
 fn refused(refusal: &Refusal, name: &TopicPartition, log: &RefusalLog, now: Now) -> NotWritten {
     let records = refusal.records.iter().map(|record| (record.index, record.message(name))).collect();
     let message = refusal.message(name);
-    // The one who must find the client that sends such batches reads this log, not the client's.
+    // Logged here because the administrator who must find the faulty client reads the broker's log, not the client's.
     log.on_refused(name, &message, now.instant);
     NotWritten {
         code: ErrorCode::from_code(refusal.rejection().code()),
@@ -269,7 +269,8 @@ fn refused(refusal: &Refusal, name: &TopicPartition, log: &RefusalLog, now: Now)
     }
 }
 
-/// Returns whether Kafka's answer names the start of the log: for a whole batch with invalid records or timestamps.
+/// Returns whether Kafka's response includes the log start offset, as it does for a single batch with invalid records
+/// or timestamps.
 fn tells_log_start(refusal: &Refusal) -> bool {
     let is_one_batch = !matches!(
         refusal.problem,

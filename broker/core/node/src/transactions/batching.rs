@@ -1,5 +1,5 @@
-//! Requests about transactions to other brokers. A request goes out at once while a connection is free; those that arrive meanwhile
-//! share the next one.
+//! Batches transaction requests to other brokers. A request is sent immediately if a connection is free; requests that
+//! arrive meanwhile share the next message.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Debug;
@@ -36,7 +36,7 @@ impl<Key: Ord + Clone> Codes<Key> {
 
 /// A request about the partitions of one transaction, which can share a message with others.
 pub(super) trait Batched: Debug + Send + Sized + 'static {
-    /// How a response names the transaction. A batch has each key once.
+    /// Identifies the transaction in a response. A batch contains each key at most once.
     type Key: Ord + Clone + Send;
     /// The message.
     type Request: Message<'static> + Send + Sync;
@@ -126,7 +126,7 @@ impl<T: Batched> Batcher<T> {
     }
 }
 
-/// Takes the oldest request of each key. Further ones keep their places, and do not hold up the requests behind them.
+/// Takes the oldest request of each key. Later ones keep their positions, and do not block the requests behind them.
 fn take_batch<T: Batched>(waiting: &mut VecDeque<Queued<T>>) -> Vec<Queued<T>> {
     let (mut batch, mut passed, mut keys, mut partitions) = (Vec::new(), Vec::new(), BTreeSet::new(), 0);
     while partitions < BATCH_PARTITIONS_MAX

@@ -1,4 +1,4 @@
-//! Making sure that partitions are part of a transaction before its first write to them (KIP-890).
+//! Ensures that partitions are part of a transaction before its first write to them (KIP-890).
 //!
 //! For a producer of the original protocol, which adds partitions itself, the coordinator only verifies. For others it adds them.
 
@@ -57,7 +57,7 @@ impl<F: Files> Transactions<F> {
         version.bumps_epoch() || self.broker.config.load().transactions.partition_verification
     }
 
-    /// Asks the coordinator wherever it is, and returns a code for each partition, as a producer expects it from a write.
+    /// Asks the local or remote coordinator, and returns a code for each partition, translated for a producer.
     pub(super) async fn enlist(&self, enlistment: Enlistment) -> Vec<ErrorCode> {
         let (config, disks) = (self.broker.config.load_full(), &self.broker.disks);
         let until = disks.runtime().now().instant + config.transactions.add_wait_max;

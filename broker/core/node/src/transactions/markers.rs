@@ -1,7 +1,8 @@
-//! Markers: a coordinator has them written to every partition of a prepared transaction, and a leader writes them.
+//! Transaction markers: the coordinator sends them to every partition of a prepared transaction, and the leaders write
+//! them.
 //!
-//! Each prepared transaction has one task, which retries until all markers are committed or its coordinator resigns. The next
-//! coordinator then begins again, with a higher coordinator epoch that fences the markers still on their way.
+//! Each prepared transaction has one task, which retries until all markers are committed or its coordinator resigns.
+//! The next coordinator then starts over, with a higher coordinator epoch that fences the markers still in flight.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,14 +23,14 @@ use crate::coordinator::{Coordinator, OFFSETS_TOPIC};
 use crate::partition::Marker;
 use crate::peers::{PeerAnswer, Unanswered};
 
-/// The pause before the first retry. It doubles up to the maximum, and new metadata ends it.
+/// The delay before the first retry. It doubles up to the maximum, and new metadata cuts it short.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 /// How long markers may be missing before that is logged: longer than it takes to replace a broker that has failed.
 const OVERDUE: Duration = Duration::from_secs(60);
 
-/// How many markers of one request wait for their commits together. Each takes memory meanwhile.
+/// The number of markers of one request that wait for their commits concurrently, which bounds their memory.
 const WRITTEN_AT_ONCE: usize = 2000;
 
 /// A marker for the partitions that one broker leads.
@@ -41,14 +42,14 @@ pub(super) struct MarkerRequest {
 
 /// The coordinator's side.
 impl<F: Files> Transactions<F> {
-    /// Writes the markers of a transaction and completes it. The record that prepared it is before `prepared`.
+    /// Writes the markers of a transaction and completes it. `prepared` is the log end offset after its prepare record.
     pub(super) async fn finish(
         self,
         coordinator: Arc<Coordinator<F, HostedShard<F>>>,
         ending: Ending,
         prepared: Offset,
     ) {
-        // Until then another coordinator could decide otherwise.
+        // Until the prepare record is committed, another coordinator could decide otherwise.
         if coordinator.partition.committed(Offset(prepared.0 - 1), coordinator.led_since).await.is_err() {
             return;
         }
@@ -58,7 +59,8 @@ impl<F: Files> Transactions<F> {
         let (mut backoff, mut warn_at) = (BACKOFF_MIN, Some(now() + OVERDUE));
         while !coordinator.has_resigned() {
             let image = self.broker.image.load_full();
-            // A coordinator starts just before its image is published. The one before may lack topics, which would look deleted.
+            // A coordinator starts just before its image is published. The previous image may lack topics, which would
+            // look deleted.
             let own = described(&image, &coordinator.partition.name);
             if own.is_some_and(|own| coordinator.led_since <= own.leader_epoch) {
                 left = self.send_markers(&image, marker, left).await;
@@ -122,8 +124,9 @@ impl<F: Files> Transactions<F> {
         }
         let request = MarkerRequest { marker, partitions: partitions.to_vec() };
         let sent = broker.transactions.markers.send(broker.address_of(leader?)?, request);
-        // A broker that is cut off never answers, and the transaction need not wait for that. A broker that still leads is waited
-        // for: in the original protocol a marker that was overtaken by its retry could end the next transaction.
+        // An unreachable broker never responds, so stop waiting once it has lost the leaderships. Keep waiting for a
+        // broker that still leads: in the original protocol, a marker that was overtaken by its retry could end the
+        // next transaction.
         let has_moved = broker.life.until(Offset::ZERO, |_, _| {
             let image = broker.image.load();
             partitions.iter().all(|one| described(&image, one).is_none_or(|now| now.leader != leader)).then_some(())

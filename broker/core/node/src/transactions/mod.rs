@@ -50,7 +50,7 @@ pub(crate) struct TransactionParts<F: Files> {
     gauges: Arc<Gauges>,
 }
 
-/// Sums over the coordinators of this node, which can be read while a disk holds their locks.
+/// Totals over the coordinators of this node, which can be read while their locks are held for I/O.
 #[derive(Debug, Default)]
 struct Gauges {
     ids: AtomicUsize,
@@ -60,7 +60,7 @@ struct Gauges {
     verification_failures: AtomicU64,
 }
 
-/// The transactions that this node coordinates, in numbers.
+/// The metrics of the transactions that this node coordinates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionMeasures {
     /// Transactional ids.
@@ -71,7 +71,7 @@ pub struct TransactionMeasures {
     pub prepared: usize,
     /// An estimate of the memory of the ids.
     pub bytes: usize,
-    /// Writes to partitions here that a coordinator did not confirm, since the start.
+    /// The number of local writes that a coordinator did not confirm, since startup.
     pub verification_failures: u64,
 }
 
@@ -105,8 +105,8 @@ impl<F: Files> Transactions<F> {
         Transactions { broker }
     }
 
-    /// Asks the coordinator of a transactional id, and waits until its reply is committed. `client` is `None` if a broker asks
-    /// for a producer.
+    /// Sends a request to the coordinator of a transactional id, and waits until its reply is committed. `client` is
+    /// `None` if a broker asks on behalf of a producer.
     ///
     /// # Errors
     /// Kafka's code, when the id is not coordinated here or the request is refused.
@@ -122,7 +122,7 @@ impl<F: Files> Transactions<F> {
         };
         let again = (!matches!(request, Request::Add { .. })).then(|| request.clone());
         match (submit(request).await?, again) {
-            // The shard needed a producer id, and the broker's block was used up.
+            // The shard needed a producer id, and the broker's block was exhausted.
             (Err(ErrorCode::CoordinatorLoadInProgress), Some(request)) => {
                 self.broker.wait_for_producer_ids().await?;
                 submit(request).await?
@@ -143,7 +143,7 @@ impl<F: Files> Transactions<F> {
         some_at_a_time(ids.into_iter().map(describe)).await
     }
 
-    /// Returns what `select` makes of the ids that this node coordinates.
+    /// Applies `select` to all ids that this node coordinates, and collects the results.
     ///
     /// # Errors
     /// Kafka's code, while a coordinator is loading or cannot commit.
@@ -169,7 +169,7 @@ impl<F: Files> Transactions<F> {
         Ok(listed)
     }
 
-    /// Returns the current numbers.
+    /// Returns the current metrics.
     pub fn measure(&self) -> TransactionMeasures {
         let Gauges { ids, ongoing, prepared, bytes, verification_failures } = self.broker.transactions.gauges.as_ref();
         let [ids, ongoing, prepared, bytes] =
@@ -184,7 +184,7 @@ impl<F: Files> Transactions<F> {
     }
 }
 
-/// Reads a coordinator's table, and returns the result once all that it saw is committed.
+/// Reads a coordinator's table, and returns the result once the state that it saw is committed.
 async fn look<F: Files, T: Send + 'static>(
     coordinator: Arc<Coordinator<F, HostedShard<F>>>,
     read: impl FnOnce(&Table) -> T + Send + 'static,

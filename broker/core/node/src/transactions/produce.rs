@@ -23,7 +23,7 @@ type Outcome = Result<Written, NotWritten>;
 
 /// A batch that waits for its admission.
 struct Held<F: Files> {
-    /// Its place in the request.
+    /// Its index in the request.
     place: usize,
     topic: TopicId,
     partition: Arc<Partition<F>>,
@@ -79,7 +79,7 @@ impl<F: Files> Transactions<F> {
             (self.clone(), Enlistment { id: TransactionalId::new(id), producer, partitions: Vec::new(), adds });
         Box::pin(async move {
             if !held.is_empty() {
-                // With acks 1 a client may ask for no time at all.
+                // With acks=1 a client may send a timeout of zero.
                 let deadline = this.broker.disks.sleep(options.timeout.max(COMMIT_TIMEOUT));
                 let admitted = before(deadline, this.admit(enlistment, &held, admissions)).await;
                 for (held, admitted) in held.into_iter().zip(admitted.unwrap_or_default()) {
@@ -114,7 +114,7 @@ impl<F: Files> Transactions<F> {
         admitted
     }
 
-    /// Appends a batch that was held, within the rest of the time of a request that came at `received`.
+    /// Appends a held batch, within the remaining time of a request that arrived at `received`.
     fn release(&self, held: &Held<F>, admitted: Admitted, options: &ProduceOptions, received: Now) -> Soon<Outcome> {
         let now = self.broker.disks.runtime().now();
         let timeout = options.timeout.saturating_sub(now.instant.since(received.instant));
@@ -131,7 +131,7 @@ impl<F: Files> Transactions<F> {
     }
 }
 
-/// Returns the header of a transactional batch. Bytes that are no batch are refused when they are validated.
+/// Returns the header of a transactional batch. Malformed bytes are rejected later, by validation.
 fn transactional(bytes: &[u8]) -> Option<BatchHeader> {
     BatchView::parse(bytes).ok().map(|batch| *batch.header()).filter(|header| header.attributes.is_transactional())
 }

@@ -18,10 +18,10 @@ use crate::coordinator::{Entry, Hosted, Journal, Kind, Replayed, To};
 /// The memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
 const IDS_BYTES_MAX: usize = 256 << 20;
 
-/// What all shards of a node share.
+/// The state shared by all shards of a node.
 #[derive(Debug)]
 pub(crate) struct Context<F: Files> {
-    /// The broker owns the shards.
+    /// Weak, because the broker owns the shards.
     broker: Weak<Broker<F>>,
     settings: Settings,
     gauges: Arc<Gauges>,
@@ -55,7 +55,7 @@ impl<F: Files> HostedShard<F> {
         self.shard.table()
     }
 
-    /// Lets the shard act. Returns `None` if the broker is gone.
+    /// Runs a function on the shard. Returns `None` if the broker is gone.
     pub(super) fn step<T>(
         &mut self,
         journal: &Journal<'_, F, Self>,
@@ -110,7 +110,7 @@ impl<F: Files> Hosted<F> for HostedShard<F> {
     }
 }
 
-/// The surroundings of a shard during one step.
+/// The shard's environment during one step.
 pub(super) struct Step<'j, 'c, F: Files> {
     journal: &'j Journal<'c, F, HostedShard<F>>,
     broker: Arc<Broker<F>>,
@@ -132,7 +132,8 @@ impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
     fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode> {
         let version = self.version();
         let encoded = records.iter().map(|record| record.to_bytes(version));
-        // An open transaction must be able to end. Its last records exceed one that was admitted by a few bytes at most.
+        // An open transaction must be able to end. Its final records are at most a few bytes larger than one that was
+        // already accepted.
         let mut states = records.iter().filter_map(|record| record.transaction.as_ref()).map(|one| one.state);
         if states.any(|state| matches!(state, State::Prepare(_) | State::Complete(_))) {
             return self.journal.append_of_any_size(encoded);

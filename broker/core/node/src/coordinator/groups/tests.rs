@@ -1,4 +1,4 @@
-//! Coordinators over a log on a real disk: what they do when the log is broken, gone, or led by another.
+//! Coordinators on a real disk, with logs that are corrupt, closed, or led by another broker.
 
 use std::path::Path;
 
@@ -23,7 +23,7 @@ const EPOCH: LeaderEpoch = LeaderEpoch(0);
 /// `offsets.load.buffer.size`.
 const LOAD_BYTES: u32 = 1000;
 
-/// One partition of `__consumer_offsets`, and who coordinates its groups.
+/// One partition of `__consumer_offsets` and its coordinator.
 struct World {
     runtime: Simulated,
     disks: Disks,
@@ -76,7 +76,7 @@ impl World {
         asked.take()
     }
 
-    /// The groups by name.
+    /// Lists the names of the groups.
     fn names(&self) -> Result<Vec<String>, ErrorCode> {
         match self.ask(Request::List).unwrap()? {
             Reply::List(groups) => Ok(groups.into_iter().map(|one| one.group.to_string()).collect()),
@@ -84,7 +84,7 @@ impl World {
         }
     }
 
-    /// What a commit of an offset comes to.
+    /// Commits an offset and returns the result.
     fn commit(&self) -> Result<(), ErrorCode> {
         let who = Identity { group: GroupId::new("simple"), member: MemberId::new(""), instance: None, generation: -1 };
         let place = ottla_groups::request::Partition {
@@ -123,7 +123,7 @@ impl World {
     }
 }
 
-/// A generation of an empty group, which is read without complaint.
+/// Returns a valid record of an empty group.
 fn group(name: &str) -> (Vec<u8>, Option<Vec<u8>>) {
     let generation = ottla_groups::record::Generation {
         protocol_type: "consumer".to_owned(),

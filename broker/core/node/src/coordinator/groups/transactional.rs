@@ -1,4 +1,4 @@
-//! The part of group coordinators in transactions: they write pending offsets, and the markers that decide about them.
+//! Transactional offset commits: group coordinators write pending offsets, and the markers that commit or abort them.
 
 use std::sync::Arc;
 
