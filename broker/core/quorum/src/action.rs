@@ -1,4 +1,4 @@
-//! All that a replica of the quorum wants done. The list is closed: the shell's loop is a match over it.
+//! The actions that a replica of the quorum asks the shell to perform. The shell matches on them exhaustively.
 
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 
@@ -7,47 +7,47 @@ use crate::event::{Refusal, Standing, VoteAnswer};
 use crate::log_view::{Continuity, LogEnd};
 use crate::voters::{ReplicaKey, Voters};
 
-/// One thing to do. Actions are done in their order.
+/// An action. Actions must be performed in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Write and sync `quorum-state` before anything that follows here.
+    /// Write and sync `quorum-state` before any of the following actions.
     Persist(ElectionState),
-    /// Answer the request that was the event.
+    /// Respond to the request that caused this step.
     Answer(Answer),
     /// Ask this voter for its vote.
     SendVote {
-        /// Whom.
+        /// The recipient.
         to: ReplicaKey,
-        /// For which epoch (a pre-vote names the present one).
+        /// The epoch of the election. A pre-vote names the current one.
         epoch: LeaderEpoch,
         /// The end of our log.
         last: LogEnd,
-        /// Only ask whether we could win.
+        /// Whether this is a pre-vote, which only asks whether we could win.
         pre_vote: bool,
     },
     /// Tell this voter that we lead.
     SendBeginEpoch {
-        /// Whom.
+        /// The recipient.
         to: ReplicaKey,
-        /// Which epoch.
+        /// Our epoch.
         epoch: LeaderEpoch,
     },
     /// Tell this voter that we no longer lead.
     SendEndEpoch {
-        /// Whom.
+        /// The recipient.
         to: ReplicaKey,
-        /// Which epoch.
+        /// Our epoch.
         epoch: LeaderEpoch,
-        /// Who should follow us, the best first.
+        /// The preferred successors, best first.
         successors: Vec<ReplicaKey>,
     },
-    /// We lead: append the control batch that begins the epoch, sync, and say [`crate::Event::Synced`].
+    /// We are the leader: append the control batch that starts the epoch, sync it, and report [`crate::Event::Synced`].
     AppendEpochStart(EpochStart),
-    /// The log is committed up to here.
+    /// The log is committed up to this offset.
     AdvanceHighWatermark(Offset),
-    /// Cut the log's end off: what is behind this offset is not in the leader's history.
+    /// Truncate the log to this offset, because the leader does not have the later records.
     Truncate(Offset),
-    /// Someone else leads now, or nobody that we know of. Whoever led here before drops its state.
+    /// The leader has changed, or is now unknown. If this node was the leader, it drops its state.
     LeaderChanged(Standing),
 }
 
@@ -56,22 +56,22 @@ pub enum Action {
 pub struct EpochStart {
     /// The epoch.
     pub epoch: LeaderEpoch,
-    /// For the LeaderChangeMessage: everyone who votes.
+    /// All voters, for the LeaderChangeMessage.
     pub voters: Vec<NodeId>,
-    /// For the LeaderChangeMessage: who voted for us.
+    /// The voters that voted for us, for the LeaderChangeMessage.
     pub granting: Vec<NodeId>,
-    /// Where the log does not name the voters yet, or names us with an old address: a KRaftVersionRecord (version 1)
-    /// and this VotersRecord follow in the same batch.
+    /// Set if the log has no voter set yet, or has an old address for us. A KRaftVersionRecord (version 1) and this
+    /// VotersRecord then follow in the same batch.
     pub write_voters: Option<Voters>,
 }
 
-/// The answer to a request.
+/// The response to a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// To a vote request.
+    /// The response to Vote.
     Vote(VoteAnswer),
-    /// To BeginEpoch and EndEpoch.
+    /// The response to BeginEpoch and EndEpoch.
     Epoch(Standing, Option<Refusal>),
-    /// To a fetch: the high watermark and whether records may follow, or why not.
+    /// The response to a fetch: the high watermark and whether the logs agree, or an error.
     Fetch(Standing, Result<(Option<Offset>, Continuity), Refusal>),
 }

@@ -1,4 +1,4 @@
-//! What DescribeQuorum tells of the leader's view: numbers for `node` to put into Kafka's answer.
+//! The leader's view of the quorum, as plain values for the DescribeQuorum response.
 
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, Timestamp};
 
@@ -13,29 +13,29 @@ pub struct Description {
     pub leader: NodeId,
     /// Its epoch.
     pub epoch: LeaderEpoch,
-    /// Up to where the log is committed; −1 before the first commit of the epoch.
+    /// The high watermark; −1 before the first commit of the epoch.
     pub high_watermark: Offset,
-    /// Who votes.
+    /// The voters.
     pub voters: Vec<ReplicaState>,
-    /// Who fetches without a vote, and did so within five minutes.
+    /// The observers that have fetched within the last five minutes.
     pub observers: Vec<ReplicaState>,
 }
 
-/// One replica there.
+/// The state of one replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaState {
-    /// Which.
+    /// The replica.
     pub key: ReplicaKey,
-    /// The end of its log; −1 when it was never heard of.
+    /// Its log end offset; −1 if unknown.
     pub log_end_offset: Offset,
-    /// When it last fetched; −1 when never. The leader's own is the present.
+    /// When it last fetched; −1 if never. For the leader, the current time.
     pub last_fetch: Timestamp,
-    /// When it last had all there was; −1 when never. The leader's own is the present.
+    /// When it was last caught up; −1 if never. For the leader, the current time.
     pub last_caught_up: Timestamp,
 }
 
 impl Quorum {
-    /// The leader's view at this time; `None` where another leads.
+    /// Returns the leader's view at this time, or `None` if this node is not the leader.
     pub fn describe(&self, now: Timestamp) -> Option<Description> {
         let Role::Leader(leader) = self.role() else { return None };
         let own = self.own_key();

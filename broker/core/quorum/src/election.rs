@@ -1,4 +1,4 @@
-//! What a node must not forget of an election (the file `quorum-state`), and the counting of votes.
+//! The persistent election state (the file `quorum-state`), and the counting of votes.
 
 use std::collections::BTreeSet;
 
@@ -6,30 +6,30 @@ use ottla_vocabulary::{LeaderEpoch, NodeId, Uuid};
 
 use crate::voters::{ReplicaKey, Voters};
 
-/// What is on disk before anything is promised: the epoch, who leads it as far as this node knows, and whom it voted
-/// for. Voting twice in an epoch elects two leaders, so it is synced before a vote goes out.
+/// The persistent election state: the epoch, its known leader, and this node's vote. Voting twice in an epoch could
+/// elect two leaders, so this is synced before a vote is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ElectionState {
     /// The highest epoch seen.
     pub epoch: LeaderEpoch,
-    /// Who leads it.
+    /// The leader of that epoch.
     pub leader: Option<NodeId>,
-    /// Whom this node voted for in it.
+    /// This node's vote in that epoch.
     pub voted: Option<ReplicaKey>,
 }
 
-/// A file `quorum-state` that cannot be read.
+/// Why the file `quorum-state` cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum QuorumStateError {
-    /// Not JSON, or not of the fields' types.
+    /// The file is not valid JSON, or a field has the wrong type.
     #[error("quorum-state is not readable: {0}")]
     Json(#[from] serde_json::Error),
-    /// A version that is not ours to read.
+    /// The file has an unsupported version.
     #[error("quorum-state has data_version {0}; 0 and 1 are known")]
     Version(i16),
 }
 
-/// The file's fields, named as in Kafka's `QuorumStateData`. Version 0 has more of them, which nobody reads any longer.
+/// The file's fields, named as in Kafka's `QuorumStateData`. Version 0 has further fields, which are no longer used.
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct QuorumStateData {
@@ -43,7 +43,7 @@ struct QuorumStateData {
 }
 
 impl ElectionState {
-    /// The content of the file `quorum-state`: one line of JSON in version 1, byte for byte as Kafka writes it.
+    /// Returns the content of the file `quorum-state`: one line of JSON in version 1, byte for byte as Kafka writes it.
     pub fn to_file(&self) -> String {
         let directory = self.voted.map_or(Uuid::ZERO, |voted| voted.directory);
         let data = QuorumStateData {
@@ -56,10 +56,10 @@ impl ElectionState {
         serde_json::to_string(&data).expect("numbers and text are JSON")
     }
 
-    /// Reads the content of the file `quorum-state`, of version 0 (static voters, no directory) or 1.
+    /// Parses the content of the file `quorum-state`, in version 0 (static voters, no directory) or 1.
     ///
     /// # Errors
-    /// When it is not such a file.
+    /// When the content is malformed or has another version.
     pub fn from_file(content: &str) -> Result<ElectionState, QuorumStateError> {
         let line = content.lines().next().unwrap_or_default();
         let data: QuorumStateData = serde_json::from_str(line)?;
@@ -79,7 +79,7 @@ impl ElectionState {
     }
 }
 
-/// The votes of one election, this node's own included.
+/// The votes of one election, including this node's own.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Votes {
     voters: BTreeSet<NodeId>,
@@ -88,13 +88,13 @@ pub struct Votes {
 }
 
 impl Votes {
-    /// An election among these voters in which `own` votes for itself.
+    /// Starts an election among these voters, in which `own` votes for itself.
     pub fn new(voters: &Voters, own: NodeId) -> Votes {
         let voters: BTreeSet<NodeId> = voters.iter().map(|voter| voter.key.id).collect();
         Votes { granted: voters.iter().copied().filter(|id| *id == own).collect(), voters, rejected: BTreeSet::new() }
     }
 
-    /// Counts an answer; one of a stranger counts for nothing, and a second answer of the same voter changes nothing.
+    /// Counts a response. Responses from non-voters, and repeated ones, are ignored.
     pub fn count(&mut self, from: NodeId, granted: bool) {
         if !self.voters.contains(&from) || self.granted.contains(&from) || self.rejected.contains(&from) {
             return;
@@ -106,17 +106,17 @@ impl Votes {
         };
     }
 
-    /// Whether a majority granted.
+    /// Returns whether a majority has granted its vote.
     pub fn is_won(&self) -> bool {
         self.voters.len() / 2 < self.granted.len()
     }
 
-    /// Whether so many refused that a majority is out of reach.
+    /// Returns whether so many voters have refused that a majority is impossible.
     pub fn is_lost(&self) -> bool {
         self.voters.len() - self.rejected.len() < self.voters.len() / 2 + 1
     }
 
-    /// Who granted.
+    /// Returns the voters that have granted their vote.
     pub fn granting(&self) -> impl Iterator<Item = NodeId> {
         self.granted.iter().copied()
     }

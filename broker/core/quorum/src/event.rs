@@ -1,152 +1,152 @@
-//! All that can happen to a quorum's replica.
+//! The events that a replica of the quorum handles.
 
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 
 use crate::log_view::LogEnd;
 use crate::voters::{ReplicaKey, Voters};
 
-/// One thing that happened. Every request is answered at once by an [`crate::Action::Answer`] of the same kind.
+/// An event. Every request is answered immediately by an [`crate::Action::Answer`] of the same kind.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// It got later: what [`crate::Quorum::next_timeout`] announced may be due.
+    /// Time has passed, so the deadline from [`crate::Quorum::next_timeout`] may be due.
     Time,
-    /// The local log is on disk up to here: after an append of the leader, or of what a follower fetched.
+    /// The local log is durable up to an offset, after an append by the leader or of fetched records.
     Synced {
-        /// The end of what is synced.
+        /// The end of the synced records.
         end: Offset,
     },
-    /// The log (or a snapshot that was loaded) now names these voters last.
+    /// The latest voter set in the log, or in a loaded snapshot, has changed.
     VotersChanged(Voters),
     /// Another replica asks for this one's vote.
     VoteRequest(VoteRequest),
-    /// A voter answered ours.
+    /// A voter responded to our vote request.
     VoteAnswer {
-        /// Who.
+        /// The voter.
         from: NodeId,
-        /// What.
+        /// Its response.
         answer: VoteAnswer,
     },
-    /// A new leader presents itself.
+    /// A new leader announces itself.
     BeginEpochRequest {
-        /// Who.
+        /// The leader.
         leader: NodeId,
-        /// Of which epoch.
+        /// Its epoch.
         epoch: LeaderEpoch,
-        /// Whom it believes to be talking to, if it said.
+        /// The intended recipient, if the request names one.
         voter: Option<ReplicaKey>,
     },
     /// A leader resigns.
     EndEpochRequest {
-        /// Who.
+        /// The leader.
         leader: NodeId,
-        /// Of which epoch.
+        /// Its epoch.
         epoch: LeaderEpoch,
-        /// Whom it wishes to follow it, the best first.
+        /// Its preferred successors, best first.
         successors: Vec<ReplicaKey>,
     },
-    /// A voter answered our BeginEpoch or EndEpoch.
+    /// A voter responded to our BeginEpoch or EndEpoch.
     EpochAnswer {
-        /// What it knows now, and whether it refused.
+        /// The epoch and leader that it knows.
         standing: Standing,
-        /// Why it refused.
+        /// The error, if it refused.
         refusal: Option<Refusal>,
     },
     /// A replica asks for records.
     FetchRequest(FetchRequest),
-    /// A replica asks for a piece of a snapshot: it lives, whatever its log has. There is no answer to make.
+    /// A replica asks for a chunk of a snapshot, which shows that it is alive. This event has no answer.
     SnapshotRequest {
-        /// Who.
+        /// The replica.
         replica: ReplicaKey,
     },
-    /// The leader (or whom we took for it) answered ours. Records that came with it are appended by the shell, which
-    /// then says [`Event::Synced`].
+    /// The presumed leader responded to our fetch. The shell appends any records itself, and then reports
+    /// [`Event::Synced`].
     FetchAnswer(FetchAnswer),
-    /// The leader's process is gone: its connections are closed, and it takes no others.
+    /// The leader's process seems to be gone: its connections are closed, and it accepts no new ones.
     LeaderLost,
-    /// This node is going down: let another lead.
+    /// This node is shutting down and should hand over its leadership.
     Resign,
 }
 
 /// A replica asks to be elected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VoteRequest {
-    /// Who asks.
+    /// The candidate.
     pub candidate: ReplicaKey,
-    /// Whom it believes to be asking, if it said.
+    /// The intended recipient, if the request names one.
     pub voter: Option<ReplicaKey>,
-    /// The epoch it wants to lead; with `pre_vote` the epoch it is in.
+    /// The epoch that the candidate wants to lead or, with `pre_vote`, its current epoch.
     pub epoch: LeaderEpoch,
     /// The end of its log.
     pub last: LogEnd,
-    /// Only asks whether it could win (KIP-996), so that a node that was cut off does not unseat a working leader.
+    /// Only asks whether it could win (KIP-996), so that a node that was partitioned does not depose a working leader.
     pub pre_vote: bool,
 }
 
-/// What a replica knows of the epoch; part of each answer.
+/// The epoch and leader that a replica knows. Every response contains them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Standing {
     /// The highest epoch it has seen.
     pub epoch: LeaderEpoch,
-    /// Who leads it.
+    /// The leader of that epoch.
     pub leader: Option<NodeId>,
 }
 
-/// The answer to a [`VoteRequest`].
+/// The response to a [`VoteRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VoteAnswer {
-    /// What the voter knows.
+    /// The epoch and leader that the voter knows.
     pub standing: Standing,
-    /// Whether it gave its vote.
+    /// Whether it granted its vote.
     pub granted: bool,
-    /// Why the request was not even considered.
+    /// The error, if the request was invalid.
     pub refusal: Option<Refusal>,
 }
 
-/// A replica asks the leader for records, and thereby says how far its own log goes.
+/// A replica's request for records, which also reports its log end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FetchRequest {
-    /// Who; a negative id is a reader that counts for nothing.
+    /// The replica. A negative id denotes a plain reader, which is not tracked.
     pub replica: ReplicaKey,
-    /// The epoch it believes in.
+    /// Its current epoch.
     pub epoch: LeaderEpoch,
     /// The end of its log.
     pub offset: Offset,
-    /// The epoch of the last record there.
+    /// The epoch of its last record.
     pub last_epoch: LeaderEpoch,
 }
 
-/// The numbers of an answer to a fetch.
+/// The response to a fetch, without the records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FetchAnswer {
-    /// What the answering replica knows.
+    /// The epoch and leader that the responder knows.
     pub standing: Standing,
-    /// Why there is nothing.
+    /// The error, if the fetch failed.
     pub refusal: Option<Refusal>,
-    /// Up to where the log is committed.
+    /// The leader's high watermark.
     pub high_watermark: Option<Offset>,
-    /// Where our history parts from the leader's.
+    /// Where our log diverges from the leader's.
     pub diverging: Option<LogEnd>,
 }
 
-/// Why a request is refused: Kafka's codes that the quorum's own rules give.
+/// Why a request is refused. The variants are the Kafka error codes that the quorum's own rules produce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Refusal {
-    /// The request is of an epoch that is over.
+    /// The request has a stale epoch.
     FencedLeaderEpoch,
-    /// The request is of an epoch that is not known here yet.
+    /// The request has an epoch that is not known here yet.
     UnknownLeaderEpoch,
-    /// This replica does not lead.
+    /// This replica is not the leader.
     NotLeaderOrFollower,
-    /// Numbers that cannot be.
+    /// The request has impossible values.
     InvalidRequest,
     /// The request was for another replica.
     InvalidVoterKey,
-    /// It is of no use now, for a reason that the quorum knows nothing of.
+    /// Any other error code in a response.
     Other(i16),
 }
 
 impl Refusal {
-    /// Kafka's error code.
+    /// Returns Kafka's error code.
     pub fn code(self) -> i16 {
         match self {
             Refusal::FencedLeaderEpoch => 74,
@@ -158,7 +158,7 @@ impl Refusal {
         }
     }
 
-    /// The refusal of Kafka's error code; 0 is none.
+    /// Converts Kafka's error code. Returns `None` for 0.
     pub fn of_code(code: i16) -> Option<Refusal> {
         let known = [
             Refusal::FencedLeaderEpoch,

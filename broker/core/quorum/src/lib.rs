@@ -1,18 +1,17 @@
-//! KRaft without input and output: who leads the metadata log and what of it is committed.
+//! KRaft without I/O: elects the leader of the metadata log and determines its high watermark.
 //!
-//! Raft's elections and commitment with Kafka's pull: followers fetch, and by the offset they fetch from the leader
-//! learns what they have (KIP-595); the voters are in the log, each with the directory that holds it (KIP-853); nobody
-//! raises the epoch before a majority said it could win (KIP-996).
+//! This is Raft with Kafka's pull-based replication: followers fetch, and their fetch offsets tell the leader what they
+//! have (KIP-595). The voter set is stored in the log, with each voter's directory id (KIP-853). A replica bumps the
+//! epoch only after a majority has granted a pre-vote (KIP-996).
 //!
-//! Deliberately not here: bytes, files, sockets and clocks. The core sees numbers; `node` turns its actions into files
-//! and messages, and messages into its events. Nor does it change who votes: it obeys the voters that the log names.
+//! There are no bytes, files, sockets or clocks here. `node` turns the actions into file writes and requests, and
+//! incoming messages into events. This crate does not change the voter set either; it obeys the one in the log.
 //!
-//! Reading order: [`voters`] who votes, [`log_view`] what the log is asked, [`election`] what must not be forgotten,
-//! [`event`] all that can happen, [`action`] all that is to be done, [`role`] what a replica can be, [`quorum`] the
-//! steps between, [`describe`] what DescribeQuorum shows.
+//! Reading order: [`voters`], [`log_view`] (the interface to the log), [`election`] (persistent state), [`event`],
+//! [`action`], [`role`], [`quorum`] (the state machine), [`describe`].
 //!
-//! While a replica follows (or knows no leader and observes), the shell fetches from the leader in a loop of its own and
-//! reports the answers; that loop needs no decision, so there is no action for it.
+//! While a replica is a follower, or an observer without a leader, the shell runs its own fetch loop and reports the
+//! responses. That loop needs no decisions, so there is no action for it.
 
 pub mod action;
 pub mod describe;

@@ -1,9 +1,10 @@
-//! What the quorum asks of the log: numbers only. The shell answers from `commit-log`, a test from a list of epochs.
+//! The quorum's view of the log: only offsets and epochs. The shell implements it with `commit-log`, tests with a list
+//! of epochs.
 
 use ottla_vocabulary::{LeaderEpoch, Offset};
 
-/// A place in the log's history: everything before `offset`, of which the last was written in `epoch`. Kafka's
-/// "offset and epoch", which names snapshots too.
+/// A position in the log: everything before `offset`, the last record of which has `epoch`. This is Kafka's
+/// `OffsetAndEpoch`, which also identifies snapshots.
 ///
 /// Ordered by epoch, then offset: the order in which logs are compared in an election.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -15,38 +16,38 @@ pub struct LogEnd {
 }
 
 impl LogEnd {
-    /// Puts the two together.
+    /// Creates a position from its epoch and offset.
     pub fn new(epoch: LeaderEpoch, offset: Offset) -> LogEnd {
         LogEnd { epoch, offset }
     }
 }
 
-/// The metadata log and its snapshots, as numbers.
+/// The offsets and epochs of the metadata log and its snapshots.
 pub trait LogView {
-    /// The first offset that is still in the log.
+    /// Returns the log start offset.
     fn start(&self) -> Offset;
 
-    /// The end of the log; with epoch 0 and offset 0 when nothing was ever written.
+    /// Returns the end of the log, which is epoch 0 and offset 0 if nothing was ever written.
     fn end(&self) -> LogEnd;
 
-    /// Where the largest epoch that is not above `epoch` ends in this log, and which one it is.
+    /// Returns the largest epoch not above `epoch` in this log, with its end offset.
     fn end_of(&self, epoch: LeaderEpoch) -> LogEnd;
 
-    /// The oldest snapshot, the one that formatting wrote (0-0) left aside.
+    /// Returns the oldest snapshot, not counting the bootstrap snapshot 0-0.
     fn earliest_snapshot(&self) -> Option<LogEnd>;
 
-    /// The newest snapshot, the one that formatting wrote (0-0) left aside.
+    /// Returns the newest snapshot, not counting the bootstrap snapshot 0-0.
     fn latest_snapshot(&self) -> Option<LogEnd>;
 }
 
-/// Whether a follower that asks from an offset has the leader's history before it.
+/// How a follower's log relates to the leader's at its fetch offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Continuity {
-    /// It has: records can follow.
+    /// The logs agree, so records can follow.
     Follows,
-    /// It has not: its log agrees with the leader's at most up to here.
+    /// The logs agree at most up to this position.
     Diverges(LogEnd),
-    /// What it asks for is no longer in the log: it must fetch this snapshot first.
+    /// The requested records are no longer in the log. The follower must fetch this snapshot first.
     NeedsSnapshot(LogEnd),
 }
 
@@ -68,7 +69,7 @@ pub fn continuity(log: &impl LogView, offset: Offset, last_epoch: LeaderEpoch) -
     if ours.epoch != last_epoch || ours.offset < offset { Continuity::Diverges(ours) } else { Continuity::Follows }
 }
 
-/// Where a follower cuts its log when the leader said that histories part at `diverging`.
+/// Returns the offset that a follower truncates to when the leader reports `diverging`.
 pub fn truncation(log: &impl LogView, diverging: LogEnd) -> Offset {
     let ours = log.end_of(diverging.epoch);
     if ours.epoch == diverging.epoch { ours.offset.min(diverging.offset) } else { ours.offset }
@@ -78,7 +79,7 @@ pub fn truncation(log: &impl LogView, diverging: LogEnd) -> Offset {
 pub(crate) mod tests {
     use super::*;
 
-    /// A log as the list of its records' epochs.
+    /// A log represented by the epochs of its records.
     #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
     pub(crate) struct Epochs(pub(crate) Vec<i32>);
 

@@ -1,8 +1,8 @@
-//! The quorum's replica as one piece: how it begins, its getters, the step, and the rules that steps share. What an event
-//! does is in `events`, how roles change in `transitions`.
+//! The state machine of one replica: construction, accessors, the step function, and the rules that steps share. Event
+//! handlers are in `events`, and role changes in `transitions`.
 //!
-//! Given: an event, both clocks, a random draw (for election timeouts) and the log as numbers. Gives: actions. Names of
-//! rules are those of KIP-595, 853 and 996; where Kafka 4.4's code and a KIP differ, the code was followed.
+//! A step takes an event, the time, a random number for election timeouts and a view of the log, and returns actions.
+//! The rules are named as in KIP-595, 853 and 996. Where Kafka 4.4's code differs from a KIP, we follow the code.
 
 mod events;
 mod transitions;
@@ -16,10 +16,10 @@ use crate::log_view::{LogEnd, LogView, continuity, truncation};
 use crate::role::{Candidate, Follower, Leader, Prospective, Resigned, Role, Unattached};
 use crate::voters::{ReplicaKey, Voter, Voters};
 
-/// How long is waited for what: Kafka's `controller.quorum.*` configs.
+/// The timeouts, from Kafka's `controller.quorum.*` settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Timeouts {
-    /// `controller.quorum.election.timeout.ms`; each replica draws between this and twice as much.
+    /// `controller.quorum.election.timeout.ms`. Each replica picks a random timeout of one to two times this.
     pub election: Duration,
     /// `controller.quorum.fetch.timeout.ms`.
     pub fetch: Duration,
@@ -35,11 +35,11 @@ impl Default for Timeouts {
     }
 }
 
-/// No message moves a replica to an epoch above this, so that one lie cannot use up all epochs there are: what is left
-/// is a thousand million elections.
+/// A message can move a replica straight to any epoch up to this one, but no further, so one forged message cannot
+/// exhaust the epochs. That leaves a billion elections.
 const EPOCH_MAX: LeaderEpoch = LeaderEpoch(i32::MAX / 2);
 
-/// Beyond that, a replica follows others by so many epochs at a time: what a lie brought about must not be the last election.
+/// Beyond [`EPOCH_MAX`], a message may raise the epoch by this much, so elections continue after a forged jump.
 const EPOCHS_AHEAD_MAX: i32 = 1000;
 
 /// One replica of the metadata quorum.
@@ -54,7 +54,7 @@ pub struct Quorum {
     synced: Offset,
 }
 
-/// What one step needs beside the event.
+/// The inputs of one step other than the event, and its actions.
 struct Step<'a, L> {
     now: Now,
     draw: u32,
@@ -63,8 +63,8 @@ struct Step<'a, L> {
 }
 
 impl Quorum {
-    /// Begins with what is on disk: the file `quorum-state` if there is one, the voters that the log or a snapshot names
-    /// last, and the log. A node that is the only voter leads when this returns.
+    /// Starts from the persistent state: the file `quorum-state` if there is one, the latest voter set, and the log. A
+    /// sole voter is the leader when this returns.
     pub fn open(
         own: Voter,
         timeouts: Timeouts,
@@ -102,7 +102,7 @@ impl Quorum {
             };
         }
         if let (true, Role::Unattached(_)) = (quorum.is_voter(), &quorum.role) {
-            // Nobody is unseated by being asked, and a new cluster need not wait.
+            // A pre-vote deposes no leader, so a new cluster need not wait a full timeout.
             let election_at = quorum.draw_soon(&step);
             quorum.set_election_at(Some(election_at));
         }
@@ -115,48 +115,48 @@ impl Quorum {
         (quorum, step.actions)
     }
 
-    /// The highest epoch seen.
+    /// Returns the highest epoch seen.
     pub fn epoch(&self) -> LeaderEpoch {
         self.epoch
     }
 
-    /// Who leads that epoch, as far as is known here.
+    /// Returns the known leader of that epoch.
     pub fn leader(&self) -> Option<NodeId> {
         self.role.leader(self.own.key.id)
     }
 
-    /// The role in that epoch.
+    /// Returns the role in that epoch.
     pub fn role(&self) -> &Role {
         &self.role
     }
 
-    /// Whether this replica leads.
+    /// Returns whether this replica is the leader.
     pub fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// Whether this replica votes; otherwise it observes.
+    /// Returns whether this replica is a voter, as opposed to an observer.
     pub fn is_voter(&self) -> bool {
         self.voters.contains(&self.own.key)
     }
 
-    /// This replica.
+    /// Returns this replica's key.
     pub fn own_key(&self) -> ReplicaKey {
         self.own.key
     }
 
-    /// The voters.
+    /// Returns the voter set.
     pub fn voters(&self) -> &Voters {
         &self.voters
     }
 
-    /// Up to where the log is committed, once that is known.
+    /// Returns the high watermark, once it is known.
     pub fn high_watermark(&self) -> Option<Offset> {
         self.high_watermark
     }
 
-    /// Up to where others are told that the log is committed. A new leader knows that only once it has committed something
-    /// itself: others may know more than it did.
+    /// Returns the high watermark to report to others. A new leader has none until its first commit, because others may
+    /// have seen a higher one than it has.
     pub fn told_high_watermark(&self) -> Option<Offset> {
         match &self.role {
             Role::Leader(leader) => leader.high_watermark(),
@@ -164,19 +164,19 @@ impl Quorum {
         }
     }
 
-    /// When [`Event::Time`] is next of use.
+    /// Returns when [`Event::Time`] is next due.
     pub fn next_timeout(&self) -> Option<Instant> {
         self.role.next_timeout(self.is_voter())
     }
 
-    /// What must survive a restart.
+    /// Returns the state that must survive a restart.
     pub fn election_state(&self) -> ElectionState {
         let leader = if matches!(self.role, Role::Candidate(_)) { None } else { self.leader() };
         ElectionState { epoch: self.epoch, leader, voted: self.role.voted(self.own.key) }
     }
 
-    /// Takes one event and says what must be done. `draw` is a random number; nothing depends on it but how long an
-    /// election is waited for.
+    /// Handles one event and returns the actions to perform. `draw` is a random number, used only for election
+    /// timeouts.
     pub fn step(&mut self, now: Now, draw: u32, log: &impl LogView, event: Event) -> Vec<Action> {
         let mut step = Step { now, draw, log, actions: Vec::new() };
         match event {
@@ -203,7 +203,7 @@ impl Quorum {
 
     // Rules that the steps share.
 
-    /// A request of a leader must not contradict who leads the epoch: that would be two leaders, or a stranger's lie.
+    /// Validates a leader's request. Naming a second leader for the same epoch means split brain or a forged message.
     fn refuse_leader(&self, leader: NodeId, epoch: LeaderEpoch) -> Option<Refusal> {
         let contradicts = epoch == self.epoch && self.leader().is_some_and(|known| known != leader);
         self.refuse_voter_request(leader, epoch).or(contradicts.then_some(Refusal::InvalidRequest))
@@ -239,7 +239,8 @@ impl Quorum {
         if let Some(risen) = risen.filter(|risen| self.high_watermark.is_none_or(|known| known < *risen)) {
             self.high_watermark = Some(risen);
             step.actions.push(Action::AdvanceHighWatermark(risen));
-            // A leader that is no voter any more leads until that is committed, and then lets a voter lead (KIP-853).
+            // A leader that was removed from the voters leads until that change is committed, and then resigns
+            // (KIP-853).
             if self.is_leader() && !self.is_voter() && self.voters.offset < risen {
                 self.resign(step);
             }
@@ -274,13 +275,13 @@ impl Quorum {
         step.now.instant + self.timeouts.election + Duration::from_millis(u64::from(step.draw) % spread)
     }
 
-    /// Soon, and rarely together with another.
+    /// Returns a time in the near future, with jitter so that replicas rarely collide.
     fn draw_soon(&self, step: &Step<'_, impl LogView>) -> Instant {
         let spread = (self.timeouts.election.as_millis() as u64 / 10).max(1);
         step.now.instant + Duration::from_millis(u64::from(step.draw) % spread)
     }
 
-    /// For models, in which any wait may be over at any time.
+    /// Resets all deadlines, for models in which any timeout may fire at any time.
     #[cfg(test)]
     fn forget_times(&mut self) {
         let zero = Instant::default();
@@ -294,7 +295,7 @@ impl Quorum {
         }
     }
 
-    /// How long a leader goes on without a majority's fetches: one and a half fetch timeouts, as Kafka.
+    /// Returns how long a leader continues without fetches from a majority: one and a half fetch timeouts, as in Kafka.
     fn check_quorum_wait(&self) -> Duration {
         self.timeouts.fetch * 3 / 2
     }

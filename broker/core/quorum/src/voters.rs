@@ -1,7 +1,7 @@
-//! Who votes: the set of voters that the log's latest VotersRecord names (KIP-853), with directory ids.
+//! The voter set from the log's latest VotersRecord (KIP-853), with directory ids.
 //!
-//! A directory id makes a voter one disk and not merely one number: a node that comes back with an empty disk under its
-//! old id is another replica, and must not vote as the one whose log it lost.
+//! A directory id ties a voter to one disk. A node that returns with an empty disk under its old node id is a different
+//! replica, and must not vote as the one whose log it lost.
 
 use std::collections::BTreeMap;
 
@@ -12,26 +12,26 @@ use ottla_vocabulary::{NodeId, Offset, Uuid};
 pub struct ReplicaKey {
     /// The node.
     pub id: NodeId,
-    /// Its metadata log directory; [`Uuid::ZERO`] where an older request did not say.
+    /// Its metadata log directory; [`Uuid::ZERO`] if an older request did not include it.
     pub directory: Uuid,
 }
 
 impl ReplicaKey {
-    /// Puts the two together.
+    /// Creates a key from a node id and a directory id.
     pub fn new(id: NodeId, directory: Uuid) -> ReplicaKey {
         ReplicaKey { id, directory }
     }
 
-    /// Whether `other` is the replica that this names: the same node, and the same directory where this says one.
+    /// Returns whether this key denotes `other`: the same node, and the same directory if this key has one.
     pub fn matches(&self, other: &ReplicaKey) -> bool {
         self.id == other.id && (self.directory.is_zero() || self.directory == other.directory)
     }
 }
 
-/// Where a voter is reached under one listener's name.
+/// The address of one of a voter's listeners.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Endpoint {
-    /// The listener's name, `CONTROLLER`.
+    /// The listener's name, such as `CONTROLLER`.
     pub listener: String,
     /// Host name or address.
     pub host: String,
@@ -42,73 +42,72 @@ pub struct Endpoint {
 /// One voter, as the VotersRecord describes it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Voter {
-    /// Which replica.
+    /// The replica.
     pub key: ReplicaKey,
-    /// Where it listens as a controller.
+    /// Its controller listeners.
     pub endpoints: Vec<Endpoint>,
     /// The lowest kraft.version it supports.
     pub kraft_version_min: i16,
-    /// The highest.
+    /// The highest kraft.version it supports.
     pub kraft_version_max: i16,
 }
 
-/// The voters, and where in the log they were written.
+/// A voter set and its position in the log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Voters {
     by_id: BTreeMap<NodeId, Voter>,
-    /// The offset of the VotersRecord. [`Offset::NONE`] when it stands in the snapshot that formatting wrote: the first
-    /// leader then writes it into the log.
+    /// The offset of the VotersRecord. [`Offset::NONE`] if it comes from the bootstrap snapshot, in which case the
+    /// first leader writes it to the log.
     pub offset: Offset,
 }
 
 impl Voters {
-    /// The set that a record at this offset names. When it names a node twice the later one counts.
+    /// Creates the voter set of a record at this offset. If a node is listed twice, the later entry applies.
     pub fn new(voters: impl IntoIterator<Item = Voter>, offset: Offset) -> Voters {
         Voters { by_id: voters.into_iter().map(|voter| (voter.key.id, voter)).collect(), offset }
     }
 
-    /// How many.
+    /// Returns the number of voters.
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    /// Whether nobody votes: a node formatted without initial controllers waits to be told.
+    /// Returns whether there are no voters, as on a node that was formatted without initial controllers.
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
 
-    /// How many make a majority.
+    /// Returns the size of a majority.
     pub fn majority(&self) -> usize {
         self.len() / 2 + 1
     }
 
-    /// All of them, by id.
+    /// Iterates over the voters, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &Voter> {
         self.by_id.values()
     }
 
-    /// The voter of this node id.
+    /// Returns the voter with this node id.
     pub fn get(&self, id: NodeId) -> Option<&Voter> {
         self.by_id.get(&id)
     }
 
-    /// Whether this very replica votes.
+    /// Returns whether this exact replica is a voter.
     pub fn contains(&self, key: &ReplicaKey) -> bool {
         self.get(key.id).is_some_and(|voter| voter.key.matches(key))
     }
 
-    /// Whether this replica is the whole quorum.
+    /// Returns whether this replica is the only voter.
     pub fn is_only(&self, key: &ReplicaKey) -> bool {
         self.len() == 1 && self.contains(key)
     }
 
-    /// Whether each voter is named with its directory. Those of `controller.quorum.voters` are not.
+    /// Returns whether every voter has a directory id. Those from `controller.quorum.voters` do not.
     pub fn have_directories(&self) -> bool {
         self.iter().all(|voter| !voter.key.directory.is_zero())
     }
 
-    /// The same set with this voter's entry replaced by what it says of itself now; `None` when it is no member or
-    /// nothing changes.
+    /// Returns the set with this voter's entry replaced, or `None` if it is not a member or nothing changes.
     pub fn with_updated(&self, voter: &Voter) -> Option<Voters> {
         let known = self.get(voter.key.id).filter(|known| known.key.matches(&voter.key))?;
         if known == voter {

@@ -1,4 +1,4 @@
-//! What each event does: refuse it, answer it, count it, and make the transition that follows from it.
+//! The event handlers: they validate, respond, count votes and trigger transitions.
 
 use super::*;
 
@@ -21,7 +21,8 @@ impl Quorum {
         }
     }
 
-    /// Others have lost it too, if it is gone: a pre-vote finds out. One attempt, for the way may be what is broken.
+    /// Starts a pre-vote soon, which succeeds if others have lost the leader too. Does so only once per successful
+    /// fetch, because the fault may be in our own network.
     pub(super) fn on_leader_lost(&mut self, step: &mut Step<'_, impl LogView>) {
         let soon = self.draw_soon(step);
         if let Role::Follower(follower) = &mut self.role
@@ -148,7 +149,7 @@ impl Quorum {
             {
                 let place = successors.iter().position(|named| named.matches(&own)).unwrap_or(successors.len());
                 let longest = self.timeouts.election_backoff_max;
-                // The other successors need its pre-vote now.
+                // The other successors need this replica's pre-vote now.
                 (follower.has_fetched, follower.leader_resigned) = (false, true);
                 follower.fetch_by = step.now.instant + Follower::succession_wait(place, successors.len(), longest);
             }

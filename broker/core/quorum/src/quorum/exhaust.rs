@@ -1,5 +1,5 @@
-//! Every order of a few events among three voters, on the real code: time-outs, deliveries (late, in any order, or
-//! never), a record, a crash. The laws are checked in `world` at every action.
+//! Model checking of the real code: explores every order of a few events among three voters (timeouts, delayed,
+//! reordered or lost messages, an append, a crash). `world` checks the invariants at every action.
 
 use std::hash::{Hash, Hasher};
 
@@ -8,7 +8,7 @@ use ottla_vocabulary::Set;
 use super::world::{NODES, World};
 use super::*;
 
-/// What may still happen; together with the world it is the state that is explored.
+/// The events that may still occur. Together with the world, it forms the explored state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Budget {
     timeouts: u8,
@@ -18,7 +18,7 @@ struct Budget {
 }
 
 fn explore(budget: Budget, states_max: usize) -> (usize, usize) {
-    // All three are alike, so it is the first whose patience ends first.
+    // The three nodes are symmetric, so let the first one time out first.
     let mut start = World::new(Now::default(), [0; NODES]);
     start.one_per_link = true;
     start.step(0, Event::Time, None, Now { instant: Instant { nanos: u64::MAX / 2 }, ..Now::default() }, 0);
@@ -91,7 +91,7 @@ fn a_change_of_leaders_keeps_what_is_committed_in_every_order() {
     assert_eq!(committed, 1, "the epoch's first record was committed in some order");
 }
 
-/// Minutes without optimization: for `cargo xtask long quorum`.
+/// Takes minutes without optimization; run by `cargo xtask long quorum`.
 #[test]
 #[ignore = "explores half a million states; run it optimized"]
 #[allow(clippy::print_stdout, reason = "a long run notes its figure")]

@@ -1,5 +1,5 @@
-//! Random runs of three voters: messages are late, lost and in disorder, nodes crash, links are cut; the laws are
-//! checked in `world` at every action. Then the network heals, and a leader must be found and everything committed.
+//! Random runs of three voters with delayed, lost and reordered messages, crashes and cut links. `world` checks the
+//! invariants at every action. Then the network heals, and a leader must be elected and everything committed.
 
 use super::world::{Message, NODES, Node, World};
 use super::*;
@@ -20,7 +20,7 @@ struct Run {
     world: World,
     dice: Dice,
     millis: u64,
-    /// A pair of nodes that do not hear each other.
+    /// A pair of nodes that cannot reach each other.
     cut: Option<(i32, i32)>,
     loses: bool,
 }
@@ -41,7 +41,7 @@ impl Run {
         self.cut == Some(pair)
     }
 
-    /// A few milliseconds of anything.
+    /// Advances by a few milliseconds, with random deliveries.
     fn tick(&mut self) {
         self.millis += self.dice.below(60);
         let (now, draw) = (self.now(), self.dice.next() as u32);
@@ -135,7 +135,7 @@ fn a_voter_that_was_cut_off_does_not_unseat_a_working_leader() {
     }
     let leader = led(&run).unwrap();
     let epoch = run.world.node(leader).quorum.epoch();
-    // The link between the leader and one follower is cut for long; the follower can still ask the other.
+    // The link between the leader and one follower stays cut. That follower can still reach the other one.
     run.cut = Some((leader.min((leader + 1) % 3), leader.max((leader + 1) % 3)));
     for _ in 0..400 {
         run.tick();

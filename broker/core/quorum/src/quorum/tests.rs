@@ -1,4 +1,4 @@
-//! One voter from an empty directory to a committed log, and back after a restart.
+//! The rules of the quorum, tested on a single replica with scripted events.
 
 use super::*;
 use crate::describe::ReplicaState;
@@ -111,7 +111,7 @@ fn no_message_uses_up_the_epochs() {
     assert!(quorum.is_leader());
 }
 
-/// One of three voters, with this log and this file.
+/// Opens one of three voters with this log and election state.
 fn open_of_three(stored: Option<ElectionState>, log: &Epochs) -> Quorum {
     let voters = Voters::new([voter(1), voter(2), voter(3)], Offset(0));
     Quorum::open(voter(1), Timeouts::default(), voters, stored, now(0), 0, log).0
@@ -123,7 +123,7 @@ fn granted(epoch: i32) -> VoteAnswer {
 
 #[test]
 fn what_older_leaders_wrote_is_committed_only_with_a_record_of_ones_own() {
-    // Raft, figure 8: a majority that has an old record is no proof that no later leader can be without it.
+    // Raft, figure 8: even if a majority has a record of an older epoch, a later leader may lack it.
     let mut log = Epochs(vec![1, 1]);
     let mut quorum = open_of_three(None, &log);
     quorum.step(now(5000), 0, &log, Event::Time);
@@ -159,7 +159,7 @@ fn a_leader_that_restarts_neither_leads_nor_votes_in_that_epoch_again() {
         let (candidate, epoch) = (voter(2).key, LeaderEpoch(epoch));
         Event::VoteRequest(VoteRequest { candidate, voter: None, epoch, last, pre_vote: false })
     };
-    // A candidate whose log already has the epoch's records cannot want to lead that epoch.
+    // A candidate whose log already has records of an epoch cannot stand for that epoch.
     let actions = quorum.step(now(1), 0, &log, request(3));
     let refused = |action: &Action| matches!(action, Action::Answer(Answer::Vote(VoteAnswer { granted: false, .. })));
     assert!(actions.iter().all(refused), "{actions:?}");

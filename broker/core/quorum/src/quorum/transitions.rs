@@ -1,5 +1,5 @@
-//! The transitions between roles. Each makes the new role, persists what must not be forgotten before anything is
-//! promised, and tells the shell.
+//! The transitions between roles. Each sets the new role, persists the election state before anything is promised, and
+//! notifies the shell.
 
 use super::*;
 
@@ -10,7 +10,7 @@ impl Quorum {
         for to in successors.iter().copied() {
             step.actions.push(Action::SendEndEpoch { to, epoch: self.epoch, successors: successors.clone() });
         }
-        // In memory only: on disk this node stays the leader of the epoch, and so begins resigned after a restart.
+        // Not persisted: on disk this node remains the leader of the epoch, so it starts as resigned after a restart.
         self.role = Role::Resigned(Resigned { election_at: self.draw_election(step) });
         step.actions.push(Action::LeaderChanged(Standing { epoch: self.epoch, leader: None }));
     }
@@ -49,7 +49,7 @@ impl Quorum {
     }
 
     pub(super) fn become_prospective(&mut self, step: &mut Step<'_, impl LogView>) {
-        // In memory only: nothing is promised by asking.
+        // Not persisted: a pre-vote promises nothing.
         self.role = Role::Prospective(Prospective {
             leader: self.leader().filter(|_| !matches!(self.role, Role::Resigned(_))),
             voted: self.role.voted(self.own.key),
@@ -76,7 +76,7 @@ impl Quorum {
             epoch: self.epoch,
             voters: self.voters.iter().map(|voter| voter.key.id).collect(),
             granting,
-            // Static voters are known by their ids alone, which the log cannot say (kraft.version 0).
+            // Static voters have no directory ids, which the log's record requires (kraft.version 0).
             write_voters: self.voters.with_updated(&self.own).or(unwritten).filter(Voters::have_directories),
         };
         let end = step.log.end().offset;
@@ -88,7 +88,7 @@ impl Quorum {
         self.assert_leadership(step);
     }
 
-    /// Asks the other voters, or goes on at once when this replica's own vote is enough.
+    /// Requests votes from the other voters, or proceeds immediately if this replica's own vote is enough.
     pub(super) fn canvass_or_win(&mut self, step: &mut Step<'_, impl LogView>) {
         let (won, pre_vote) = match &self.role {
             Role::Prospective(role) => (role.votes.is_won(), true),
@@ -106,7 +106,7 @@ impl Quorum {
         }
     }
 
-    /// A pre-vote that failed goes back to where it came from.
+    /// Returns to the previous role after a failed pre-vote.
     pub(super) fn give_up_pre_vote(&mut self, step: &mut Step<'_, impl LogView>) {
         let Role::Prospective(role) = &self.role else { return };
         match role.leader.filter(|leader| self.voters.get(*leader).is_some() && *leader != self.own.key.id) {
@@ -115,7 +115,7 @@ impl Quorum {
         }
     }
 
-    /// Tells every voter that has not come to fetch that this replica leads.
+    /// Sends BeginEpoch to every voter that has not fetched recently.
     pub(super) fn assert_leadership(&mut self, step: &mut Step<'_, impl LogView>) {
         let silence = self.timeouts.fetch / 2;
         let epoch = self.epoch;
@@ -127,7 +127,7 @@ impl Quorum {
         }
     }
 
-    /// Takes in what another replica knows. Answers whether the event is settled by it.
+    /// Handles the epoch and leader in a response. Returns whether the rest of the response must be ignored.
     pub(super) fn on_standing(
         &mut self,
         step: &mut Step<'_, impl LogView>,
@@ -143,14 +143,15 @@ impl Quorum {
             self.hear_of(step, standing);
             return true;
         }
-        // One that knows a leader from before a restart, and not where it is, begins to follow when it is heard of again.
+        // A replica that remembers the leader's id from before a restart, but not its address, follows it when it next
+        // responds.
         if self.leader().is_none() || matches!(self.role, Role::Unattached(_)) {
             self.hear_of(step, standing);
         }
         false
     }
 
-    /// Follows a leader that was not known, or enters a newer epoch.
+    /// Follows a newly learned leader, or enters a newer epoch.
     pub(super) fn hear_of(&mut self, step: &mut Step<'_, impl LogView>, standing: Standing) {
         let leader = standing.leader.filter(|leader| *leader != self.own.key.id);
         if self.epoch < standing.epoch {

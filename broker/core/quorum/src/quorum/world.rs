@@ -1,5 +1,5 @@
-//! For tests: three replicas, their logs and disks, and the messages between them, with the laws of Raft checked at
-//! every action. Who drives it (all orders of events, or random ones) is in `exhaust` and `simulate`.
+//! A test model: three replicas with their logs and disks, and the messages between them. Raft's invariants are checked
+//! at every action. `exhaust` drives it through all orders of events, and `simulate` through random ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,20 +10,21 @@ use crate::log_view::tests::Epochs;
 
 pub(super) const NODES: usize = 3;
 
-/// Everything there is.
+/// The complete state of the model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct World {
     pub(super) nodes: Vec<Node>,
     pub(super) network: BTreeSet<Message>,
-    /// Whether a link holds one message and a newer one takes its place: loss enough, and far fewer states.
+    /// Whether a link holds only one message, which a newer one replaces. That still models loss, with far fewer
+    /// states.
     pub(super) one_per_link: bool,
-    /// Who ever led which epoch.
+    /// The leader of each epoch so far.
     pub(super) leaders: BTreeMap<i32, i32>,
-    /// The longest log that any high watermark ever covered, as epochs of its records.
+    /// The longest log that any high watermark has covered, as the epochs of its records.
     pub(super) committed: Vec<i32>,
-    /// How much of it was committed by the end of which epoch.
+    /// The committed length at the end of each epoch.
     committed_in: BTreeMap<i32, usize>,
-    /// Whom each node voted for in each epoch.
+    /// The vote of each node in each epoch.
     votes: BTreeMap<(i32, i32), i32>,
 }
 
@@ -32,7 +33,7 @@ pub(super) struct Node {
     pub(super) quorum: Quorum,
     pub(super) log: Epochs,
     disk: ElectionState,
-    /// Whether a fetch is under way; a follower has one at a time.
+    /// Whether a fetch is in flight. A follower has at most one.
     pub(super) fetching: bool,
 }
 
@@ -101,7 +102,7 @@ pub(super) fn voters() -> Voters {
 }
 
 impl World {
-    /// Three replicas with empty logs.
+    /// Creates three replicas with empty logs.
     pub(super) fn new(now: Now, draws: [u32; NODES]) -> World {
         let mut world = World {
             nodes: Vec::new(),
@@ -125,7 +126,7 @@ impl World {
         &self.nodes[id as usize]
     }
 
-    /// Gives one node an event and does what it wants.
+    /// Passes an event to a node and performs its actions.
     pub(super) fn step(&mut self, id: i32, event: Event, from: Option<i32>, now: Now, draw: u32) {
         let node = &mut self.nodes[id as usize];
         let before = node.quorum.epoch();
@@ -134,7 +135,7 @@ impl World {
         self.act(id, from, actions, now, draw);
     }
 
-    /// A node crashes and comes back with what it had on disk; its log is all synced.
+    /// Crashes and restarts a node from its disk. Its whole log counts as synced.
     pub(super) fn restart(&mut self, id: i32, now: Now, draw: u32) {
         let node = &mut self.nodes[id as usize];
         let opened = Quorum::open(voter(id), Timeouts::default(), voters(), Some(node.disk), now, draw, &node.log);
@@ -146,7 +147,7 @@ impl World {
         self.act(id, None, opened.1, now, draw);
     }
 
-    /// A leader appends a record of its own.
+    /// Appends a record on a leader.
     pub(super) fn append(&mut self, id: i32, now: Now, draw: u32) {
         let node = &mut self.nodes[id as usize];
         node.log.0.push(node.quorum.epoch().0);
@@ -154,7 +155,7 @@ impl World {
         self.step(id, Event::Synced { end }, None, now, draw);
     }
 
-    /// A follower asks its leader for records, if it has no fetch under way.
+    /// Sends a follower's fetch, unless one is in flight.
     pub(super) fn fetch(&mut self, id: i32) {
         let node = &mut self.nodes[id as usize];
         let Role::Follower(follower) = node.quorum.role() else { return };
@@ -243,7 +244,7 @@ impl World {
         self.network.insert(message);
     }
 
-    /// A message never arrives; whose fetch it was tries again.
+    /// Drops a message. If it belongs to a fetch, the follower tries again.
     pub(super) fn lose(&mut self, message: &Message) {
         self.network.remove(message);
         match message.body {
@@ -280,7 +281,7 @@ impl World {
                     let former = self.leaders.insert(start.epoch.0, id);
                     assert!(former.is_none_or(|former| former == id), "one leader in epoch {}", start.epoch);
                     let node = &mut self.nodes[id as usize];
-                    // One that is elected late, after others of higher epochs, can commit nothing any more.
+                    // A leader that is elected late, after leaders of higher epochs, can no longer commit anything.
                     let committed = self.committed_in.range(..start.epoch.0).map(|(_, count)| *count).max();
                     let committed = &self.committed[..committed.unwrap_or(0)];
                     assert!(node.log.0.starts_with(committed), "a leader has all that was committed before its epoch");

@@ -1,14 +1,14 @@
-//! A voter that stands for election: it voted for itself in a new epoch and asks the others.
+//! A voter that stands for election: it has voted for itself in a new epoch and requests the votes of the others.
 
 use ottla_vocabulary::Instant;
 
 use crate::election::Votes;
 
-/// What a candidate knows, beside the epoch.
+/// The state of a candidate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Candidate {
     /// The votes so far.
     pub votes: Votes,
-    /// When it tries again; a lost election is waited out, so that two candidates do not chase each other.
+    /// When it tries again. It waits even after losing, so that two candidates do not keep splitting the vote.
     pub(crate) election_at: Instant,
 }

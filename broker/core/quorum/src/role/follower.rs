@@ -1,23 +1,23 @@
-//! A follower fetches from the leader it knows; as a voter it stands for election when the leader is silent.
+//! A follower fetches from its leader. If it is a voter, it stands for election when the leader stops responding.
 
 use ottla_vocabulary::{Duration, Instant, NodeId, Offset};
 
 use crate::voters::ReplicaKey;
 
-/// What a follower (voter or observer) knows, beside the epoch.
+/// The state of a follower, whether voter or observer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Follower {
-    /// Whom it follows.
+    /// The leader.
     pub leader: NodeId,
-    /// Whom it voted for in this epoch; kept, so that it does not vote twice.
+    /// Its vote in this epoch, kept so that it does not vote twice.
     pub voted: Option<ReplicaKey>,
-    /// By when the leader must have answered a fetch.
+    /// The deadline for the next successful fetch.
     pub(crate) fetch_by: Instant,
-    /// Whether it has: then a pre-vote is refused, for the leader is alive (KIP-996).
+    /// Whether a fetch has succeeded. The leader is then alive, so pre-votes are refused (KIP-996).
     pub(crate) has_fetched: bool,
-    /// Whether the leader has resigned. Answers that it gave before may still come, and say nothing about it.
+    /// Whether the leader has resigned. Its earlier responses may still arrive, and do not show that it is alive.
     pub(crate) leader_resigned: bool,
-    /// What the leader called committed; ours is that far only once our log is.
+    /// The leader's high watermark. Ours follows only as far as our log is synced.
     pub(crate) leader_high_watermark: Option<Offset>,
 }
 
@@ -33,8 +33,8 @@ impl Follower {
         }
     }
 
-    /// How long a follower named at this place among the successors waits before it stands for election: the first not
-    /// at all, each further one twice as long as the one before, a stranger to the list the longest.
+    /// Returns how long the successor at this position waits before it stands for election. The first does not wait,
+    /// each further one waits twice as long as the previous one, and a replica that is not listed waits longest.
     pub(crate) fn succession_wait(place: usize, count: usize, longest: Duration) -> Duration {
         match place {
             0 if 0 < count => Duration::ZERO,

@@ -1,5 +1,4 @@
-//! The leader: how far each replica's log goes, what of it is therefore committed, and whether a majority still comes
-//! to fetch.
+//! The leader tracks each replica's log end, derives the high watermark, and checks that a majority still fetches.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,14 +6,14 @@ use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
 
 use crate::voters::{ReplicaKey, Voters};
 
-/// An observer that has not fetched for so long is forgotten: Kafka's five minutes.
+/// An observer is forgotten after this long without a fetch, as in Kafka.
 const OBSERVER_SESSION: Duration = Duration::from_secs(300);
 
-/// What a leader knows, beside the epoch.
+/// The state of a leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Leader {
     own: ReplicaKey,
-    /// The end of the log at the election; nothing older is committed by counting until something newer is.
+    /// The log end at the election. Older records are committed only together with a newer one.
     pub(crate) epoch_start: Offset,
     voters: BTreeMap<NodeId, Replica>,
     observers: BTreeMap<ReplicaKey, Replica>,
@@ -24,7 +23,7 @@ pub struct Leader {
     pub(crate) begin_epoch_at: Option<Instant>,
 }
 
-/// What the leader knows of one replica.
+/// The leader's view of one replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Replica {
     pub(crate) key: ReplicaKey,
@@ -52,7 +51,7 @@ impl Replica {
             if leader_end <= offset {
                 self.last_caught_up_wall = self.last_caught_up_wall.max(now.wall);
             } else if self.leader_end_at_last_fetch.is_some_and(|end| end <= offset) {
-                // It now has what was all there was when it last asked: it was caught up then.
+                // It has reached the log end as of its previous fetch, so it was caught up at that time.
                 self.last_caught_up_wall = self.last_caught_up_wall.max(self.last_fetch_wall);
             }
             self.leader_end_at_last_fetch = Some(leader_end);
@@ -82,27 +81,27 @@ impl Leader {
         self.high_watermark
     }
 
-    /// The voters that have not fetched for so long, or never: who must be told that we lead.
+    /// Returns the voters that have not fetched within `silence`, and so must be told about this leader.
     pub(crate) fn silent_voters(&self, now: Instant, silence: Duration) -> Vec<ReplicaKey> {
         let silent = |replica: &&Replica| replica.last_fetch.is_none_or(|fetch| silence <= now.since(fetch));
         self.voters.values().filter(|replica| replica.key.id != self.own.id).filter(silent).map(|r| r.key).collect()
     }
 
-    /// The other voters, the one with the longest log first: whom a leader that goes wishes to follow it.
+    /// Returns the other voters as preferred successors, the one with the longest log first.
     pub(crate) fn successors(&self) -> Vec<ReplicaKey> {
         let mut others: Vec<&Replica> = self.voters.values().filter(|replica| replica.key.id != self.own.id).collect();
         others.sort_by_key(|replica| (core::cmp::Reverse(replica.end), replica.key));
         others.into_iter().map(|replica| replica.key).collect()
     }
 
-    /// Our own log is synced up to `end`. Answers the new high watermark, if it rose.
+    /// Records that our own log is synced up to `end`. Returns the new high watermark, if it rose.
     pub(crate) fn on_synced(&mut self, end: Offset) -> Option<Offset> {
         let own = self.own;
         self.replica_mut(own).end = Some(end);
         self.raise_high_watermark()
     }
 
-    /// A replica fetched from `offset`, so it has what is before. Answers the new high watermark, if it rose.
+    /// Records that a replica has everything before `offset`. Returns the new high watermark, if it rose.
     pub(crate) fn on_fetch(&mut self, now: Now, replica: ReplicaKey, offset: Offset, wait: Duration) -> Option<Offset> {
         if replica.id.0 < 0 || replica.id == self.own.id {
             return None;
@@ -114,7 +113,8 @@ impl Leader {
         if self.on_sign_of_life(now.instant, replica, wait) { self.raise_high_watermark() } else { None }
     }
 
-    /// A replica takes this node for its leader. While a majority of voters does, it goes on. Answers whether it votes.
+    /// Records that a replica recognizes this leader, which continues while a majority of voters does. Returns whether
+    /// the replica is a voter.
     pub(crate) fn on_sign_of_life(&mut self, now: Instant, replica: ReplicaKey, wait: Duration) -> bool {
         let votes = self.voters.get(&replica.id).is_some_and(|voter| voter.key.matches(&replica));
         if votes && replica.id != self.own.id {
@@ -128,7 +128,7 @@ impl Leader {
         votes
     }
 
-    /// The log names other voters now. A voter that was an observer keeps what is known of it, and the reverse.
+    /// Applies a new voter set. A replica keeps its progress when it changes between voter and observer.
     pub(crate) fn on_voters(&mut self, voters: &Voters, now: Instant, wait: Duration) -> Option<Offset> {
         let mut former = core::mem::take(&mut self.voters);
         for voter in voters.iter() {
@@ -148,14 +148,14 @@ impl Leader {
         if voters.is_only(&self.own) {
             (self.check_quorum_at, self.begin_epoch_at) = (None, None);
         } else {
-            // A leader that was alone until now has waited for nobody.
+            // A leader that was the only voter until now has no timers yet.
             self.check_quorum_at.get_or_insert(now + wait);
             self.begin_epoch_at.get_or_insert(now);
         }
         self.raise_high_watermark()
     }
 
-    /// Every replica that is known, voters first; the leader's own entry carries the present time, as Kafka shows it.
+    /// Returns the voters and the observers.
     pub(crate) fn replicas(&self) -> (impl Iterator<Item = &Replica>, impl Iterator<Item = &Replica>) {
         (self.voters.values(), self.observers.values())
     }
@@ -173,7 +173,8 @@ impl Leader {
         self.observers.retain(|key, replica| *key == own || !idle(replica));
     }
 
-    /// The offset that a majority of voters has; committed once it is past the start of this epoch (Raft, section 5.4.2).
+    /// Raises the high watermark to the offset that a majority of voters has, if that is past the start of this epoch
+    /// (Raft, section 5.4.2).
     fn raise_high_watermark(&mut self) -> Option<Offset> {
         let mut ends: Vec<Option<Offset>> = self.voters.values().map(|replica| replica.end).collect();
         ends.sort_by_key(|end| core::cmp::Reverse(*end));

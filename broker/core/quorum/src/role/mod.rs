@@ -1,5 +1,5 @@
-//! What a replica is in its epoch. An observer is no role of its own: it is an [`Unattached`] or a [`Follower`] that
-//! does not vote, and never stands for election.
+//! The roles of a replica. Observer is not a separate role: an observer is an [`Unattached`] or a [`Follower`] that is
+//! not a voter, and never stands for election.
 
 mod candidate;
 mod follower;
@@ -20,12 +20,12 @@ use ottla_vocabulary::{Instant, NodeId};
 
 use crate::voters::ReplicaKey;
 
-/// The role.
+/// The role of a replica in its epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Role {
-    /// Follows nobody.
+    /// Has no leader to follow.
     Unattached(Unattached),
-    /// Asks whether it could win.
+    /// Runs a pre-vote.
     Prospective(Prospective),
     /// Stands for election.
     Candidate(Candidate),
@@ -33,12 +33,12 @@ pub enum Role {
     Leader(Leader),
     /// Follows a leader.
     Follower(Follower),
-    /// Led this epoch, and leads no more.
+    /// Was the leader of this epoch and has resigned.
     Resigned(Resigned),
 }
 
 impl Role {
-    /// Kafka's word for it, as its metric `current-state` shows it.
+    /// Returns the role's name in Kafka's metric `current-state`.
     pub fn name(&self) -> &'static str {
         match self {
             Role::Unattached(Unattached { voted: None, .. }) => "unattached",
@@ -52,7 +52,7 @@ impl Role {
         }
     }
 
-    /// The leader it knows, given its own id.
+    /// Returns the known leader, given this replica's id.
     pub(crate) fn leader(&self, own: NodeId) -> Option<NodeId> {
         match self {
             Role::Unattached(role) => role.leader,
@@ -63,7 +63,7 @@ impl Role {
         }
     }
 
-    /// Whom it voted for, given its own key.
+    /// Returns the vote in this epoch, given this replica's key.
     pub(crate) fn voted(&self, own: ReplicaKey) -> Option<ReplicaKey> {
         match self {
             Role::Unattached(role) => role.voted,
@@ -74,7 +74,8 @@ impl Role {
         }
     }
 
-    /// Whether it votes for `candidate` in the present epoch. Pre-votes promise nothing, so more of them are given.
+    /// Returns whether to vote for `candidate` in the current epoch. Pre-votes promise nothing, so they are granted
+    /// more freely.
     pub(crate) fn may_grant(&self, candidate: ReplicaKey, log_is_up_to_date: bool, pre_vote: bool) -> bool {
         match self {
             Role::Unattached(Unattached { leader, voted, .. })
@@ -89,7 +90,7 @@ impl Role {
         }
     }
 
-    /// When time alone makes something happen.
+    /// Returns the role's next deadline.
     pub(crate) fn next_timeout(&self, votes: bool) -> Option<Instant> {
         match self {
             Role::Unattached(role) => role.election_at,

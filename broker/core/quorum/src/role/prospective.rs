@@ -1,16 +1,16 @@
-//! A voter that asks whether it could win, before it disturbs anyone by a new epoch (KIP-996).
+//! A voter that runs a pre-vote before it disrupts the quorum with a new epoch (KIP-996).
 
 use ottla_vocabulary::{Instant, NodeId};
 
 use crate::election::Votes;
 use crate::voters::ReplicaKey;
 
-/// What a prospective candidate knows, beside the epoch.
+/// The state of a prospective candidate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Prospective {
-    /// The leader it lost touch with.
+    /// The leader that it lost contact with.
     pub leader: Option<NodeId>,
-    /// Whom it voted for in this epoch.
+    /// Its vote in this epoch.
     pub voted: Option<ReplicaKey>,
     /// The pre-votes so far.
     pub votes: Votes,

@@ -1,13 +1,13 @@
-//! A voter that led this epoch and leads it no longer: it may not vote in it, nor follow anybody.
+//! A voter that was the leader of this epoch and has resigned. It may neither vote nor follow in this epoch.
 //!
-//! A leader that restarts begins here too: what it appended last may be on nobody's disk, and a second leadership of
-//! the same epoch could write other records at the same offsets.
+//! A leader that restarts also begins here: its last appends may have been lost, and leading the same epoch again could
+//! write different records at the same offsets.
 
 use ottla_vocabulary::Instant;
 
-/// What a resigned leader knows, beside the epoch.
+/// The state of a resigned leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Resigned {
-    /// When it leaves the epoch, if nobody was elected by then.
+    /// When it leaves the epoch, unless a new leader appears first.
     pub(crate) election_at: Instant,
 }

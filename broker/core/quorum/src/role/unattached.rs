@@ -1,15 +1,16 @@
-//! A replica that follows nobody: it knows an epoch, perhaps its leader by id, and waits to hear from one.
+//! A replica without a leader to follow. It knows an epoch, perhaps also its leader's id, and waits to hear from a
+//! leader.
 
 use ottla_vocabulary::{Instant, NodeId};
 
 use crate::voters::ReplicaKey;
 
-/// What an unattached replica knows, beside the epoch.
+/// The state of an unattached replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Unattached {
-    /// The leader, where it is known and yet cannot be followed.
+    /// The leader, if it is known but cannot be followed.
     pub leader: Option<NodeId>,
-    /// Whom it voted for in this epoch.
+    /// Its vote in this epoch.
     pub voted: Option<ReplicaKey>,
     /// When it stands for election; an observer never does.
     pub(crate) election_at: Option<Instant>,

@@ -1,4 +1,4 @@
-//! The file `quorum-state` between Apache Kafka 4.4 and us: byte for byte the same, and each reads the other's.
+//! Checks that Apache Kafka 4.4 and we write identical `quorum-state` files, and read each other's.
 
 use std::path::Path;
 
