@@ -1,9 +1,9 @@
-//! How a cluster's metadata begins: the records that formatting decides, and the snapshot `0-0` that carries them to the
-//! first leader, with the voters where the cluster is formatted with them.
+//! The initial metadata of a cluster: the records chosen at formatting, and the snapshot `0-0` that carries them to the
+//! first leader, along with the initial voters if there are any.
 //!
-//! Kafka 4.4's storage tool writes that snapshot into `__cluster_metadata-0`; earlier ones wrote a file
-//! `bootstrap.checkpoint` of the same batches beside it. The first leader appends the records to the log, in a
-//! transaction ([`crate::decide::activate`]).
+//! Kafka 4.4's storage tool writes that snapshot into `__cluster_metadata-0`; earlier releases wrote the same batches
+//! to a file `bootstrap.checkpoint` next to it. The first leader appends the records to the log in a transaction
+//! ([`crate::decide::activate`]).
 
 use ottla_records::BuildError;
 use ottla_sasl::NewUser;
@@ -18,35 +18,35 @@ use crate::image::features::{
 use crate::image::{Account, Features, Image, MetadataVersion};
 use crate::snapshot::{Quorum, SnapshotError, SnapshotId, image_records, read_snapshot, write_snapshot};
 
-/// What may be wrong with the levels that somebody asks for.
+/// Why the requested feature levels are invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LevelError {
     /// No such feature.
     #[error("Unsupported feature: {0}. Supported features are: {known}", known = known())]
     Unknown(String),
-    /// No such level, or none that we serve.
+    /// The level does not exist or is not supported.
     #[error("feature {name} cannot be set to {level}: levels {min} to {max} are supported")]
     Level {
         /// The feature.
         name: &'static str,
         /// The level.
         level: i16,
-        /// The lowest.
+        /// The lowest supported level.
         min: i16,
-        /// The highest.
+        /// The highest supported level.
         max: i16,
     },
-    /// A level that needs a newer metadata.version than the one that was asked for.
+    /// The level needs a newer metadata.version than the requested one.
     #[error("{name} could not be set to {level} because it depends on metadata.version level {needs}")]
     Dependency {
         /// The feature.
         name: &'static str,
         /// The level.
         level: i16,
-        /// The lowest metadata.version that has it.
+        /// The lowest metadata.version that supports it.
         needs: i16,
     },
-    /// Users are asked for, whose credentials this metadata.version has no records for.
+    /// Initial users were requested, but this metadata.version has no SCRAM records.
     #[error("SCRAM is only supported in metadata.version 3.5-IV2 or later.")]
     Scram,
 }
@@ -55,11 +55,11 @@ fn known() -> String {
     FEATURES.iter().map(|feature| feature.name).collect::<Vec<_>>().join(", ")
 }
 
-/// The records that a new cluster begins with: metadata.version, kraft.version 1, the features that Kafka
-/// turns on by default, and the features that were asked for. Every other feature stays at level 0 until it is served.
+/// Returns the initial records of a cluster: metadata.version, kraft.version 1, the features that Kafka enables by
+/// default, and the requested features. Features that we do not implement stay at level 0.
 ///
 /// # Errors
-/// When a level is asked for that we do not serve.
+/// When a requested level is not supported.
 pub fn bootstrap_records(asked: &[(String, i16)]) -> Result<Vec<Record>, LevelError> {
     let level_asked = |name: &str| asked.iter().rev().find(|(asked, _)| asked == name).map(|(_, level)| *level);
     let metadata_version = MetadataVersion(level_asked(METADATA_VERSION).unwrap_or(MetadataVersion::LATEST.0));
@@ -91,10 +91,10 @@ pub fn bootstrap_records(asked: &[(String, i16)]) -> Result<Vec<Record>, LevelEr
     Ok([record(METADATA_VERSION)].into_iter().chain(others.map(record)).collect())
 }
 
-/// The records of a new cluster's first users, which follow those of its features.
+/// Returns the records of the initial users, which follow the feature records.
 ///
 /// # Errors
-/// When the cluster begins with a metadata.version that has none.
+/// When the initial metadata.version does not support SCRAM.
 pub fn user_records(users: &[NewUser], features: &[Record]) -> Result<Vec<Record>, LevelError> {
     let is_too_old = |record: &Record| match record {
         Record::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
@@ -109,7 +109,8 @@ pub fn user_records(users: &[NewUser], features: &[Record]) -> Result<Vec<Record
     Ok(users.iter().map(record).collect())
 }
 
-/// The content of the snapshot `0-0`. Without voters the node is no initial controller and learns of them later.
+/// Returns the bytes of the snapshot `0-0`. Without voters, the node is not an initial controller and learns the voter
+/// set later.
 ///
 /// # Errors
 /// When a batch gets too large for the format.

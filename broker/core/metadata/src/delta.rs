@@ -1,8 +1,8 @@
-//! What changed between two images, for those who act on it: the node creates and deletes partitions' logs, changes
-//! leaders, takes up new configurations.
+//! The difference between two images. The node uses it to create and delete logs, change leaders and apply
+//! configurations.
 //!
-//! Computed by comparing, not gathered while replaying: so an aborted transaction leaves no trace, several commits
-//! published at once give one difference, and what did not change costs a look at a pointer.
+//! It is computed by comparing images, not collected during replay. So an aborted transaction leaves no trace, several
+//! commits that are published together give one delta, and an unchanged part costs one pointer comparison.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,16 +11,16 @@ use ottla_vocabulary::{NodeId, PartitionIndex, TopicId};
 
 use crate::image::{Image, Partition, Resource, Topic};
 
-/// The difference. Lists are sorted by what names their entries.
+/// The difference between two images. Each list is sorted by name or id.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Delta {
-    /// Topics that are new, with all their partitions. A topic made again under its old name is new, and the old gone.
+    /// New topics, with all their partitions. A topic recreated under the same name appears here and in `deleted`.
     pub created: Vec<Arc<Topic>>,
-    /// Topics that are gone, as they were last.
+    /// Deleted topics, in their last state.
     pub deleted: Vec<Arc<Topic>>,
-    /// Partitions of topics that were there before.
+    /// Changed or added partitions of existing topics.
     pub partitions: Vec<PartitionDelta>,
-    /// Resources whose configuration changed. A deleted topic's is not among them.
+    /// Resources whose configuration changed, except for deleted topics.
     pub configs: Vec<Resource>,
     /// Brokers that registered, changed or left.
     pub brokers: Vec<NodeId>,
@@ -35,23 +35,23 @@ pub struct Delta {
 pub struct PartitionDelta {
     /// Its topic, as it is now.
     pub topic: Arc<Topic>,
-    /// Which one.
+    /// Its index.
     pub index: PartitionIndex,
-    /// What it was; `None` for a partition that was added.
+    /// Its previous state; `None` if it was added.
     pub before: Option<Arc<Partition>>,
-    /// What it is.
+    /// Its new state.
     pub now: Arc<Partition>,
 }
 
 impl PartitionDelta {
-    /// Whether a leader was elected or lost.
+    /// Returns whether the leader epoch changed.
     pub fn leader_changed(&self) -> bool {
         self.before.as_ref().is_none_or(|before| before.leader_epoch != self.now.leader_epoch)
     }
 }
 
 impl Delta {
-    /// The difference from one image to a later one.
+    /// Returns the difference from one image to a later one.
     pub fn between(before: &Image, now: &Image) -> Delta {
         let mut delta = Delta {
             features: !same(&before.features, &now.features),
@@ -82,7 +82,7 @@ impl Delta {
         delta
     }
 
-    /// Whether nothing changed.
+    /// Returns whether nothing changed.
     pub fn is_empty(&self) -> bool {
         *self == Delta::default()
     }

@@ -1,14 +1,13 @@
 //! The controller: decisions that make metadata records, and the image that replay builds from them.
 //!
-//! A request is decided into records and a reply ([`decide`]); only replay of records changes the [`Image`]
-//! ([`replay`]). Kafka 4.4's controller is the model: its records, its codes, its words.
+//! A decision turns a request into records and a reply ([`decide`]), and only the replay of records changes the
+//! [`Image`] ([`replay`]). The records, error codes and messages are those of Kafka 4.4's controller.
 //!
-//! Deliberately not here: who leads the log (`quorum`), its files (`commit-log`), authorization and the wire form of
-//! answers (`api`), and timers: whoever drives this asks [`Sessions`] when to look at it again.
+//! Elections are in `quorum`, the log's files in `commit-log`, and authorization and response encoding in `api`. There
+//! are no timers here: the caller asks [`Sessions`] for the next deadline.
 //!
-//! Reading order: [`image`] the cluster at one offset, [`replay`] how records make it, [`delta`] what changed,
-//! [`decide`] one decision a file, [`sessions`] what is known beside the log, [`versions`] and
-//! [`log`] how records become bytes, [`snapshot`] the image as a file, [`bootstrap`] how a log begins.
+//! Reading order: [`image`] (the cluster at one offset), [`replay`], [`delta`] (what changed), [`decide`] (one decision
+//! per file), [`sessions`] (state outside the log), [`versions`] and [`log`] (encoding), [`snapshot`], [`bootstrap`].
 
 pub mod bootstrap;
 pub mod decide;

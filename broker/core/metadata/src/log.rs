@@ -1,7 +1,6 @@
-//! Between decisions and the bytes of the metadata log: records into batches, batches into the state.
+//! Encodes metadata records into batches, and replays batches into the state.
 //!
-//! Given: records, or batches read from the log. Gives: a batch to append, or the state after its records, and what its
-//! control records say of the quorum. Where batches come from and go to is the caller's.
+//! Control records of the quorum are reported to the caller, which also does all I/O.
 
 use ottla_records::{BatchBuilder, BatchError, BatchOptions, BatchView, BuildError, ControlRecordType, Decompressor};
 use ottla_replicated::Machine;
@@ -13,36 +12,36 @@ use crate::image::MetadataVersion;
 use crate::replay::{Metadata, ReplayError};
 use crate::versions::record_bytes;
 
-/// The largest batch that the metadata log takes, as in Kafka; what one decision makes stays far below.
+/// The maximum batch size of the metadata log, as in Kafka. A single decision normally stays far below it.
 pub const BATCH_BYTES_MAX: usize = 8 << 20;
 
-/// What a control record of the quorum says.
+/// A control record of the quorum.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Control {
     /// An epoch begins under this leader.
     LeaderChange(NodeId),
     /// The quorum's feature level.
     KRaftVersion(i16),
-    /// Who votes from here on.
+    /// The voter set from this offset on.
     Voters(VotersRecord<'static>),
-    /// A snapshot begins; the time of the last record that is in it.
+    /// The start of a snapshot, with the timestamp of the last record that it covers.
     SnapshotHeader(Timestamp),
-    /// It ends: nothing is missing.
+    /// The end of a complete snapshot.
     SnapshotFooter,
 }
 
-/// Bytes that are no metadata log.
+/// Why the metadata log cannot be replayed.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// A batch is broken.
+    /// A batch is corrupt.
     #[error(transparent)]
     Batch(#[from] BatchError),
-    /// A record is.
+    /// A record cannot be decoded.
     #[error("the record at offset {offset} is not one of the metadata log: {error}")]
     Record {
-        /// Where.
+        /// The record's offset.
         offset: Offset,
-        /// What is wrong with it.
+        /// The decoding error.
         error: WireError,
     },
     /// A record contradicts those before it.
@@ -50,10 +49,10 @@ pub enum LogError {
     Replay(#[from] ReplayError),
 }
 
-/// The batch of a decision's records, to be appended at `base`.
+/// Encodes the records of a decision as a batch that starts at `base`.
 ///
 /// # Errors
-/// When it gets too large for the format; [`BATCH_BYTES_MAX`] is the caller's to check.
+/// When the batch is too large for the format. The caller must check [`BATCH_BYTES_MAX`].
 pub fn encode_batch(
     records: &[MetadataRecord<'_>],
     finalized: MetadataVersion,
@@ -68,11 +67,11 @@ pub fn encode_batch(
     builder.finish()
 }
 
-/// The control batch with which a leader begins its epoch: who leads, and where the log does not say it yet
-/// kraft.version 1 and who votes.
+/// Encodes the control batch that starts a leader's epoch: the leader change and, with `write_voters`, kraft.version 1
+/// and the voter set.
 ///
 /// # Errors
-/// When it gets too large for the format.
+/// When the batch is too large for the format.
 pub fn encode_epoch_start(
     leader: NodeId,
     voters: &[NodeId],
@@ -106,10 +105,10 @@ pub fn encode_epoch_start(
     builder.finish()
 }
 
-/// The control batch by which others vote from now on.
+/// Encodes the control batch that changes the voter set.
 ///
 /// # Errors
-/// When it gets too large for the format.
+/// When the batch is too large for the format.
 pub fn encode_voters(
     voters: &VotersRecord<'_>,
     base: Offset,
@@ -121,13 +120,13 @@ pub fn encode_voters(
     builder.finish()
 }
 
-/// Replays a batch that was read from the log, checked by its sum. `on_control` is told of control records.
+/// Checks the CRC of a batch from the log and replays it. Control records are passed to `on_control`.
 ///
-/// The batch counts as a whole, because its records are one decision: half of one is a state that never was. The copy that
-/// this takes shares everything that the batch does not change.
+/// The batch is applied atomically, because its records are one decision. The clone that this needs shares everything
+/// that the batch does not change.
 ///
 /// # Errors
-/// When the batch is broken or contradicts the state. The state is then as it was, and `on_control` was told nothing.
+/// When the batch is corrupt or contradicts the state. The state is then unchanged, and `on_control` was not called.
 pub fn replay_batch(
     metadata: &mut Metadata,
     batch: &BatchView<'_>,
@@ -144,7 +143,7 @@ pub fn replay_batch(
     Ok(())
 }
 
-/// The same for a caller that drops the state when this fails.
+/// Replays a batch non-atomically, for a caller that discards the state on failure.
 pub(crate) fn replay_records(
     metadata: &mut Metadata,
     batch: &BatchView<'_>,
@@ -167,10 +166,10 @@ pub(crate) fn replay_records(
     Ok(())
 }
 
-/// Tells what the control records of a batch say of the quorum. One of metadata has none.
+/// Passes the control records of a batch to `on_control`. Does nothing for a data batch.
 ///
 /// # Errors
-/// When a record is broken; those before it were told.
+/// When a record is corrupt. Those before it were already reported.
 pub fn read_controls(
     batch: &BatchView<'_>,
     decompressor: &mut Decompressor,
@@ -205,7 +204,7 @@ pub(crate) fn push_control<'a>(
     builder.push(now, Some(&kind.key()), Some(&value), &[]);
 }
 
-/// Reads a control record; `None` for one of a kind that is of no meaning here.
+/// Decodes a control record. Returns `None` for types that do not concern the quorum.
 fn read_control(kind: ControlRecordType, value: &[u8]) -> Result<Option<Control>, WireError> {
     use ottla_wire::SnapshotHeaderRecord;
     Ok(Some(match kind {

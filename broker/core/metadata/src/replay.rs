@@ -1,8 +1,7 @@
 //! Replay: how each of the 27 kinds of metadata records changes the image.
 //!
-//! Given: the records of the metadata log (or of a snapshot) in their order. Gives: the image after each. Records
-//! between BeginTransaction and EndTransaction count together or not at all: until the end of the transaction,
-//! [`Metadata::published`] shows what was before it.
+//! Records of the metadata log or of a snapshot are applied in order. Those between BeginTransaction and EndTransaction
+//! are atomic: until the transaction ends, [`Metadata::published`] returns the image from before it.
 
 use std::sync::Arc;
 
@@ -21,7 +20,7 @@ use crate::image::{
     Account, Broker, Controller, Image, MetadataVersion, Partition, Resource, ResourceType, Token, access_rules,
 };
 
-/// The state that the metadata log makes.
+/// The state built by replaying the metadata log.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metadata {
     image: Image,
@@ -34,46 +33,46 @@ struct Transaction {
     before: Image,
 }
 
-/// A record that contradicts what was replayed before it. The log is broken, or is of a version that we cannot read.
+/// A record that contradicts the state. The log is corrupt, or was written by an unsupported version.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("cannot replay the metadata record at offset {offset}: {what}")]
 pub struct ReplayError {
-    /// Where.
+    /// The record's offset.
     pub offset: Offset,
-    /// What contradicts what.
+    /// The contradiction.
     pub what: String,
 }
 
 impl From<Image> for Metadata {
-    /// Goes on from what was replayed before, between transactions.
+    /// Continues from an image that is not inside a transaction.
     fn from(image: Image) -> Metadata {
         Metadata { image, transaction: None }
     }
 }
 
 impl Metadata {
-    /// What an active controller decides by: every record that was replayed, those of an open transaction too.
+    /// Returns the image that an active controller decides on, which includes the records of an open transaction.
     pub fn image(&self) -> &Image {
         &self.image
     }
 
-    /// What may be shown: without the records of a transaction that is not finished.
+    /// Returns the image that may be published, without the records of an open transaction.
     pub fn published(&self) -> &Image {
         self.transaction.as_ref().map_or(&self.image, |transaction| &transaction.before)
     }
 
-    /// Where the open transaction began, if there is one. A controller that takes over aborts it first.
+    /// Returns the start offset of the open transaction, if there is one. A new controller aborts it first.
     pub fn open_transaction(&self) -> Option<Offset> {
         self.transaction.as_ref().map(|transaction| transaction.start)
     }
 
-    /// Takes note of what stands in the log between records of ours: control records and the leader's epoch.
+    /// Sets the position and leader epoch, which also accounts for control records.
     pub fn advance(&mut self, end: Offset, epoch: LeaderEpoch) {
         (self.image.end, self.image.epoch) = (end, epoch);
     }
 
-    /// A snapshot was loaded: its records have offsets of the file, and count as of the last offset that is in it, so
-    /// that a broker that has loaded it has caught up with its own registration.
+    /// Finishes loading a snapshot. Its records carry offsets within the file, so they are treated as written at the
+    /// snapshot's last offset. A broker that has loaded the snapshot has then caught up with its own registration.
     pub(crate) fn settle_at(&mut self, end: Offset, epoch: LeaderEpoch) {
         self.advance(end, epoch);
         let last = Offset(end.0 - 1);
@@ -191,7 +190,7 @@ fn apply(image: &mut Image, offset: Offset, record: &MetadataRecord<'_>) -> Resu
             image.tokens.remove(&record.token_id.to_string());
             Ok(())
         }
-        // Of no meaning: the first keeps an idle log moving, the second is of the days of ZooKeeper.
+        // No effect: the first keeps an idle log advancing, and the second belongs to the migration from ZooKeeper.
         MetadataRecord::NoOp(_) | MetadataRecord::ZkMigrationState(_) => Ok(()),
         MetadataRecord::BeginTransaction(_)
         | MetadataRecord::EndTransaction(_)
@@ -236,7 +235,7 @@ fn change_partition(image: &mut Image, record: &PartitionChangeRecord<'_>) -> Re
     Ok(())
 }
 
-/// Forgets the eligible leader replicas of one topic, or of all when none is named.
+/// Clears the eligible leader replicas of one topic, or of all topics for an empty name.
 fn clear_elr(image: &mut Image, record: &ClearElrRecord<'_>) -> Result<(), String> {
     let topics: Vec<_> = match record.topic_name.as_ref() {
         "" => image.topics.iter().cloned().collect(),
@@ -305,7 +304,7 @@ fn change_registration(
     Ok(())
 }
 
-/// The registration of a broker in this epoch, to be changed.
+/// Returns a broker's registration for modification, after checking its epoch.
 fn registered(image: &mut Image, id: NodeId, epoch: i64) -> Result<&mut Broker, String> {
     let known = image.cluster.broker(id).ok_or_else(|| format!("broker {id} is not registered"))?;
     if known.epoch != BrokerEpoch(epoch) {

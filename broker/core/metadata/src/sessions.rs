@@ -1,7 +1,6 @@
-//! Who was heard of when: what an active controller knows of the brokers beside the log.
+//! The heartbeat sessions of brokers, which the active controller keeps outside the log.
 //!
-//! Soft state: it begins anew with each leadership, when every broker that is not fenced gets a full session's time to
-//! be heard of.
+//! This is soft state. Each leadership starts afresh, and gives every unfenced broker a full session timeout.
 
 use std::collections::BTreeMap;
 
@@ -19,21 +18,21 @@ pub struct Sessions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Session {
     epoch: BrokerEpoch,
-    /// Until when it may be silent.
+    /// When the session expires without another heartbeat.
     expiry: Instant,
     metadata_offset: Offset,
 }
 
 impl Sessions {
-    /// As a leadership begins. `timeout` is `broker.session.timeout.ms`.
+    /// Creates the sessions for a new leadership. `timeout` is `broker.session.timeout.ms`.
     pub fn begin(image: &Image, timeout: Duration, now: Instant) -> Sessions {
         let unfenced = image.cluster.brokers.values().filter(|broker| !broker.fenced);
         let session = |epoch| Session { epoch, expiry: now + timeout, metadata_offset: Offset::NONE };
         Sessions { brokers: unfenced.map(|broker| (broker.id, session(broker.epoch))).collect(), timeout }
     }
 
-    /// A heartbeat came: to be called before it is decided on, so that a slow decision expires nobody. One of another
-    /// registration than the present counts for nothing.
+    /// Renews a session. Call it before deciding on the heartbeat, so that a slow decision expires no session. A
+    /// heartbeat with a stale broker epoch is ignored.
     pub fn on_heartbeat(
         &mut self,
         image: &Image,
@@ -47,41 +46,41 @@ impl Sessions {
         }
     }
 
-    /// A broker's process seems to be gone: unless it is heard of within this time, its session is over.
+    /// Makes the session of a broker that seems to have died expire after at most `grace`, unless a heartbeat arrives.
     pub fn hasten(&mut self, broker: NodeId, grace: Duration, now: Instant) {
         if let Some(session) = self.brokers.get_mut(&broker) {
             session.expiry = session.expiry.min(now + grace);
         }
     }
 
-    /// Whether a broker was heard of since these sessions began.
+    /// Returns whether a broker has sent a heartbeat during this leadership.
     pub fn was_heard(&self, broker: NodeId) -> bool {
         self.brokers.get(&broker).is_some_and(|session| session.metadata_offset != Offset::NONE)
     }
 
-    /// A broker was fenced for its silence, or left.
+    /// Removes the session of a broker that was fenced or has left.
     pub fn forget(&mut self, broker: NodeId) {
         self.brokers.remove(&broker);
     }
 
-    /// Whether this registration of a broker was heard of within the timeout.
+    /// Returns whether this registration of a broker has a live session.
     pub fn is_valid(&self, broker: NodeId, epoch: BrokerEpoch, now: Instant) -> bool {
         self.brokers.get(&broker).is_some_and(|session| session.epoch == epoch && now <= session.expiry)
     }
 
-    /// A broker that was silent for longer than the timeout, with the registration that was heard of last.
+    /// Returns a broker whose session has expired, with the epoch of that session.
     pub fn expired(&self, now: Instant) -> Option<(NodeId, BrokerEpoch)> {
         let mut expired = self.brokers.iter().filter(|(_, session)| session.expiry < now);
         expired.next().map(|(broker, session)| (*broker, session.epoch))
     }
 
-    /// When a broker's session next runs out.
+    /// Returns when the next session expires.
     pub fn next_expiry(&self) -> Option<Instant> {
-        // One nanosecond later: a session is over when the silence is longer than the timeout.
+        // One nanosecond later, because a session expires only when the timeout is exceeded.
         self.brokers.values().map(|session| session.expiry + Duration::from_nanos(1)).min()
     }
 
-    /// The lowest metadata offset that an active broker said it has; `None` when no other broker is active.
+    /// Returns the lowest metadata offset reported by an active broker, or `None` if no broker is active.
     pub fn lowest_active_offset(&self, image: &Image) -> Option<Offset> {
         let active = image.cluster.brokers.values().filter(|broker| broker.is_active());
         active.map(|broker| self.brokers.get(&broker.id).map_or(Offset::NONE, |session| session.metadata_offset)).min()

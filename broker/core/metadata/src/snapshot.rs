@@ -1,9 +1,7 @@
-//! Snapshots of the image in Kafka's format (KIP-630): a file `<end offset>-<epoch>.checkpoint` of batches, the first a
-//! control batch with header, kraft.version and voters, the last one with the footer, between them the records that make
-//! the image.
+//! Snapshots of the image in Kafka's format (KIP-630). A file `<end offset>-<epoch>.checkpoint` starts with a control
+//! batch (header, kraft.version and voters), continues with the records of the image, and ends with a footer.
 //!
-//! Given: an image and where to put bytes; or a file's bytes. Gives: the bytes, piece by piece; or the state they make.
-//! Writing under another name, syncing and renaming are the caller's.
+//! This module only encodes and decodes. The caller writes to a temporary name, syncs and renames.
 
 use ottla_records::{BatchBuilder, BuildError, ControlRecordType, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
@@ -21,25 +19,25 @@ use crate::log::{Control, LogError, options, push_control, read_controls, replay
 use crate::replay::Metadata;
 use crate::versions::record_bytes;
 
-/// Which records a snapshot replaces: all before `end`, the last of them of `epoch`.
+/// Identifies a snapshot by the records that it replaces: all before `end`, the last of which has `epoch`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SnapshotId {
-    /// The offset after the last record that is in it.
+    /// The offset after the last record that it covers.
     pub end: Offset,
     /// That record's epoch.
     pub epoch: LeaderEpoch,
 }
 
 impl SnapshotId {
-    /// The snapshot that formatting writes: no record of the log is in it, and its records are what the log begins with.
+    /// The snapshot written by formatting. It covers no record of the log; the log starts with its records instead.
     pub const BOOTSTRAP: SnapshotId = SnapshotId { end: Offset(0), epoch: LeaderEpoch(0) };
 
-    /// The file's name.
+    /// Returns the file name.
     pub fn file_name(self) -> String {
         format!("{:020}-{:010}.checkpoint", self.end.0, self.epoch.0)
     }
 
-    /// The snapshot of a file's name; `None` when it is not one.
+    /// Parses a file name. Returns `None` if it is not that of a snapshot.
     pub fn from_file_name(name: &str) -> Option<SnapshotId> {
         let (end, epoch) = name.strip_suffix(".checkpoint")?.split_once('-')?;
         let all_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
@@ -50,24 +48,24 @@ impl SnapshotId {
     }
 }
 
-/// What a snapshot says beside the image.
+/// The quorum state in a snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Quorum {
-    /// The time of the last record that is in it.
+    /// The timestamp of the last record that the snapshot covers.
     pub last_record: Timestamp,
     /// The quorum's feature level.
     pub kraft_version: i16,
-    /// Who votes; a node that was formatted without initial controllers does not know.
+    /// The voter set; `None` on a node that was formatted without initial controllers.
     pub voters: Option<VotersRecord<'static>>,
 }
 
-/// How many records go into one batch of a snapshot, as in Kafka.
+/// The number of records per batch, as in Kafka.
 const BATCH_RECORDS: i32 = 1024;
 
 /// Writes a snapshot, batch by batch, into `sink`.
 ///
 /// # Errors
-/// What the sink answers, or that a batch gets too large for the format.
+/// The sink's error, or a batch that is too large for the format.
 pub fn write_snapshot<E: From<BuildError>>(
     id: SnapshotId,
     records: impl Iterator<Item = Record>,
@@ -110,18 +108,18 @@ pub fn write_snapshot<E: From<BuildError>>(
     put(footer, &mut base)
 }
 
-/// A file that is no snapshot.
+/// Why a snapshot cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
-    /// Its batches are broken.
+    /// Its batches are corrupt.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// It is cut off, or is something else.
+    /// It is truncated, or not a snapshot.
     #[error("the snapshot has no {0}")]
     Missing(&'static str),
 }
 
-/// Reads a snapshot: the state that it makes, and what it says of the quorum.
+/// Reads a snapshot, and returns its metadata and quorum state.
 ///
 /// # Errors
 /// When the bytes are not a whole snapshot.
@@ -148,10 +146,10 @@ pub fn read_snapshot(id: SnapshotId, bytes: &[u8]) -> Result<(Metadata, Quorum),
     Ok((metadata, quorum))
 }
 
-/// Reads only what a snapshot says of the quorum, which stands at its beginning.
+/// Reads only the quorum state, from the first batch of a snapshot.
 ///
 /// # Errors
-/// When the bytes do not begin as a snapshot does.
+/// When the bytes do not start with a valid batch.
 pub fn read_quorum(bytes: &[u8]) -> Result<Quorum, SnapshotError> {
     let header = batches(bytes).next().ok_or(SnapshotError::Missing("header"))?.map_err(LogError::from)?;
     header.check_crc().map_err(LogError::from)?;
@@ -171,7 +169,7 @@ impl Quorum {
     }
 }
 
-/// The records that make an image, in the order in which Kafka writes them.
+/// Returns the records that rebuild an image, in the order in which Kafka writes them.
 pub fn image_records(image: &Image) -> impl Iterator<Item = Record> {
     let finalized = image.features.metadata_version();
     let feature = |name: &str, level| FeatureLevelRecord { name: name.to_owned().into(), feature_level: level }.into();

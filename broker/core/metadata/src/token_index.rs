@@ -1,5 +1,5 @@
-//! Finds a delegation token by its HMAC. The active controller keeps this index beside the image, because HMACs depend on
-//! `delegation.token.secret.key` and replay must not.
+//! Finds a delegation token by its HMAC. The active controller keeps this index outside the image, because HMACs depend
+//! on `delegation.token.secret.key` and replay must not.
 
 use std::collections::BTreeMap;
 

@@ -1,11 +1,10 @@
-//! In which version a record is written: the one that the cluster's metadata.version allows, so that every node of the
-//! cluster can read it.
+//! Chooses the version of each record according to the cluster's metadata.version, so that every node can read it.
 
 use ottla_wire::MetadataRecord;
 
 use crate::image::MetadataVersion;
 
-/// The version to write this record in, under this metadata.version.
+/// Returns the version to write a record in under this metadata.version.
 pub fn record_version(record: &MetadataRecord<'_>, finalized: MetadataVersion) -> i16 {
     match record {
         MetadataRecord::RegisterBroker(_) => match finalized {
@@ -19,7 +18,7 @@ pub fn record_version(record: &MetadataRecord<'_>, finalized: MetadataVersion) -
             _ if finalized.has_directories() => 1,
             _ => 0,
         },
-        // The lowest that has room for what is said, as Kafka's controller writes it.
+        // The lowest version that has the fields in use, as in Kafka's controller.
         MetadataRecord::BrokerRegistrationChange(change) => match change {
             _ if change.cordoned_log_dirs.is_some() => 3,
             _ if !change.log_dirs.is_empty() => 2,
@@ -30,11 +29,11 @@ pub fn record_version(record: &MetadataRecord<'_>, finalized: MetadataVersion) -
     }
 }
 
-/// A record's value as it stands in the log.
+/// Encodes a record's value for the log.
 ///
 /// # Panics
-/// When the record says something that its version has no room for: decisions say only what the finalized
-/// metadata.version allows.
+/// When the record uses a field that its version lacks. Decisions use only fields that the finalized metadata.version
+/// allows.
 pub fn record_bytes(record: &MetadataRecord<'_>, finalized: MetadataVersion) -> Vec<u8> {
     record.to_bytes(record_version(record, finalized)).expect("a decision says what the finalized version has room for")
 }

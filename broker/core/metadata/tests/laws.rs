@@ -1,5 +1,5 @@
-//! Laws of replay, held against random logs of all 27 kinds of records: nothing panics, a record that contradicts the
-//! state is refused, an image survives its snapshot, a transaction counts as a whole or not at all.
+//! Properties of replay, checked on random logs with all 27 kinds of records: nothing panics, a record that contradicts
+//! the state is rejected, an image survives a snapshot, and a transaction is atomic.
 
 use ottla_metadata::image::{Image, features::MetadataVersion};
 use ottla_metadata::snapshot::{Quorum, image_records, read_snapshot, write_snapshot};
@@ -34,7 +34,7 @@ impl Dice {
     }
 }
 
-/// Any record; of few names and ids, so that they meet.
+/// Returns a random record. Names and ids come from small sets, so that records refer to each other.
 fn record(dice: &mut Dice) -> Record {
     match dice.below(27) {
         0 => RegisterBrokerRecord {

@@ -1,15 +1,15 @@
-//! The scenarios in `scenarios/*.txt`: commands to a controller in, the records and replies that each makes out, as a
-//! golden transcript. They are the specification of the decisions; a changed line is a changed behaviour.
+//! Runs the scenarios in `scenarios/*.txt`: commands to a controller, whose records and replies form a golden
+//! transcript. They specify the decisions, so a changed line is a changed behaviour.
 //!
-//! After every command the laws are checked: replay of the log gives the state in memory, every record survives its
-//! bytes, and the image survives a snapshot.
+//! After every command it checks that replaying the log gives the in-memory state, that every record survives encoding,
+//! and that the image survives a snapshot.
 
 mod controller;
 mod show;
 
 use controller::Controller;
 
-/// The replicas of a random reassignment, and whatever happens to the ISR meanwhile.
+/// Random reassignments, interleaved with random ISR changes.
 #[test]
 fn reassignments_end_with_the_wanted_replicas_whatever_came_between() {
     for seed in 0..30 {

@@ -1,5 +1,5 @@
-//! What a controller appends first when it becomes active: on an empty log what formatting decided, on another the end
-//! of a transaction that its predecessor left open.
+//! The first records of a newly active controller: the bootstrap records on an empty log, and the abort of a
+//! transaction that its predecessor left open.
 
 use ottla_wire::{AbortTransactionRecord, BeginTransactionRecord, ConfigRecord, EndTransactionRecord, MetadataRecord};
 
@@ -7,8 +7,8 @@ use super::{Context, Decision, Record};
 use crate::image::features::{ELIGIBLE_LEADER_REPLICAS, METADATA_VERSION};
 use crate::image::{MetadataVersion, ResourceType};
 
-/// Begins a leadership. `bootstrap` are the records of the snapshot that formatting wrote, or what stands in for them;
-/// `in_transaction` tells that the log ends inside a transaction.
+/// Decides the first records of a leadership. `bootstrap` holds the records chosen at formatting; `in_transaction` is
+/// whether the log ends inside a transaction.
 pub fn decide_activate(context: Context<'_>, bootstrap: &[Record], in_transaction: bool) -> Decision<()> {
     let abort = || AbortTransactionRecord { reason: Some("Controller failover".into()) }.into();
     let is_empty = context.image.features.metadata_version.is_none();

@@ -1,5 +1,5 @@
-//! AlterPartition: a leader says who is in sync with it. Its word counts only if it knows the partition as it is now: a leader
-//! that was replaced, or that missed a change, is told so and changes nothing.
+//! AlterPartition: a leader requests a new ISR. The request is accepted only with the partition's current epochs, so a
+//! leader that was replaced or missed a change gets an error and changes nothing.
 
 use std::collections::BTreeSet;
 
@@ -10,27 +10,27 @@ use super::leadership::PartitionChange;
 use super::{Context, Decision, Outcome, Record, outcome};
 use crate::image::{Broker, LeaderRecovery, Partition};
 
-/// Who shall be in sync for one partition.
+/// The requested ISR of one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InSync {
     /// Its topic.
     pub topic: TopicId,
-    /// Its number.
+    /// Its index.
     pub index: PartitionIndex,
-    /// The epoch in which the broker leads it.
+    /// The leader epoch of the requesting broker.
     pub leader_epoch: LeaderEpoch,
-    /// The last change of it that the broker knows.
+    /// The partition epoch that the broker knows.
     pub partition_epoch: i32,
-    /// Who shall be in sync, each with the epoch of its registration, if the leader knows that.
+    /// The new ISR, with each replica's broker epoch if the leader knows it.
     pub isr: Vec<(NodeId, Option<BrokerEpoch>)>,
-    /// Whether the leader still lacks committed data.
+    /// Whether the leader is still recovering from an unclean election.
     pub recovery: LeaderRecovery,
 }
 
-/// What became of it: the partition as it is then, or why nothing was changed.
+/// The new state of the partition, or why it was not changed.
 pub type Altered = Result<Partition, ErrorCode>;
 
-/// Decides for each partition. The refusal is for a broker that is not registered as it says.
+/// Decides each partition separately. The whole request is refused if the broker epoch is stale.
 pub fn decide_alter_partition(
     context: Context<'_>,
     broker: NodeId,
@@ -45,7 +45,7 @@ pub fn decide_alter_partition(
         match alter(context, broker, one) {
             Ok((record, partition)) => {
                 records.extend(record);
-                // The leader may move by it, when a reassignment is done now.
+                // The change may complete a reassignment, which can move the leadership.
                 let leads = partition.leader == Some(broker);
                 replies.push(if leads { Ok(partition) } else { Err(ErrorCode::NewLeaderElected) });
             }
@@ -72,7 +72,7 @@ fn alter(context: Context<'_>, broker: NodeId, asked: &InSync) -> Result<(Option
 }
 
 fn check(context: Context<'_>, broker: NodeId, asked: &InSync, partition: &Partition) -> Result<(), ErrorCode> {
-    // Whoever knows more than this controller has heard of a newer one.
+    // A broker with higher epochs has heard from a newer controller.
     if partition.leader_epoch < asked.leader_epoch || partition.partition_epoch < asked.partition_epoch {
         return Err(ErrorCode::NotController);
     }
@@ -96,7 +96,7 @@ fn check(context: Context<'_>, broker: NodeId, asked: &InSync, partition: &Parti
     }
     let is_eligible = |(replica, epoch): &(NodeId, Option<BrokerEpoch>)| {
         let registered = context.image.cluster.broker(*replica).filter(|broker| broker.is_active());
-        // Kafka does not look at directories here, because there only a fetch brings a replica back into the ISR.
+        // Kafka does not check directories here, because there only a fetch brings a replica back into the ISR.
         let is_online = |broker: &Broker| {
             partition.directory_of(*replica).is_none_or(|directory| broker.has_online_directory(directory))
         };

@@ -1,6 +1,8 @@
-//! AssignReplicasToDirs (KIP-858): a broker with several log directories says in which of them it keeps which replicas.
-//! A replica in a directory that is not online loses leadership and ISR at once. One that nobody led because its directory was
-//! lost, and that is now in another, leads again at once; in Kafka it waits for the next election.
+//! AssignReplicasToDirs (KIP-858): a broker with several log directories reports the directory of each replica.
+//!
+//! A replica in an offline directory loses its leadership and leaves the ISR immediately. If a partition was leaderless
+//! because of a lost directory and its replica is now in another one, it gets a leader immediately; Kafka waits for the
+//! next election.
 
 use ottla_vocabulary::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 use ottla_wire::assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData};
@@ -9,7 +11,7 @@ use ottla_wire::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, Erro
 use super::leadership::{BrokerChange, PartitionChange};
 use super::{Context, Outcome, Record, Refusal, outcome};
 
-/// Takes note of where replicas lie; the reply says it of each partition.
+/// Records the directories of replicas. The reply has a result for each partition.
 pub fn decide_assign_directories(
     context: Context<'_>,
     request: &AssignReplicasToDirsRequest<'_>,

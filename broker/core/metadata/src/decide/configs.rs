@@ -1,7 +1,7 @@
 //! IncrementalAlterConfigs and AlterConfigs for topics, brokers, groups and client-metrics subscriptions.
 //!
-//! What a change leaves of a resource's configuration is checked as a whole, then written name by name. The check that a
-//! broker can take up a new value of its own while it runs is made by that broker before the request comes here.
+//! The resulting configuration of a resource is validated as a whole, then written key by key. Whether a broker can
+//! apply a new value at runtime is checked by that broker before it forwards the request.
 
 use std::collections::BTreeSet;
 
@@ -15,37 +15,37 @@ use super::subscription::check_client_metrics;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::{Resource, ResourceType, Settings};
 
-/// What happens to one name.
+/// An operation on one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// It gets this value.
+    /// Sets the value.
     Set(String),
-    /// It is set no more.
+    /// Removes the key.
     Delete,
-    /// These entries, between commas, are added to its list.
+    /// Adds these comma-separated entries to a list.
     Append(String),
-    /// These entries are taken out of it.
+    /// Removes these comma-separated entries from a list.
     Subtract(String),
 }
 
-/// A name, and what happens to it.
+/// A key and an operation on it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigChange {
-    /// The name.
+    /// The key.
     pub name: String,
-    /// What happens.
+    /// The operation.
     pub operation: Operation,
 }
 
 impl ConfigChange {
-    /// The name gets this value.
+    /// Returns a change that sets a key.
     pub fn set(name: impl Into<String>, value: impl Into<String>) -> ConfigChange {
         ConfigChange { name: name.into(), operation: Operation::Set(value.into()) }
     }
 }
 
-/// Changes some names of some resources; the reply says of each resource in turn whether it was done. No resource comes
-/// twice, and no name in a resource's changes. `forwarded` tells that a broker has checked the request already.
+/// Changes individual keys of resources. The reply has one result per resource, in order. Resources must be distinct,
+/// and so must the keys of each. `forwarded` is whether a broker has already checked the request.
 pub fn decide_incremental_alter_configs(
     context: Context<'_>,
     resources: &[(Resource, Vec<ConfigChange>)],
@@ -57,7 +57,7 @@ pub fn decide_incremental_alter_configs(
     together(context, resources.iter().map(alter), validate_only)
 }
 
-/// Replaces all that some resources set, the old way; the reply says of each resource in turn whether it was done.
+/// Replaces the whole configuration of resources (the legacy API). The reply has one result per resource, in order.
 pub fn decide_alter_configs(
     context: Context<'_>,
     resources: &[(Resource, Settings)],
@@ -74,7 +74,7 @@ pub fn decide_alter_configs(
     together(context, resources.iter().map(replace), validate_only)
 }
 
-/// What a topic that is being created sets.
+/// Returns the configuration records of a topic that is being created.
 pub(super) fn alter_new_topic(
     context: Context<'_>,
     topic: &Resource,
@@ -97,7 +97,7 @@ fn together(
     Decision::new(records.into_iter().map(Record::from).chain(cleared).collect(), replies)
 }
 
-/// Eligible leader replicas were counted against the old minimum; with another one they mean nothing.
+/// Clears eligible leader replicas when `min.insync.replicas` changes, because they were derived from the old value.
 fn clear_elr(context: Context<'_>, records: &[ConfigRecord<'_>]) -> Vec<Record> {
     if !context.image.features.elr_enabled() {
         return Vec::new();
@@ -110,8 +110,8 @@ fn clear_elr(context: Context<'_>, records: &[ConfigRecord<'_>]) -> Vec<Record> 
     whose.flat_map(|name| clear_elr_of(context, name)).collect()
 }
 
-/// Clears the lists of a topic, or of all for an empty name. A partition without an ISR keeps them, unlike in Kafka: it commits nothing
-/// under the new minimum, and would otherwise need an unclean election.
+/// Clears the ELRs of a topic, or of all topics for an empty name. Unlike in Kafka, a partition with an empty ISR keeps
+/// them: it commits nothing under the new minimum, and would otherwise need an unclean election.
 fn clear_elr_of(context: Context<'_>, name: &str) -> Vec<Record> {
     let topics = &context.image.topics;
     let topics = if name.is_empty() { topics.sorted() } else { Vec::from_iter(topics.by_text(name)) };
@@ -133,7 +133,7 @@ fn clear_elr_of(context: Context<'_>, name: &str) -> Vec<Record> {
 
 const MIN_ISR: &str = "min.insync.replicas";
 const CORDONED: &str = "cordoned.log.dirs";
-/// Kafka's limit on the length of a value, counted as Java counts text.
+/// Kafka's limit on the length of a value, in UTF-16 code units.
 const VALUE_UNITS_MAX: usize = 32_767;
 
 fn alter(
@@ -153,7 +153,7 @@ fn alter(
             Some(value) => after.set(&change.name, value),
             None => drop(after.remove(&change.name)),
         }
-        // A broker's is written again even when it stays: the broker then reads its files anew, as for a key store.
+        // A broker's value is written even if it is unchanged, which makes the broker reload files such as key stores.
         if value.as_deref() != before.get(&change.name) || resource.kind == ResourceType::BROKER {
             records.push(ConfigRecord {
                 resource_type: resource.kind.0,
@@ -170,10 +170,10 @@ fn alter(
     Ok(records)
 }
 
-/// The value that a change gives a name of a resource that sets `before`; `None` for none.
+/// Returns the value of a key after a change, given the resource's current configuration. `None` means unset.
 ///
 /// # Errors
-/// When the change is one of a list's entries, and the name is no list's.
+/// When APPEND or SUBTRACT is applied to a key that is not a list.
 pub fn changed_value(
     resource: &Resource,
     before: &Properties,
@@ -212,7 +212,7 @@ fn key_of(kind: ResourceType, name: &str) -> Option<&'static Key> {
     }
 }
 
-/// Rules about one value by itself.
+/// Validates a single value.
 fn check_one(
     context: Context<'_>,
     resource: &Resource,
@@ -256,7 +256,7 @@ fn check_one(
     Ok(())
 }
 
-/// Rules about all that a resource would set.
+/// Validates the resulting configuration of a resource as a whole.
 fn check_whole(
     context: Context<'_>,
     resource: &Resource,
@@ -290,7 +290,7 @@ fn broker_id(name: &str) -> Result<Option<NodeId>, Refusal> {
         return Ok(None);
     }
     let refuse = |message: &'static str| Refusal::new(ErrorCode::InvalidRequest, message);
-    // No broker would find its configuration under another spelling, such as 01.
+    // A broker would not find its configuration under another spelling, such as 01.
     let id = name.parse::<i32>().ok().filter(|id| id.to_string() == name);
     let id = id.ok_or_else(|| refuse("Unable to parse broker name as a base 10 number."))?;
     if id < 0 {

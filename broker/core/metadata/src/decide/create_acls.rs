@@ -1,4 +1,4 @@
-//! CreateAcls: access rules are checked and become records, each for itself.
+//! CreateAcls: validates each access rule separately and turns it into a record.
 
 use std::collections::BTreeSet;
 
@@ -13,11 +13,12 @@ use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 use crate::image::access_rules::to_record;
 use crate::image::features::MetadataVersion;
 
-/// The most rules of a cluster: a hundred for each of 5,000 users. Every node keeps all rules in memory, so a runaway script would
-/// otherwise bring down all nodes at once, and again at each start.
+/// The maximum number of rules in a cluster: a hundred for each of 5,000 users. Every node keeps all rules in memory,
+/// so a runaway script would otherwise bring down all nodes at once, and again at each start.
 const RULES_MAX: usize = 500_000;
 
-/// Creates access rules. The reply says of each whether it exists now; one that existed before, or comes twice, is no error.
+/// Creates access rules. The reply has one result per rule. A rule that already exists or is listed twice is not an
+/// error.
 pub fn decide_create_acls(
     context: Context<'_>,
     rules: &[Rule],
@@ -54,7 +55,7 @@ fn check_count(existing: usize, new: usize) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A random id that no rule has.
+/// Returns a random id that no rule has.
 fn draw_id(context: Context<'_>, random: &mut Random<'_>, taken: &mut BTreeSet<Uuid>) -> Uuid {
     loop {
         let bytes = ((u128::from(random()) << 64) | u128::from(random())).to_be_bytes();
@@ -67,7 +68,7 @@ fn draw_id(context: Context<'_>, random: &mut Random<'_>, taken: &mut BTreeSet<U
     }
 }
 
-/// Whether such a rule can exist. As in Kafka, it can be about an operation that its resource does not have.
+/// Validates a rule. As in Kafka, it may name an operation that does not apply to its resource.
 fn check(version: MetadataVersion, rule: &Rule) -> Result<(), Refusal> {
     let refuse = |message: String| Err(Refusal::new(ErrorCode::InvalidRequest, message));
     let (kind, name, pattern_type) = (rule.pattern.resource_type, &rule.pattern.name, rule.pattern.pattern_type);

@@ -1,4 +1,4 @@
-//! CreatePartitions: topics grow; they never shrink.
+//! CreatePartitions: adds partitions to topics. The number of partitions never decreases.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use super::create_topics::{check_assignment, duplicate, new_partition, nobody_ac
 use super::place::{Random, place};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 
-/// Adds partitions, or with `validate_only` says whether they could be; the reply says it of each topic in turn.
+/// Adds partitions, or only validates the request. The reply has one result per topic, in order.
 pub fn decide_create_partitions(
     context: Context<'_>,
     topics: &[CreatePartitionsTopic<'_>],

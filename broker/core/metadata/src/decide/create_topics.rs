@@ -1,5 +1,5 @@
-//! CreateTopics: names, partitions, replicas and configurations are checked and become records, topic by topic, so that
-//! one wrong topic does not hold up the others of its request.
+//! CreateTopics: validates names, partitions, replicas and configurations, and turns them into records. Each topic is
+//! decided separately, so an invalid one does not fail the others in its request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +14,8 @@ use super::place::{Random, UsableBroker, place};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 use crate::image::{Partition, Resource, Settings};
 
-/// Creates topics, or with `validate_only` says what would happen. The topics are those that the client may create, none
-/// named twice; `may_describe` says whose configuration the answer may show.
+/// Creates topics, or only validates the request. The caller has already removed unauthorized and duplicate topics.
+/// `may_describe` returns whether the response may show a topic's configuration.
 pub fn decide_create_topics(
     context: Context<'_>,
     topics: &[CreatableTopic<'_>],
@@ -59,13 +59,13 @@ fn create_topics(
     Ok((records, results))
 }
 
-/// The refusal of a topic that a request names a second time. Whoever asks refuses both of them before; the log must
-/// not get two topics of one name in any case.
+/// Returns the error for a topic that a request names twice. The caller rejects duplicates first; this is a second
+/// guard, because the log must never contain two topics with one name.
 pub(super) fn duplicate() -> Refusal {
     Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name.")
 }
 
-/// The answer for a topic that was not created.
+/// Returns the result for a topic that was not created.
 pub fn refused(name: &str, refusal: Refusal) -> CreatableTopicResult<'static> {
     CreatableTopicResult {
         name: name.to_owned().into(),
@@ -117,8 +117,8 @@ fn check_partition_total(context: Context<'_>, topics: &[CreatableTopic<'_>]) ->
 }
 
 fn check_name(context: Context<'_>, text: &str) -> Result<TopicName, Refusal> {
-    // A name that both breaks the rules and collides is told of the collision, as Kafka does; a name that breaks the
-    // rules has no collision with one that keeps them, though: only valid names are in the image.
+    // Kafka checks for collisions first. The order does not matter, because the image holds only valid names and an
+    // invalid name cannot collide with those.
     let name = TopicName::new(text).map_err(|error| {
         let message = format!("Topic name is invalid: {error}");
         Refusal::new(ErrorCode::InvalidTopicException, message)
@@ -147,7 +147,7 @@ fn settings(topic: &CreatableTopic<'_>) -> Result<Settings, Refusal> {
     Ok(set.collect())
 }
 
-/// Partitions where the client named the replicas.
+/// Returns the partitions of a manual replica assignment.
 fn assigned(context: Context<'_>, topic: &CreatableTopic<'_>) -> Result<Vec<Partition>, Refusal> {
     let refuse = |code, message: String| Err(Refusal::new(code, message));
     if topic.replication_factor != -1 {
@@ -179,7 +179,7 @@ fn assigned(context: Context<'_>, topic: &CreatableTopic<'_>) -> Result<Vec<Part
     Ok(partitions.into_values().collect())
 }
 
-/// Partitions that we place.
+/// Returns the partitions with automatically placed replicas.
 fn placed(
     context: Context<'_>,
     topic: &CreatableTopic<'_>,
@@ -212,14 +212,14 @@ fn placed(
     placed.into_iter().map(|replicas| new_partition(context, replicas).ok_or_else(nobody)).collect()
 }
 
-/// The brokers that new replicas can be placed on.
+/// Returns the brokers that new replicas can be placed on.
 pub(super) fn usable_brokers(context: Context<'_>) -> Vec<UsableBroker> {
     let brokers = context.image.cluster.brokers.values();
     let usable = brokers.filter(|broker| !broker.in_controlled_shutdown && broker.has_uncordoned_directory());
     usable.map(|broker| UsableBroker { id: broker.id, rack: broker.rack.clone(), fenced: broker.fenced }).collect()
 }
 
-/// Checks replicas that a client named.
+/// Validates a manual replica assignment.
 pub(super) fn check_assignment(
     context: Context<'_>,
     replicas: &[NodeId],
@@ -264,7 +264,7 @@ pub(super) fn nobody_active(index: i32) -> Refusal {
     Refusal::new(ErrorCode::InvalidReplicaAssignment, message)
 }
 
-/// A new partition, led by the first of its replicas that is active; `None` when none is.
+/// Returns a new partition led by its first active replica, or `None` if no replica is active.
 pub(super) fn new_partition(context: Context<'_>, replicas: Vec<NodeId>) -> Option<Partition> {
     let cluster = &context.image.cluster;
     let isr: Vec<NodeId> = replicas.iter().copied().filter(|replica| cluster.is_active(*replica)).collect();
@@ -283,7 +283,7 @@ pub(super) fn new_partition(context: Context<'_>, replicas: Vec<NodeId>) -> Opti
     })
 }
 
-/// A random id that no topic has.
+/// Returns a random id that no topic has.
 fn draw_id(context: Context<'_>, random: &mut Random<'_>, taken: &mut BTreeSet<Uuid>) -> Uuid {
     loop {
         let bytes = ((u128::from(random()) << 64) | u128::from(random())).to_be_bytes();

@@ -1,4 +1,4 @@
-//! DeleteAcls: the access rules that filters select are removed.
+//! DeleteAcls: removes the access rules that match filters.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,13 +8,13 @@ use ottla_wire::{ErrorCode, RemoveAccessControlEntryRecord};
 
 use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 
-/// The reply lists at most this many rules. Filters can select the same ones again and again.
+/// The maximum number of rules in the reply. Many filters can match the same rules.
 const TOLD_MAX: usize = 10 * RECORDS_MAX;
 
-/// The rules that a filter selected, or why it is refused.
+/// The rules that a filter matched, or why the filter is invalid.
 pub type Selected = Result<Vec<Arc<Rule>>, Refusal>;
 
-/// Deletes access rules. The reply has what each filter selected.
+/// Deletes access rules. The reply lists the matches of each filter.
 pub fn decide_delete_acls(context: Context<'_>, filters: &[Filter]) -> Outcome<Vec<Selected>> {
     let (mut deleted, mut results, mut told) = (BTreeSet::new(), Vec::with_capacity(filters.len()), 0);
     for filter in filters {

@@ -1,4 +1,4 @@
-//! DeleteTopics by id; which name has which id, and who may delete it, is settled before.
+//! DeleteTopics by id. The caller resolves names and checks authorization.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,7 @@ use ottla_wire::{ErrorCode, RemoveTopicRecord};
 
 use super::{Admit, Context, Outcome, Record, Refusal, outcome};
 
-/// Deletes topics; the reply says of each in turn whether it is gone. The whole request is refused where deletion is
-/// switched off.
+/// Deletes topics. The reply has one result per topic, in order. The whole request is refused if deletion is disabled.
 pub fn decide_delete_topics(
     context: Context<'_>,
     ids: &[TopicId],

@@ -1,5 +1,5 @@
-//! Which value of a topic's configuration holds, and where it comes from: the topic, this broker's dynamic
-//! configuration, the default of all brokers, the file, or the table.
+//! The effective value of a topic's configuration key and its source: the topic, this broker's dynamic configuration,
+//! the cluster-wide default, the configuration file, or the built-in default.
 
 use ottla_config::catalogue;
 use ottla_config::key::Key;
@@ -8,7 +8,7 @@ use ottla_vocabulary::TopicName;
 use super::Context;
 use crate::image::{Resource, Settings};
 
-/// Where a value comes from: Kafka's number in answers.
+/// The source of a value, numbered as in Kafka's responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
     /// Set for the topic.
@@ -19,19 +19,19 @@ pub enum Source {
     AllBrokers = 3,
     /// Set in the file.
     File = 4,
-    /// Set by nobody.
+    /// The built-in default.
     Default = 5,
 }
 
-/// The value of one key for a topic, as text; `None` where the key has none.
+/// Returns the effective value of a key for a topic, or `None` if it has none.
 pub fn effective_topic_value(context: Context<'_>, topic: &TopicName, name: &str) -> Option<String> {
     let set = context.image.configs.get(&Resource::topic(topic.as_str()));
     let key = catalogue::topic_key(name)?;
-    // Validation and brokers ignore blanks around a value.
+    // Validation and brokers ignore whitespace around a value.
     effective(context, key, set.map(|set| &**set)).0.map(|value| value.trim().to_owned())
 }
 
-/// The value of a key where a topic sets these, and where it comes from.
+/// Returns the effective value of a key and its source, given the topic's overrides.
 pub fn effective(context: Context<'_>, key: &Key, topic: Option<&Settings>) -> (Option<String>, Source) {
     if let Some(value) = topic.and_then(|settings| settings.get(key.name)) {
         return (Some(value.clone()), Source::Topic);
@@ -55,7 +55,7 @@ pub fn effective(context: Context<'_>, key: &Key, topic: Option<&Settings>) -> (
     (key.default_value().answer(), Source::Default)
 }
 
-/// A broker's value in hours or minutes, as the topic's key counts it.
+/// Converts a broker's value in hours or minutes to the milliseconds of the topic's key.
 fn in_millis(name: &str, text: String) -> String {
     let factor = match name {
         _ if name.ends_with(".hours") => 3_600_000,

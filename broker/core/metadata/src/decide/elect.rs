@@ -1,4 +1,4 @@
-//! ElectLeaders, and the elections that a controller holds by itself.
+//! ElectLeaders, and the controller's automatic elections.
 
 use std::collections::BTreeSet;
 
@@ -9,14 +9,14 @@ use super::leadership::{Election, PartitionChange};
 use super::{Context, Decision, Record, Refusal};
 use crate::image::{Partition, Topic};
 
-/// How many leaders one round of balancing moves at most; the next round moves the rest.
+/// The maximum number of elections in one automatic round. The next round handles the rest.
 pub const ELECTIONS_MAX: usize = 1000;
 
 /// The results of elections, by topic.
 pub type Elections = Vec<(String, Vec<(PartitionIndex, Result<(), Refusal>)>)>;
 
-/// Elects the leaders of these partitions. Without any named it elects those of all partitions, and the reply leaves out
-/// those that need no election.
+/// Elects the leaders of the given partitions, or of all for `None`. In the latter case the reply omits partitions that
+/// need no election.
 pub fn decide_elect_leaders(
     context: Context<'_>,
     asked: Option<&[(String, Vec<PartitionIndex>)]>,
@@ -51,10 +51,10 @@ pub fn decide_elect_leaders(
     Decision::new(records, elections)
 }
 
-/// Elects the leader of one partition: the preferred one, or with [`Election::Unclean`] any that is alive.
+/// Elects the leader of one partition: the preferred replica, or with [`Election::Unclean`] any live one.
 ///
 /// # Errors
-/// Kafka's code when the partition is not known, needs no election, or has nobody to elect.
+/// Kafka's error code if the partition is unknown, needs no election, or has no eligible replica.
 pub fn elect_leader(
     context: Context<'_>,
     topic: &str,
@@ -79,7 +79,7 @@ pub fn elect_leader(
     })
 }
 
-/// Gives partitions back to their preferred leaders; the reply says whether more are left than one round moves.
+/// Moves leaderships back to the preferred replicas. The reply is whether another round is needed.
 pub fn decide_balance_leaders(context: Context<'_>) -> Decision<bool> {
     let imbalanced = context.image.topics.partitions().filter(|(_, _, partition)| !partition.has_preferred_leader());
     let made = imbalanced
@@ -89,8 +89,8 @@ pub fn decide_balance_leaders(context: Context<'_>) -> Decision<bool> {
     Decision::new(records, more)
 }
 
-/// Elects leaders for the partitions that have none and whose configuration allows an unclean election; the reply says whether more are
-/// left than one round elects.
+/// Elects leaders for leaderless partitions whose configuration allows an unclean election. The reply is whether
+/// another round is needed.
 pub fn decide_elect_unclean(context: Context<'_>) -> Decision<bool> {
     let leaderless = context.image.topics.partitions().filter(|(_, _, partition)| partition.leader.is_none());
     let changes = leaderless.map(|(topic, index, partition)| PartitionChange::new(context, topic, index, partition));

@@ -1,4 +1,4 @@
-//! UpdateFeatures: raising and lowering the levels of features, once every node of the cluster can live with them.
+//! UpdateFeatures: upgrades and downgrades feature levels, provided that every node of the cluster supports them.
 
 use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, FeatureLevelRecord, NoOpRecord};
 
@@ -7,21 +7,21 @@ use super::{Context, Outcome, Record, Refusal, outcome};
 use crate::image::features::{ELIGIBLE_LEADER_REPLICAS, KRAFT_VERSION, METADATA_VERSION, feature};
 use crate::image::{LevelRange, MetadataVersion, Resource, ResourceType};
 
-/// What a client allows itself to do to a level.
+/// The kind of change that a request allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UpgradeType {
-    /// Only raise it.
+    /// Only an upgrade.
     Upgrade,
-    /// Lower it too, where nothing is lost.
+    /// A downgrade that loses nothing.
     SafeDowngrade,
-    /// Lower it whatever is lost; Kafka refuses that for metadata.version all the same.
+    /// Any downgrade. Kafka still refuses a lossy one for metadata.version.
     UnsafeDowngrade,
-    /// A number that is none of these.
+    /// An unknown code.
     Unknown,
 }
 
 impl UpgradeType {
-    /// The type of a request's number.
+    /// Converts the code in a request.
     pub fn from_code(code: i8) -> UpgradeType {
         match code {
             1 => UpgradeType::Upgrade,
@@ -35,15 +35,15 @@ impl UpgradeType {
 /// One feature's new level.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeatureUpdate {
-    /// Which feature.
+    /// The feature.
     pub name: String,
-    /// To which level; 0 turns it off.
+    /// The new level; 0 disables the feature.
     pub level: i16,
-    /// What is allowed.
+    /// The kind of change that is allowed.
     pub upgrade: UpgradeType,
 }
 
-/// Changes levels, all or none; or with `validate_only` says whether it could be done.
+/// Changes feature levels atomically, or only validates the request.
 pub fn decide_update_features(context: Context<'_>, updates: &[FeatureUpdate], validate_only: bool) -> Outcome<()> {
     let made: Result<Vec<Option<Record>>, Refusal> =
         updates.iter().map(|update| update_feature(context, updates, update)).collect();
@@ -107,7 +107,7 @@ fn update_feature(
             check_metadata_downgrade(context, MetadataVersion(*level), *upgrade)?;
             Ok(Some(record.into()))
         }
-        // Its level is the quorum's. Ours is 1 from the first record on; a log that began with static voters stays so.
+        // The quorum owns this level. Our clusters start at 1; a log that began with static voters keeps them.
         KRAFT_VERSION if current < *level => refuse("This controller cannot turn static voters into dynamic ones."),
         KRAFT_VERSION if *level < current => refuse("Can't downgrade the version of this feature."),
         KRAFT_VERSION if *upgrade == UpgradeType::Upgrade => Ok(Some(NoOpRecord {}.into())),
@@ -159,7 +159,7 @@ fn check_metadata_downgrade(context: Context<'_>, to: MetadataVersion, upgrade: 
     Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message))
 }
 
-/// Why a node of the cluster could not live with a level; `None` when all can.
+/// Returns why some node of the cluster does not support a level, or `None` if all do.
 fn why_not_supported(context: Context<'_>, name: &str, level: i16) -> Option<String> {
     let why = |what: String, range: Option<LevelRange>| match range.unwrap_or(LevelRange { min: 0, max: 0 }) {
         range if range.contains(level) => None,
@@ -177,8 +177,8 @@ fn why_not_supported(context: Context<'_>, name: &str, level: i16) -> Option<Str
     nodes.into_iter().find_map(|(what, features)| why(what, features.get(name).copied()))
 }
 
-/// With eligible leader replicas the minimum ISR must be the same for every controller: it becomes a setting of all
-/// brokers, and those of single brokers go.
+/// Returns the records that make `min.insync.replicas` a cluster-wide setting and remove per-broker values. With
+/// eligible leader replicas, every controller must use the same minimum.
 fn elr_safety_records(context: Context<'_>) -> Vec<Record> {
     const MIN_ISR: &str = "min.insync.replicas";
     let record = |resource: &Resource, value: Option<String>| {

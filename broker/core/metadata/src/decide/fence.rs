@@ -1,4 +1,4 @@
-//! Fencing of brokers that are silent for longer than their session lasts.
+//! Fences brokers whose sessions have expired.
 
 use ottla_vocabulary::{Instant, NodeId};
 
@@ -6,8 +6,9 @@ use super::heartbeat::fenced;
 use super::{Context, Decision};
 use crate::sessions::Sessions;
 
-/// Fences one broker whose session is over; the reply names it, or a registration that is past anyway. Whoever calls
-/// this tells [`Sessions::forget`] of it and asks again until nobody is named.
+/// Fences one broker whose session has expired, and names it in the reply. If its registration is outdated or already
+/// fenced, there are no records. The caller passes the broker to [`Sessions::forget`] and repeats until the reply is
+/// `None`.
 pub fn decide_fence_stale(context: Context<'_>, sessions: &Sessions, now: Instant) -> Decision<Option<NodeId>> {
     let Some((id, epoch)) = sessions.expired(now) else { return Decision::reply(None) };
     match context.image.cluster.broker(id) {

@@ -1,5 +1,5 @@
-//! What a group may set for itself: known names, values in bounds, and within the limits that the broker sets for all
-//! groups of its kind.
+//! Validates the configuration of a group: known keys, valid values, and the limits that the broker sets for its kind
+//! of group.
 
 use std::collections::BTreeSet;
 
@@ -9,13 +9,13 @@ use ottla_wire::ErrorCode;
 
 use super::Refusal;
 
-/// Group settings whose limit has a name that does not follow from their own.
+/// Group keys whose limit does not follow the usual naming pattern.
 const LIMITS_BY_ANOTHER_NAME: [(&str, &str); 2] = [
     ("streams.num.standby.replicas", "group.streams.max.standby.replicas"),
     ("streams.num.warmup.replicas", "group.streams.max.warmup.replicas"),
 ];
 
-/// Checks all that a group would set.
+/// Validates the resulting configuration of a group.
 pub(super) fn check_group(after: &Properties, broker: &Values) -> Result<(), Refusal> {
     let refuse = |message: String| Refusal::new(ErrorCode::InvalidConfig, message);
     for (name, _) in after.iter() {
@@ -50,7 +50,8 @@ pub(super) fn check_group(after: &Properties, broker: &Values) -> Result<(), Ref
     Ok(())
 }
 
-/// The broker limits `consumer.session.timeout.ms` by `group.consumer.min.session.timeout.ms` and `…max…`.
+/// Checks a value against the broker's limits. For example, `group.consumer.min.session.timeout.ms` and its `max`
+/// counterpart limit `consumer.session.timeout.ms`.
 fn check_limits(name: &str, number: i64, broker: &Values) -> Result<(), String> {
     let limit = |bound: &str| {
         let by_rule = name.split_once('.').map(|(kind, rest)| format!("group.{kind}.{bound}.{rest}"));

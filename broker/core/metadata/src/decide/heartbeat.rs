@@ -1,5 +1,5 @@
-//! BrokerHeartbeat: a broker says that it lives, how far it has replayed the metadata log, and what it wishes: to be
-//! unfenced, to be fenced, or to shut down. Broken and cordoned log directories are told by it too.
+//! BrokerHeartbeat: a broker reports its metadata offset, its failed and cordoned log directories, and whether it wants
+//! to be unfenced, fenced or shut down.
 
 use std::collections::BTreeSet;
 
@@ -11,14 +11,14 @@ use super::{Context, Outcome, Record, Refusal, outcome};
 use crate::image::Broker;
 use crate::sessions::Sessions;
 
-/// What the broker is told.
+/// The reply to a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeartbeatReply {
     /// Whether it has replayed its own registration.
     pub is_caught_up: bool,
     /// Whether it is fenced.
     pub is_fenced: bool,
-    /// Whether it may go down now.
+    /// Whether it may shut down now.
     pub should_shut_down: bool,
 }
 
@@ -30,7 +30,7 @@ enum Standing {
     ShutdownNow,
 }
 
-/// Decides on a heartbeat. [`Sessions::on_heartbeat`] is told of it first.
+/// Decides on a heartbeat. Call [`Sessions::on_heartbeat`] first.
 pub fn decide_heartbeat(
     context: Context<'_>,
     sessions: &Sessions,
@@ -56,14 +56,14 @@ fn heartbeat(
         false => BTreeSet::new(),
     };
     let next = match next_standing(context, sessions, broker, request, now, is_caught_up) {
-        // What it leads when it returns depends on its directories: it returns with the next heartbeat.
+        // What the broker may lead depends on its directories, so it is unfenced only by the next heartbeat.
         Standing::Unfenced if now == Standing::Fenced && !offline.is_empty() => now,
         next => next,
     };
     let mut records = match next {
         _ if now == next => Vec::new(),
         Standing::Fenced => fenced(context, broker),
-        // Kafka writes this for a broker that is fenced already too.
+        // Kafka writes this record even for a broker that is already fenced.
         Standing::ShutdownNow => fenced(context, broker),
         Standing::Unfenced => unfenced(context, broker),
         Standing::ControlledShutdown => going_down(context, broker),
@@ -100,7 +100,7 @@ fn next_standing(
         Standing::Unfenced if request.want_shut_down => Standing::ShutdownNow,
         Standing::ControlledShutdown if leads() => Standing::ControlledShutdown,
         Standing::ControlledShutdown => {
-            // Everyone else must know the new leaders before the old one goes.
+            // All other brokers must know the new leaders before the old one stops.
             let known = sessions.lowest_active_offset(context.image).unwrap_or(Offset(i64::MAX));
             let began = broker.shutdown_at.unwrap_or(Offset::NONE);
             if began <= known { Standing::ShutdownNow } else { Standing::ControlledShutdown }
@@ -109,7 +109,7 @@ fn next_standing(
     }
 }
 
-/// Fences a broker: its partitions get other leaders, or none.
+/// Fences a broker. Its partitions get new leaders, or none.
 pub(super) fn fenced(context: Context<'_>, broker: &Broker) -> Vec<Record> {
     let mut records = on_broker_change(context, BrokerChange::Leaves(broker.id));
     records.push(change(broker, |record| record.fenced = 1).into());
@@ -128,7 +128,7 @@ fn going_down(context: Context<'_>, broker: &Broker) -> Vec<Record> {
     records
 }
 
-/// Directories that broke: their replicas, and only theirs, lose leadership and ISR.
+/// Takes the replicas in failed directories, and only those, out of leadership and the ISR.
 fn directories_offline(context: Context<'_>, broker: &Broker, lost: &BTreeSet<Uuid>) -> Vec<Record> {
     if lost.is_empty() {
         return Vec::new();

@@ -1,8 +1,7 @@
-//! Who leads a partition after something changed: Kafka's rules of election, of the ISR and of eligible leader replicas
-//! (KIP-966), applied to one partition and written as one PartitionChangeRecord.
+//! Partition leadership: Kafka's rules for elections, the ISR and eligible leader replicas (KIP-966).
 //!
-//! Given: the partition, what its replicas, ISR and reassignment shall be, who may lead, how far the election may go.
-//! Gives: the record, or nothing when nothing changes.
+//! Given a partition, its target replicas and ISR, the brokers that may lead and the kind of election, it produces one
+//! PartitionChangeRecord, or none if nothing changes.
 
 use std::collections::BTreeSet;
 
@@ -14,65 +13,65 @@ use super::{Context, Record};
 use crate::image::partition::{NO_RECOVERY_CHANGE, ids};
 use crate::image::{LeaderRecovery, Partition, Topic};
 
-/// The key of topics and brokers that allows unclean elections.
+/// The topic and broker key that allows unclean elections.
 pub const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
 
-/// How far an election may go.
+/// The kind of a leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Election {
-    /// The preferred leader, or failing that whoever leads or can lead.
+    /// Elects the preferred replica if possible, and otherwise behaves like `Online`.
     Preferred,
-    /// Whoever leads or can lead.
+    /// Keeps the current leader, or elects a replica with all committed data.
     Online,
-    /// If nobody can, a replica that may lack committed data.
+    /// Like `Online`, but falls back to a replica that may lack committed data.
     Unclean,
 }
 
-/// What happens to a broker that makes partitions change.
+/// A change of a broker's state that affects partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokerChange {
-    /// It may not lead nor be in sync any longer: fenced, going down, gone.
+    /// The broker may no longer lead or be in the ISR: it is fenced, shutting down or unregistered.
     Leaves(NodeId),
-    /// It may again.
+    /// The broker is unfenced.
     Returns(NodeId),
-    /// It came back without having stopped cleanly: what it acknowledged may be lost.
+    /// The broker restarted after an unclean shutdown, and may have lost acknowledged records.
     StoppedUncleanly(NodeId),
 }
 
-/// A change to one partition in the making.
+/// Builds the change of one partition.
 pub struct PartitionChange<'a> {
     context: Context<'a>,
     topic: &'a Topic,
     index: PartitionIndex,
     partition: &'a Partition,
-    /// How far the election may go.
+    /// The kind of election.
     pub election: Election,
-    /// Who shall be in sync.
+    /// The target ISR.
     pub isr: Vec<NodeId>,
-    /// A broker that is about to change, and so is judged by what it will be.
+    /// A pending change of a broker, which overrides its state in the image.
     pub broker: Option<BrokerChange>,
-    /// Directories that replicas have taken, over what the partition says.
+    /// New directory assignments, which override the partition's.
     pub directories: Vec<(NodeId, Uuid)>,
-    /// The replicas, and how they are being reassigned.
+    /// The target replicas and their reassignment.
     pub assignment: Assignment,
     /// Whether the leader has recovered from an unclean election.
     pub recovery: LeaderRecovery,
     elr: Vec<NodeId>,
 }
 
-/// The replicas of a partition, and which of them a reassignment removes and adds. None is in both lists.
+/// The replicas of a partition, and those that a reassignment removes and adds. No replica is in both lists.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Assignment {
     /// All replicas, the preferred leader first.
     pub replicas: Vec<NodeId>,
-    /// Those that leave once the reassignment is complete.
+    /// The replicas that leave when the reassignment completes.
     pub removing: Vec<NodeId>,
-    /// Those that were not there before it.
+    /// The replicas that the reassignment adds.
     pub adding: Vec<NodeId>,
 }
 
 impl<'a> PartitionChange<'a> {
-    /// No change yet; unclean elections as the topic's configuration allows.
+    /// Starts with no change. Unclean elections are allowed if the topic's configuration says so.
     pub fn new(context: Context<'a>, topic: &'a Topic, index: PartitionIndex, partition: &'a Partition) -> Self {
         let unclean = effective_topic_value(context, &topic.name, UNCLEAN_ELECTION);
         let election = if unclean.is_some_and(|text| text.eq_ignore_ascii_case("true")) {
@@ -99,7 +98,7 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// The record that makes the change; `None` when everything stays as it is.
+    /// Returns the record of the change, or `None` if nothing changes.
     pub fn record(mut self) -> Option<Record> {
         let none = PartitionChangeRecord::default();
         let mut record =
@@ -127,7 +126,7 @@ impl<'a> PartitionChange<'a> {
         self.context.image.features.elr_enabled()
     }
 
-    /// Whether a replica may lead: its broker is active, or about to be, and its directory is there.
+    /// Returns whether a replica may lead: its broker is or is becoming active, and its directory is online.
     fn may_lead(&self, replica: NodeId) -> bool {
         let broker = self.context.image.cluster.broker(replica);
         let active = match self.broker {
@@ -139,13 +138,13 @@ impl<'a> PartitionChange<'a> {
         active && broker.is_some_and(|broker| directory.is_none_or(|id| broker.has_online_directory(id)))
     }
 
-    /// Whether a replica may lead and has all committed data.
+    /// Returns whether a replica may lead and has all committed data.
     fn is_clean_leader(&self, replica: NodeId) -> bool {
         let has_all = self.isr.contains(&replica) || (self.isr.is_empty() && self.elr.contains(&replica));
         has_all && self.may_lead(replica)
     }
 
-    /// The new leader, and whether it may lack committed data.
+    /// Returns the new leader, and whether it may lack committed data.
     fn choose_leader(&self) -> Option<(NodeId, bool)> {
         let clean = |replica: NodeId| self.is_clean_leader(replica).then_some((replica, false));
         let stays = || self.partition.leader.and_then(clean);
@@ -163,7 +162,7 @@ impl<'a> PartitionChange<'a> {
         stays().or_else(first_clean).or_else(last_known).or_else(anyone)
     }
 
-    /// With everyone lost, whoever led last lacks the least.
+    /// Returns the last known leader if both the ISR and the ELR are empty. It is likely to have lost the least.
     fn last_known_leader(&self) -> Option<NodeId> {
         let everyone_is_lost = self.elr_enabled() && self.elr.is_empty() && self.isr.is_empty();
         match self.partition.last_known_elr[..] {
@@ -192,8 +191,9 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// Completes the reassignment if all new replicas are in sync, and some replica that stays is. One that lowers the
-    /// number of replicas waits until all that stay are in sync, so that it does not lower the number of copies further.
+    /// Completes the reassignment once all added replicas and at least one remaining replica are in sync. A
+    /// reassignment that lowers the replication factor waits for all remaining replicas, so that the number of copies
+    /// does not drop below the target.
     fn complete_reassignment(&mut self) {
         let Assignment { replicas, removing, adding } = &self.assignment;
         if removing.is_empty() && adding.is_empty() {
@@ -212,7 +212,8 @@ impl<'a> PartitionChange<'a> {
         self.assignment = Assignment { replicas: stays, ..Assignment::default() };
     }
 
-    /// Who leaves an ISR that is below the minimum keeps all committed data, for nothing is committed from then on.
+    /// Updates the ELR. A replica that leaves an ISR below the minimum has all committed data, because nothing is
+    /// committed from then on.
     fn fill_elr(&mut self) {
         if !self.elr_enabled() {
             return;
@@ -260,7 +261,7 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// A leader gets a new epoch when a replica leaves, so that it stops counting on it.
+    /// Bumps the leader epoch when a replica is removed, so that the leader stops waiting for it.
     fn bump_epoch_when_replicas_leave(&self, record: &mut PartitionChangeRecord<'static>) {
         let someone_leaves = self.partition.replicas.iter().any(|replica| !self.assignment.replicas.contains(replica));
         if record.leader == crate::image::partition::NO_LEADER_CHANGE && someone_leaves {
@@ -308,8 +309,8 @@ impl<'a> PartitionChange<'a> {
     }
 }
 
-/// What becomes of all partitions when a broker changes: those that it is in sync for, or with its return those that
-/// nobody leads.
+/// Returns the partition changes that follow from a broker's change: for the partitions with that broker in their ISR
+/// or, if it returns, for the leaderless ones.
 pub(super) fn on_broker_change(context: Context<'_>, change: BrokerChange) -> Vec<Record> {
     let concerned = |partition: &Partition| match change {
         BrokerChange::Leaves(id) => partition.isr.contains(&id),

@@ -1,8 +1,8 @@
-//! Decisions: what a request makes of the image. One file each, each a pure function of the image, the broker's
-//! configuration, the request and, where it needs them, time and random numbers.
+//! The controller's decisions, one per file. Each is a pure function of the image, the node's configuration, the
+//! request and, where needed, time and random numbers.
 //!
-//! Authorization is the caller's: what reaches a decision may be done, and where an answer must hide something the
-//! caller hands over what may be shown. Codes and messages are Kafka's, for tools print them.
+//! The caller is responsible for authorization: it passes only permitted requests, and says what a response may show.
+//! Error codes and messages are Kafka's, because tools print them.
 
 pub mod activate;
 pub mod alter_partition;
@@ -42,16 +42,17 @@ use crate::image::{Broker, Image, MetadataVersion};
 pub type Record = MetadataRecord<'static>;
 /// Records and a reply.
 pub type Decision<Reply> = ottla_replicated::Decision<Record, Reply>;
-/// Records and a reply, or Kafka's refusal. A refusal too may have seen what is not committed, and waits like a reply.
+/// Records and a reply, or an error. An error may also depend on uncommitted state, so it waits for the commit like a
+/// reply.
 pub type Outcome<Reply> = Decision<Result<Reply, Refusal>>;
 
 /// Charges the partitions that a topic gains or loses to the client's mutation quota, which may refuse them.
 pub type Admit<'a> = dyn FnMut(usize) -> Result<(), Refusal> + 'a;
 
-/// What every decision looks at.
+/// The input that all decisions share.
 #[derive(Clone, Copy, Debug)]
 pub struct Context<'a> {
-    /// The cluster, with everything that was decided before.
+    /// The metadata, including all earlier decisions.
     pub image: &'a Image,
     /// This node's configuration.
     pub config: &'a BrokerConfig,
@@ -62,12 +63,12 @@ pub struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// metadata.version.
+    /// Returns the finalized metadata.version.
     pub fn metadata_version(&self) -> MetadataVersion {
         self.image.features.metadata_version()
     }
 
-    /// The registration that a request of a broker is made under.
+    /// Returns a broker's registration after checking the broker epoch of its request.
     fn broker_in_epoch(&self, id: NodeId, epoch: BrokerEpoch) -> Result<&'a Broker, Refusal> {
         let broker = self.image.cluster.broker(id);
         let broker = broker.ok_or_else(|| {
@@ -81,27 +82,27 @@ impl<'a> Context<'a> {
     }
 }
 
-/// Kafka's answer to what cannot be done.
+/// The error of a refused request, as Kafka would return it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     /// The code.
     pub code: ErrorCode,
-    /// The text that tools show; without one they show the code's own.
+    /// The message that tools show. Without one, they show the code's default message.
     pub message: Option<Cow<'static, str>>,
 }
 
 impl Refusal {
-    /// With a text.
+    /// Returns an error with a message.
     pub fn new(code: ErrorCode, message: impl Into<Cow<'static, str>>) -> Refusal {
         Refusal { code, message: Some(message.into()) }
     }
 
-    /// With the code's own text.
+    /// Returns an error with the code's default message.
     pub fn of(code: ErrorCode) -> Refusal {
         Refusal { code, message: Some(code.message().into()) }
     }
 
-    /// Without a text.
+    /// Returns an error without a message.
     pub fn silent(code: ErrorCode) -> Refusal {
         Refusal { code, message: None }
     }
@@ -116,10 +117,10 @@ impl core::fmt::Display for Refusal {
     }
 }
 
-/// How many records one decision may make: they are appended as one batch of at most 8 MiB.
+/// The maximum number of records of one decision, which are appended as one batch of at most 8 MiB.
 pub const RECORDS_MAX: usize = 10_000;
 
-/// Joins the two ends of a decision: records and a reply, or a refusal without records.
+/// Converts a result into a decision: records and a reply, or an error without records.
 fn outcome<Reply>(decided: Result<(Vec<Record>, Reply), Refusal>) -> Outcome<Reply> {
     match decided {
         Ok((records, reply)) => Decision::new(records, Ok(reply)),

@@ -1,7 +1,7 @@
-//! On which brokers new partitions are placed: Kafka's striped placement.
+//! Places the replicas of new partitions on brokers, with Kafka's striped placement.
 //!
-//! Racks in turn from a random start, brokers in turn within a rack, each again from a random start, so that leaders
-//! and followers spread evenly; brokers that are alive before fenced ones, the first replica never on a fenced one.
+//! Racks are used round-robin from a random start, and so are the brokers within each rack, which spreads leaders and
+//! followers evenly. Unfenced brokers come before fenced ones, and the first replica is never on a fenced broker.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,13 @@ use ottla_wire::ErrorCode;
 
 use super::Refusal;
 
-/// Random numbers, one at each call.
+/// A source of random numbers.
 pub type Random<'a> = dyn FnMut() -> u64 + 'a;
 
 /// A broker that new replicas can be placed on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UsableBroker {
-    /// Which.
+    /// Its id.
     pub id: NodeId,
     /// Its rack.
     pub rack: Option<String>,
@@ -24,10 +24,10 @@ pub struct UsableBroker {
     pub fenced: bool,
 }
 
-/// The replicas of so many partitions, each with the preferred leader first.
+/// Returns the replicas of each new partition, with the preferred leader first.
 ///
 /// # Errors
-/// INVALID_REPLICATION_FACTOR when there are not that many brokers, or none alive.
+/// INVALID_REPLICATION_FACTOR if there are too few brokers, or all are fenced.
 pub fn place(
     brokers: &[UsableBroker],
     partitions: usize,
@@ -66,7 +66,7 @@ struct Rack {
     fenced: Stripe,
 }
 
-/// The brokers of a rack, gone round one partition after another, each time one further.
+/// The brokers of a rack in round-robin order. Each partition starts one broker further.
 struct Stripe {
     brokers: Vec<NodeId>,
     index: usize,
@@ -89,10 +89,10 @@ impl Racks {
         Racks { racks, alive: brokers.iter().filter(|broker| !broker.fenced).count(), epoch: 0, offset }
     }
 
-    /// The replicas of the next partition. There are enough brokers, and one is alive.
+    /// Returns the replicas of the next partition. Requires enough brokers, at least one of them unfenced.
     fn place(&mut self, replicas: usize, random: &mut Random<'_>) -> Vec<NodeId> {
         if self.epoch == self.alive && 1 < self.alive {
-            // Everyone led once: shuffle, so that the same brokers do not always follow the same leaders.
+            // Every broker has led once. Shuffle, so that the same brokers do not always follow the same leaders.
             shuffle(&mut self.racks, random);
             for rack in &mut self.racks {
                 shuffle(&mut rack.alive.brokers, random);
@@ -110,7 +110,7 @@ impl Racks {
             leader_rack = (leader_rack + 1) % count;
         };
         let mut placed = vec![leader];
-        // The leader's rack is passed over once, then serves like any other.
+        // The leader's rack is skipped once, then used like any other.
         let mut passed_over = Some(leader_rack);
         let mut rack = self.offset;
         while placed.len() < replicas {

@@ -1,23 +1,23 @@
-//! AllocateProducerIds: blocks of producer ids, each given out once.
+//! AllocateProducerIds: hands out disjoint blocks of producer ids.
 
 use ottla_vocabulary::{BrokerEpoch, NodeId, ProducerId};
 use ottla_wire::{ErrorCode, ProducerIdsRecord};
 
 use super::{Context, Outcome, Record, Refusal, outcome};
 
-/// How many ids are in a block. A broker that restarts loses what it had not given out; Kafka's number.
+/// The number of ids in a block, as in Kafka. A broker that restarts loses the unused rest of its block.
 pub const BLOCK_IDS: i32 = 1000;
 
-/// A block of producer ids: `first` and those after it, [`BLOCK_IDS`] in all.
+/// A block of consecutive producer ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProducerIdBlock {
-    /// The first of them.
+    /// The first id.
     pub first: ProducerId,
-    /// How many.
+    /// The number of ids.
     pub count: i32,
 }
 
-/// Gives a broker the next block.
+/// Allocates the next block to a broker.
 pub fn decide_allocate_producer_ids(
     context: Context<'_>,
     broker: NodeId,

@@ -8,10 +8,10 @@ use ottla_wire::ErrorCode;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::quotas::quota_record;
 
-/// The changes that a request asks for one entity.
+/// The requested changes for one entity.
 #[derive(Clone, Debug)]
 pub struct Alteration {
-    /// Whose quotas change.
+    /// The entity whose quotas change.
     pub entity: Entity,
     /// Keys with their new values; `None` removes one.
     pub changes: Vec<(String, Option<f64>)>,

@@ -1,8 +1,8 @@
-//! AlterPartitionReassignments (KIP-455): moves partitions to other brokers, and changes how many replicas they have.
+//! AlterPartitionReassignments (KIP-455): moves partitions to other brokers, and changes their replication factor.
 //!
-//! A reassignment begins with one record that adds the new replicas. They copy the partition and join the ISR by
-//! AlterPartition; the change by which the last of them joins also removes the old replicas ([`PartitionChange`]). So
-//! the metadata log alone says how far a reassignment is, and any controller carries it on.
+//! A reassignment starts with one record that adds the new replicas. They copy the partition and join the ISR through
+//! AlterPartition, and the change that adds the last of them also removes the old replicas ([`PartitionChange`]). The
+//! metadata log therefore holds all progress, and any controller can continue the reassignment.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use super::leadership::{Assignment, Election, PartitionChange};
 use super::{Context, Decision, Record, Refusal};
 use crate::image::{Partition, Topic};
 
-/// The wanted replicas of one partition.
+/// The target replicas of one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reassignment<'a> {
     /// The name of the topic.
@@ -34,7 +34,7 @@ pub fn decide_reassign(
     let (mut records, mut replies) = (Vec::new(), Vec::with_capacity(asked.len()));
     let mut named = BTreeSet::new();
     for one in asked {
-        // Both records would be changes of the same state, and together make neither of the two assignments.
+        // Two records would both be based on the same state, and together would produce neither assignment.
         let record = match named.insert((one.topic, one.index)) {
             true => reassign(context, one, allows_factor_change),
             false => Err(Refusal::new(ErrorCode::InvalidRequest, "The partition is named more than once.")),
@@ -71,8 +71,9 @@ fn reassign(
     }
 }
 
-/// Returns the replicas during a move to `target`. Replicas that an earlier, unfinished reassignment was adding leave at
-/// once, unless an original replica lags: then one that is in sync stays until the new ones are.
+/// Returns the replicas during a move to `target`. Replicas added by an earlier, unfinished reassignment leave
+/// immediately. The exception is when an original replica lags: then those that are in sync stay until the new ones
+/// have caught up.
 fn towards(partition: &Partition, target: &[NodeId]) -> Assignment {
     let original = partition.original_replicas();
     let all_in_sync = !original.is_empty() && original.iter().all(|replica| partition.isr.contains(replica));
@@ -81,12 +82,13 @@ fn towards(partition: &Partition, target: &[NodeId]) -> Assignment {
     let leaving = partition.replicas.iter().filter(|replica| !target.contains(replica) && is_needed(replica));
     let removing: Vec<NodeId> = leaving.copied().collect::<BTreeSet<_>>().into_iter().collect();
     let replicas: Vec<NodeId> = target.iter().chain(&removing).copied().collect();
-    // A cancellation removes these again. None of them is leaving: Apache Kafka's controllers would wait for it for ever.
+    // A cancellation removes these again. None of them is also being removed, or Apache Kafka's controllers would wait
+    // for it forever.
     let added: BTreeSet<NodeId> = target.iter().filter(|replica| !original.contains(replica)).copied().collect();
     Assignment { replicas, removing, adding: added.into_iter().collect() }
 }
 
-/// Goes back to the replicas before the reassignment.
+/// Reverts to the replicas before the reassignment.
 fn cancel(
     context: Context<'_>,
     topic: &Topic,

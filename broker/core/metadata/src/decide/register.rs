@@ -1,6 +1,7 @@
-//! BrokerRegistration and ControllerRegistration: a node says who it is, where it listens and what it supports.
+//! BrokerRegistration and ControllerRegistration: a node reports its identity, its endpoints and its supported
+//! features.
 //!
-//! A broker begins fenced, and its epoch is the offset at which its registration goes into the log.
+//! A broker starts fenced, and its epoch is the log end offset at the time of its registration.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +18,8 @@ use crate::image::features::{KRAFT_VERSION, METADATA_VERSION};
 use crate::image::{LevelRange, directory};
 use crate::sessions::Sessions;
 
-/// Registers a broker; the reply is its epoch. `end` is where the next record of the log goes; `says_previous_epoch`
-/// whether the request's version (3 and later) lets a broker say that it stopped cleanly.
+/// Registers a broker, and replies with its epoch. `end` is the offset of the next record in the log.
+/// `says_previous_epoch` is whether the request's version (3 or later) can report a clean shutdown.
 pub fn decide_register_broker(
     context: Context<'_>,
     sessions: &Sessions,
@@ -174,7 +175,7 @@ fn check_directories(context: Context<'_>, id: NodeId, directories: &[Uuid]) -> 
     Ok(())
 }
 
-/// A broker must be able to live with every level that is finalized.
+/// Checks that a broker supports every finalized feature level.
 fn check_features(context: Context<'_>, request: &BrokerRegistrationRequest<'_>) -> Result<(), Refusal> {
     let finalized = |name: &str| match name {
         KRAFT_VERSION => context.kraft_version,

@@ -1,4 +1,4 @@
-//! AlterUserScramCredentials: users get, change and lose passwords, each user by itself.
+//! AlterUserScramCredentials: sets and deletes passwords, separately for each user.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -12,7 +12,7 @@ use super::{Context, Decision, Record, Refusal};
 use crate::image::Account;
 use crate::image::credentials::credential_record;
 
-/// What became of each user that a request names.
+/// The result for each user in a request.
 pub type Results = BTreeMap<String, Result<(), Refusal>>;
 
 /// Deletes and sets credentials. A user that is named twice is not changed at all.
@@ -41,7 +41,7 @@ fn decide_once<'a>(
 ) {
     match decided.entry(user) {
         Entry::Vacant(free) => drop(free.insert(decide())),
-        // What is wrong with the first change stays the answer.
+        // If the first change is invalid, its error is kept.
         Entry::Occupied(mut taken) if taken.get().is_ok() => {
             let message = "A user credential cannot be altered twice in the same request";
             *taken.get_mut() = Err(Refusal::new(ErrorCode::DuplicateResource, message));

@@ -1,4 +1,4 @@
-//! What a client-metrics subscription may say (KIP-714).
+//! Validates client-metrics subscriptions (KIP-714).
 
 use ottla_config::{Properties, catalogue};
 use ottla_telemetry::Selector;
@@ -6,7 +6,7 @@ use ottla_wire::ErrorCode;
 
 use super::Refusal;
 
-/// Checks all that a subscription would set.
+/// Validates the resulting configuration of a subscription.
 pub(super) fn check_client_metrics(name: &str, after: &Properties) -> Result<(), Refusal> {
     if name.is_empty() {
         return Err(Refusal::new(ErrorCode::InvalidRequest, "Subscription name can't be empty"));

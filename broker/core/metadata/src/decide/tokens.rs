@@ -9,9 +9,9 @@ use super::place::Random;
 use super::{Context, Outcome, Record, Refusal, outcome};
 use crate::image::Token;
 
-/// The most tokens that one principal can have requested. Creating a token needs no right, and every node keeps it in memory.
+/// The maximum number of tokens per requester. Creating a token needs no permission, and every node keeps it in memory.
 const TOKENS_PER_REQUESTER_MAX: usize = 10_000;
-/// The most text that the owner and the renewers of a token may have together, for the same reason.
+/// The maximum total length of a token's owner and renewers, for the same reason.
 const PRINCIPALS_BYTES_MAX: usize = 4096;
 
 /// A request for a token.
@@ -32,7 +32,7 @@ pub struct NewToken {
 pub struct TokenChange<'a> {
     /// The sender of the request.
     pub sender: &'a Principal,
-    /// The id of the token whose HMAC the request has, if there is such a token.
+    /// The id of the token with the request's HMAC, if there is one.
     pub id: Option<&'a String>,
     /// The requested time from now until the token expires.
     pub period_ms: i64,

@@ -1,4 +1,4 @@
-//! UnregisterBroker and UnregisterController: a node that will not come back is forgotten.
+//! UnregisterBroker and UnregisterController: remove the registration of a decommissioned node.
 
 use ottla_vocabulary::NodeId;
 use ottla_wire::{ErrorCode, UnregisterBrokerRecord, UnregisterControllerRecord};
@@ -6,7 +6,7 @@ use ottla_wire::{ErrorCode, UnregisterBrokerRecord, UnregisterControllerRecord};
 use super::leadership::{BrokerChange, on_broker_change};
 use super::{Context, Outcome, Refusal, outcome};
 
-/// Forgets a broker. [`crate::Sessions::forget`] is told of it.
+/// Unregisters a broker. The caller must also call [`crate::Sessions::forget`].
 pub fn decide_unregister_broker(context: Context<'_>, id: NodeId) -> Outcome<()> {
     let Some(broker) = context.image.cluster.broker(id) else {
         let message = format!("Broker ID {id} is not currently registered");
@@ -17,7 +17,7 @@ pub fn decide_unregister_broker(context: Context<'_>, id: NodeId) -> Outcome<()>
     outcome(Ok((records, ())))
 }
 
-/// Forgets a controller.
+/// Unregisters a controller.
 pub fn decide_unregister_controller(context: Context<'_>, id: NodeId) -> Outcome<()> {
     if !context.metadata_version().has_controller_unregistration() {
         let message = "The current MetadataVersion is too old to support controller unregistration.";

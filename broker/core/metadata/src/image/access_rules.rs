@@ -1,10 +1,10 @@
-//! Access rules as records. What a rule means is the crate `authorization`'s matter.
+//! Converts access rules to and from records. The crate `authorization` interprets them.
 
 use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_vocabulary::Uuid;
 use ottla_wire::AccessControlEntryRecord;
 
-/// Returns the rule that a record makes.
+/// Converts a record into a rule.
 pub(crate) fn from_record(record: &AccessControlEntryRecord<'_>) -> Rule {
     Rule {
         pattern: Pattern {
@@ -19,7 +19,7 @@ pub(crate) fn from_record(record: &AccessControlEntryRecord<'_>) -> Rule {
     }
 }
 
-/// Returns the record that makes a rule.
+/// Converts a rule into a record.
 pub(crate) fn to_record(id: Uuid, rule: &Rule) -> AccessControlEntryRecord<'static> {
     AccessControlEntryRecord {
         id,

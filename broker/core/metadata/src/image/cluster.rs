@@ -1,4 +1,4 @@
-//! The brokers and controllers that registered.
+//! The registered brokers and controllers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use ottla_wire::{Array, RegisterBrokerRecord, RegisterControllerRecord};
 use super::features::MetadataVersion;
 use super::partition::directory;
 
-/// Where a node is reached under one listener's name.
+/// The address of one of a node's listeners.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Endpoint {
     /// The listener's name.
@@ -24,7 +24,7 @@ pub struct Endpoint {
     pub security_protocol: i16,
 }
 
-/// The levels of a feature that a node supports, both included.
+/// The inclusive range of a feature's levels that a node supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct LevelRange {
     /// The lowest.
@@ -34,7 +34,7 @@ pub struct LevelRange {
 }
 
 impl LevelRange {
-    /// Whether this level is among them.
+    /// Returns whether a level is in the range.
     pub fn contains(self, level: i16) -> bool {
         self.min <= level && level <= self.max
     }
@@ -45,25 +45,25 @@ impl LevelRange {
 pub struct Broker {
     /// Its id.
     pub id: NodeId,
-    /// Which registration this is.
+    /// The broker epoch, which identifies this registration.
     pub epoch: BrokerEpoch,
-    /// Which life of its process registered.
+    /// The incarnation id of the registered process.
     pub incarnation: Uuid,
-    /// Where clients and brokers reach it.
+    /// Its listeners.
     pub endpoints: Vec<Endpoint>,
-    /// What it supports.
+    /// Its supported features.
     pub features: BTreeMap<String, LevelRange>,
     /// Its rack.
     pub rack: Option<String>,
-    /// Whether it is kept from leading and from the ISR: it has not caught up yet, or is silent.
+    /// Whether it is barred from leadership and ISRs, because it has not caught up yet or its session expired.
     pub fenced: bool,
-    /// Whether it is going down in good order.
+    /// Whether it is in controlled shutdown.
     pub in_controlled_shutdown: bool,
-    /// Whether it once came over from ZooKeeper; kept for old logs.
+    /// Whether it was migrating from ZooKeeper; kept for old logs.
     pub is_migrating_zk_broker: bool,
-    /// Its log directories that are online.
+    /// Its online log directories.
     pub directories: Vec<Uuid>,
-    /// Those of them that get no new replicas; `None` when it never said.
+    /// Its directories that get no new replicas; `None` if it never reported any.
     pub cordoned: Option<Vec<Uuid>>,
     /// The offset of its registration: a broker is caught up once it has replayed that far.
     pub registered_at: Offset,
@@ -72,22 +72,22 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Whether it may lead and be in sync.
+    /// Returns whether the broker may lead and be in an ISR.
     pub fn is_active(&self) -> bool {
         !self.fenced && !self.in_controlled_shutdown
     }
 
-    /// Whether a directory of it is online, as far as is known of unknown ones.
+    /// Returns whether a directory is online. An unassigned directory counts as online.
     pub fn has_online_directory(&self, id: Uuid) -> bool {
         match id {
-            // Nobody said yet where the replica is: there is no reason to think that it is lost.
+            // The replica's directory was never reported, so there is no reason to assume that it is lost.
             directory::UNASSIGNED | directory::MIGRATING => true,
             directory::LOST => false,
             _ => self.directories.is_empty() || self.directories.contains(&id),
         }
     }
 
-    /// Whether new replicas can be placed on it.
+    /// Returns whether new replicas can be placed on the broker.
     pub fn has_uncordoned_directory(&self) -> bool {
         match &self.cordoned {
             Some(cordoned) if !self.directories.is_empty() => self.directories.iter().any(|id| !cordoned.contains(id)),
@@ -95,7 +95,7 @@ impl Broker {
         }
     }
 
-    /// The directory that a new replica gets here: the only one, or the broker decides.
+    /// Returns the directory for a new replica: the only one, or a placeholder if the broker has to choose.
     pub fn default_directory(&self) -> Uuid {
         match self.directories[..] {
             [] => directory::MIGRATING,
@@ -138,7 +138,7 @@ impl Broker {
         }
     }
 
-    /// The record that describes the registration, as far as the finalized version has room for it.
+    /// Returns the registration as a record, with the fields that the finalized version supports.
     pub(crate) fn to_record(&self, finalized: MetadataVersion) -> RegisterBrokerRecord<'static> {
         RegisterBrokerRecord {
             broker_id: self.id.0,
@@ -178,13 +178,13 @@ impl Broker {
 pub struct Controller {
     /// Its id.
     pub id: NodeId,
-    /// Which life of its process registered.
+    /// The incarnation id of the registered process.
     pub incarnation: Uuid,
-    /// Where it is reached.
+    /// Its listeners.
     pub endpoints: Vec<Endpoint>,
-    /// What it supports.
+    /// Its supported features.
     pub features: BTreeMap<String, LevelRange>,
-    /// Of the days of ZooKeeper; kept for old logs.
+    /// A flag of the migration from ZooKeeper; kept for old logs.
     pub zk_migration_ready: bool,
 }
 
@@ -243,7 +243,7 @@ impl Controller {
     }
 }
 
-/// Everyone who registered.
+/// All registered nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cluster {
     /// Brokers by id.
@@ -253,17 +253,17 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// A broker.
+    /// Returns a broker's registration.
     pub fn broker(&self, id: NodeId) -> Option<&Arc<Broker>> {
         self.brokers.get(&id)
     }
 
-    /// Whether a broker may lead and be in sync.
+    /// Returns whether a broker may lead and be in an ISR.
     pub fn is_active(&self, id: NodeId) -> bool {
         self.broker(id).is_some_and(|broker| broker.is_active())
     }
 
-    /// The directory that a new replica gets on a broker.
+    /// Returns the directory for a new replica on a broker.
     pub fn default_directory(&self, id: NodeId) -> Uuid {
         self.broker(id).map_or(directory::UNASSIGNED, |broker| broker.default_directory())
     }

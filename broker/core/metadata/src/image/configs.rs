@@ -1,7 +1,7 @@
-//! What was set dynamically: texts by resource and name, as the records say them.
+//! The dynamic configurations, as strings by resource and key, exactly as in the records.
 //!
-//! What holds for a topic or a broker is made of these by `config` (`TopicConfig`, `Layers`). A name that the table does
-//! not know is kept too: it may come from another version.
+//! The crate `config` derives the effective configuration of a topic or broker from them (`TopicConfig`, `Layers`).
+//! Unknown keys are kept, because they may come from another version.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use ottla_config::Properties;
 use ottla_replicated::shards::{Sharded, Shards, spread};
 use ottla_vocabulary::NodeId;
 
-/// What kind of thing has configurations: Kafka's number in requests and records.
+/// The type of a configurable resource, numbered as in Kafka's requests and records.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ResourceType(pub i8);
 
@@ -19,14 +19,14 @@ impl ResourceType {
     pub const TOPIC: ResourceType = ResourceType(2);
     /// A broker, or with an empty name all of them.
     pub const BROKER: ResourceType = ResourceType(4);
-    /// The log levels of a broker; never in the metadata log.
+    /// The log levels of a broker, which are never in the metadata log.
     pub const BROKER_LOGGER: ResourceType = ResourceType(8);
-    /// A subscription to clients' metrics.
+    /// A client-metrics subscription.
     pub const CLIENT_METRICS: ResourceType = ResourceType(16);
     /// A group.
     pub const GROUP: ResourceType = ResourceType(32);
 
-    /// Kafka's name, as messages show it; UNKNOWN for numbers without one.
+    /// Returns Kafka's name for the type, as used in messages, or UNKNOWN.
     pub fn name(self) -> &'static str {
         match self {
             ResourceType::TOPIC => "TOPIC",
@@ -48,32 +48,32 @@ impl core::fmt::Debug for ResourceType {
     }
 }
 
-/// A thing that has configurations.
+/// A configurable resource.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Resource {
-    /// Of what kind.
+    /// Its type.
     pub kind: ResourceType,
-    /// Which one; empty for the default of all brokers.
+    /// Its name; empty for the cluster-wide broker default.
     pub name: String,
 }
 
 impl Resource {
-    /// Puts the two together.
+    /// Creates a resource from its type and name.
     pub fn new(kind: ResourceType, name: impl Into<String>) -> Resource {
         Resource { kind, name: name.into() }
     }
 
-    /// A topic.
+    /// Returns the resource of a topic.
     pub fn topic(name: impl Into<String>) -> Resource {
         Resource::new(ResourceType::TOPIC, name)
     }
 
-    /// A broker.
+    /// Returns the resource of a broker.
     pub fn broker(id: NodeId) -> Resource {
         Resource::new(ResourceType::BROKER, id.to_string())
     }
 
-    /// The default of all brokers.
+    /// Returns the resource of the cluster-wide broker default.
     pub fn all_brokers() -> Resource {
         Resource::new(ResourceType::BROKER, "")
     }
@@ -85,27 +85,27 @@ impl Sharded for Resource {
     }
 }
 
-/// What one resource sets.
+/// The configuration of one resource.
 pub type Settings = BTreeMap<String, String>;
 
-/// What every resource sets. A copy is cheap and does not see what comes later.
+/// The configurations of all resources. A clone is a cheap snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Configs {
     by_resource: Shards<Resource, Arc<Settings>>,
 }
 
 impl Configs {
-    /// What a resource sets; `None` when it sets nothing.
+    /// Returns a resource's configuration, or `None` if it is empty.
     pub fn get(&self, resource: &Resource) -> Option<&Arc<Settings>> {
         self.by_resource.get(resource)
     }
 
-    /// One value of a resource.
+    /// Returns one value of a resource.
     pub fn value(&self, resource: &Resource, name: &str) -> Option<&str> {
         self.get(resource)?.get(name).map(String::as_str)
     }
 
-    /// What a resource sets, in the form that `config` takes.
+    /// Returns a resource's configuration in the form that `config` takes.
     pub fn properties(&self, resource: &Resource) -> Properties {
         let mut properties = Properties::new();
         for (name, value) in self.get(resource).into_iter().flat_map(|settings| settings.iter()) {
@@ -114,12 +114,12 @@ impl Configs {
         properties
     }
 
-    /// Every resource that sets something, in no particular order.
+    /// Iterates over the resources that have a configuration, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (&Resource, &Arc<Settings>)> {
         self.by_resource.iter()
     }
 
-    /// The resources that may differ from `former`, as resource, then, now.
+    /// Returns the resources that may differ from `former`, each with its old and new configuration.
     pub(crate) fn differing<'a>(
         &'a self,
         former: &'a Configs,
@@ -127,7 +127,7 @@ impl Configs {
         self.by_resource.differing(&former.by_resource)
     }
 
-    // What follows is for replay alone.
+    // Only replay uses the methods below.
 
     pub(crate) fn set(&mut self, resource: Resource, name: String, value: Option<String>) {
         match (self.by_resource.get_mut(&resource), value) {

@@ -1,4 +1,4 @@
-//! The SCRAM credentials of users: what the log keeps of their passwords.
+//! The SCRAM credentials of users, which the log stores in place of their passwords.
 
 use ottla_sasl::{Credential, ITERATIONS_MIN};
 use ottla_vocabulary::ScramMechanism;
@@ -6,17 +6,17 @@ use ottla_wire::UserScramCredentialRecord;
 
 use ottla_replicated::shards::{Sharded, Shards, spread};
 
-/// A user as one mechanism knows them.
+/// The key of a credential: a user and a mechanism.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Account {
     /// The user's name.
     pub user: String,
-    /// Kafka's number of the mechanism. A log of another version may have one that we do not know.
+    /// Kafka's code for the mechanism. A log written by another version may contain an unknown one.
     pub mechanism: i8,
 }
 
 impl Account {
-    /// A user as one mechanism knows them.
+    /// Creates the key for a user and a mechanism.
     pub fn new(user: &str, mechanism: ScramMechanism) -> Account {
         Account { user: user.to_owned(), mechanism: mechanism.code() }
     }
@@ -28,7 +28,7 @@ impl Sharded for Account {
     }
 }
 
-/// Every credential. A copy is cheap and does not see what comes later.
+/// All credentials. A clone is a cheap snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Credentials {
     by_account: Shards<Account, Credential>,
@@ -40,25 +40,26 @@ impl Credentials {
         self.by_account.get(account)
     }
 
-    /// Returns the credential to check a login against. Without a usable one this is a decoy, and the login fails only at its end:
-    /// neither the answers nor the work tell which users exist.
+    /// Returns the credential to check a login against. Without a usable one this is a decoy, and the login fails only
+    /// at its end, so neither responses nor timing reveal which users exist.
     ///
-    /// Decoys are derived from the cluster's id, which all brokers share and clients learn only after a login. Anybody can ask for a decoy's
-    /// salt, so deriving it from real credentials would let them test guesses of those passwords offline.
+    /// Decoys are derived from the cluster id, which all brokers share and clients learn only after a login. Anybody
+    /// can ask for a decoy's salt, so deriving it from real credentials would allow offline guessing of those
+    /// passwords.
     pub fn challenge(&self, account: &Account, mechanism: ScramMechanism, cluster_id: &str) -> Credential {
         let decoy = Credential::decoy(mechanism, cluster_id.as_bytes(), &account.user);
         let known = self.get(account).filter(|credential| ITERATIONS_MIN <= credential.iterations);
         known.cloned().unwrap_or(decoy)
     }
 
-    /// All credentials, sorted by user and mechanism.
+    /// Returns all credentials, sorted by user and mechanism.
     pub fn sorted(&self) -> Vec<(&Account, &Credential)> {
         let mut all: Vec<_> = self.by_account.iter().collect();
         all.sort_by_key(|(account, _)| *account);
         all
     }
 
-    // What follows is for replay alone.
+    // Only replay uses the methods below.
 
     pub(crate) fn set(&mut self, record: &UserScramCredentialRecord<'_>) {
         let credential = Credential {

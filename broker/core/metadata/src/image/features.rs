@@ -1,9 +1,8 @@
-//! The finalized features, and what is known of each: which levels Kafka 4.4 has, and up to which one we serve.
+//! The finalized features, and for each feature the levels that Kafka 4.4 has and that we implement.
 //!
-//! A new cluster finalizes metadata.version, kraft.version and, like Kafka's, eligible leader replicas; every other feature
-//! stays 0 until it is served.
-//! A log that Apache Kafka wrote keeps the levels it has: they are in the image and in every snapshot, and a broker of
-//! ours claims them as supported so that it may register there, but serves nothing that it does not have.
+//! A new cluster finalizes the features that Kafka enables by default, as far as we implement them; the others stay
+//! at 0. A log written by Apache Kafka keeps its levels in the image and in every snapshot. Our brokers claim to
+//! support those levels so that they can register, but serve only what they implement.
 
 use std::collections::BTreeMap;
 
@@ -11,20 +10,21 @@ use super::cluster::LevelRange;
 
 /// The name of the feature that gates the formats of metadata records.
 pub const METADATA_VERSION: &str = "metadata.version";
-/// The name of the feature that gates the quorum's own records; it is kept by the quorum, not among these.
+/// The feature that gates the quorum's own records. The quorum stores its level, not the image.
 pub const KRAFT_VERSION: &str = "kraft.version";
 /// The feature that selects the format of transaction records (1) and the protocol of KIP-890 (2).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// The feature that enables consumer groups (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
-/// The name of the feature that keeps eligible leader replicas.
+/// The feature that enables eligible leader replicas.
 pub const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 
 /// A level of metadata.version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MetadataVersion(pub i16);
 
-/// Name of each level from 7 on, and whether it changed the metadata: a downgrade across it would lose some.
+/// The name of each level from 7 on, and whether it changed the metadata format, which makes a downgrade across it
+/// lossy.
 const LEVELS: &[(&str, bool)] = &[
     ("3.3-IV3", true),
     ("3.4-IV0", true),
@@ -56,26 +56,26 @@ const LEVELS: &[(&str, bool)] = &[
 ];
 
 impl MetadataVersion {
-    /// 3.3-IV3, from which Kafka 4 can upgrade.
+    /// 3.3-IV3, the oldest version from which Kafka 4 can upgrade.
     pub const MINIMUM: MetadataVersion = MetadataVersion(7);
     /// 4.4-IV2.
     pub const LATEST: MetadataVersion = MetadataVersion(33);
-    /// The highest number that Kafka 4.4 knows at all (4.5-IV0, unreleased); messages name it.
+    /// The highest level known to Kafka 4.4 (4.5-IV0, unreleased), which its messages mention.
     pub const LATEST_KNOWN_TO_KAFKA: MetadataVersion = MetadataVersion(34);
 
-    /// Kafka's name of the level, `4.4-IV2`.
+    /// Returns Kafka's name of the level, such as `4.4-IV2`.
     pub fn name(self) -> Option<&'static str> {
         self.row().map(|(name, _)| *name)
     }
 
-    /// The level of a name: `4.4-IV2`, or `4.4` for the last of a release.
+    /// Returns the level with a name such as `4.4-IV2`, or the last level of a release such as `4.4`.
     pub fn named(name: &str) -> Option<MetadataVersion> {
         let of_release = |row: &&str| row.split_once('-').is_some_and(|(release, _)| release == name);
         let place = LEVELS.iter().rposition(|(row, _)| *row == name || of_release(row))?;
         Some(MetadataVersion(MetadataVersion::MINIMUM.0 + place as i16))
     }
 
-    /// Whether going from this level to a lower one would lose metadata.
+    /// Returns whether a downgrade from this level to `lower` would lose metadata.
     pub fn loses_metadata_at(self, lower: MetadataVersion) -> bool {
         (lower.0 + 1..=self.0).any(|level| MetadataVersion(level).row().is_none_or(|(_, changed)| *changed))
     }
@@ -84,32 +84,32 @@ impl MetadataVersion {
         LEVELS.get(usize::try_from(self.0 - MetadataVersion::MINIMUM.0).ok()?)
     }
 
-    /// Whether SCRAM credentials can be written (3.5-IV2).
+    /// Returns whether SCRAM credentials are supported (3.5-IV2).
     pub fn has_scram(self) -> bool {
         MetadataVersion(11) <= self
     }
 
-    /// Whether delegation tokens can be written (3.6-IV2).
+    /// Returns whether delegation tokens are supported (3.6-IV2).
     pub fn has_delegation_tokens(self) -> bool {
         MetadataVersion(14) <= self
     }
 
-    /// Whether a leader gets a new epoch when its ISR shrinks (before 3.6-IV0).
+    /// Returns whether the leader epoch is bumped when the ISR shrinks (before 3.6-IV0).
     pub fn bumps_leader_epoch_on_isr_shrink(self) -> bool {
         self < MetadataVersion(12)
     }
 
-    /// Whether metadata transactions exist (3.6-IV1).
+    /// Returns whether metadata transactions are supported (3.6-IV1).
     pub fn has_transactions(self) -> bool {
         MetadataVersion(13) <= self
     }
 
-    /// Whether controllers register (3.7-IV0).
+    /// Returns whether controllers register (3.7-IV0).
     pub fn has_controller_registration(self) -> bool {
         MetadataVersion(15) <= self
     }
 
-    /// Whether replicas have directories (3.7-IV2).
+    /// Returns whether replicas are assigned to directories (3.7-IV2).
     pub fn has_directories(self) -> bool {
         MetadataVersion(17) <= self
     }
@@ -119,7 +119,7 @@ impl MetadataVersion {
         MetadataVersion(22) <= self
     }
 
-    /// Whether eligible leader replicas can be written (4.0-IV1).
+    /// Returns whether eligible leader replicas are supported (4.0-IV1).
     pub fn has_elr(self) -> bool {
         MetadataVersion(23) <= self
     }
@@ -134,17 +134,17 @@ impl MetadataVersion {
         MetadataVersion(26) <= self
     }
 
-    /// Whether directories can be cordoned (4.3-IV0).
+    /// Returns whether directories can be cordoned (4.3-IV0).
     pub fn has_cordoned_directories(self) -> bool {
         MetadataVersion(30) <= self
     }
 
-    /// Whether access rules can be for ranges of addresses (4.4-IV1).
+    /// Returns whether access rules can name address ranges (4.4-IV1).
     pub fn has_address_ranges(self) -> bool {
         MetadataVersion(32) <= self
     }
 
-    /// Whether controllers can be unregistered (4.4-IV2).
+    /// Returns whether controllers can be unregistered (4.4-IV2).
     pub fn has_controller_unregistration(self) -> bool {
         MetadataVersion(33) <= self
     }
@@ -166,15 +166,15 @@ pub struct Feature {
     pub name: &'static str,
     /// The lowest level that Kafka 4.4 knows.
     pub min: i16,
-    /// The highest.
+    /// The highest level that Kafka 4.4 knows.
     pub max: i16,
-    /// The highest that we serve. Raising it is what makes a feature available; UpdateFeatures then turns it on.
+    /// The highest level that we implement. Raising it makes a feature available; UpdateFeatures then enables it.
     pub served: i16,
-    /// What a level above 0 needs of metadata.version.
+    /// The metadata.version that levels above 0 require.
     pub needs: MetadataVersion,
 }
 
-/// All of them, sorted by name.
+/// All features, sorted by name.
 pub const FEATURES: &[Feature] = &[
     Feature { name: ELIGIBLE_LEADER_REPLICAS, min: 0, max: 1, served: 1, needs: MetadataVersion(23) },
     Feature { name: GROUP_VERSION, min: 0, max: 1, served: 1, needs: MetadataVersion::MINIMUM },
@@ -185,22 +185,22 @@ pub const FEATURES: &[Feature] = &[
     Feature { name: TRANSACTION_VERSION, min: 0, max: 2, served: 2, needs: MetadataVersion::MINIMUM },
 ];
 
-/// The feature of this name.
+/// Returns the feature with this name.
 pub fn feature(name: &str) -> Option<&'static Feature> {
     FEATURES.iter().find(|feature| feature.name == name)
 }
 
-/// What the log finalized.
+/// The finalized feature levels.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Features {
-    /// Nothing before the first record of a log.
+    /// `None` before the first record of a log.
     pub metadata_version: Option<MetadataVersion>,
-    /// Every other feature above level 0; kraft.version is the quorum's and not among them.
+    /// All other features above level 0, except for kraft.version, which the quorum stores.
     pub levels: BTreeMap<String, i16>,
 }
 
 impl Features {
-    /// The level of a feature; 0 for what was never finalized.
+    /// Returns the level of a feature, which is 0 if it was never finalized.
     pub fn level(&self, name: &str) -> i16 {
         match name {
             METADATA_VERSION => self.metadata_version.map_or(0, |version| version.0),
@@ -208,18 +208,19 @@ impl Features {
         }
     }
 
-    /// metadata.version, or the lowest there is while nothing is finalized.
+    /// Returns metadata.version, or the minimum if none is finalized yet.
     pub fn metadata_version(&self) -> MetadataVersion {
         self.metadata_version.unwrap_or(MetadataVersion::MINIMUM)
     }
 
-    /// Whether eligible leader replicas are kept.
+    /// Returns whether eligible leader replicas are enabled.
     pub fn elr_enabled(&self) -> bool {
         1 <= self.level(ELIGIBLE_LEADER_REPLICAS)
     }
 
-    /// What a node of ours says that it supports, in ApiVersions and when it registers: what we serve, and what the log
-    /// of a cluster of Apache Kafka had finalized before we came to it. Features whose highest level is 0 are left out.
+    /// Returns the ranges that our nodes advertise in ApiVersions and in their registration: the levels that we
+    /// implement, plus those that Apache Kafka had finalized before a migration. Features whose highest level is 0 are
+    /// omitted.
     pub fn supported(&self) -> BTreeMap<String, LevelRange> {
         let served = FEATURES.iter().map(|feature| {
             let max = feature.served.max(self.level(feature.name).min(feature.max));

@@ -1,7 +1,6 @@
 //! The cluster as the metadata log describes it at one offset.
 //!
-//! An [`Image`] is read freely and copied for next to nothing; a copy does not see what comes later. Only replay
-//! changes one.
+//! An [`Image`] is read without locks, and a clone is a cheap snapshot. Only replay changes an image.
 
 pub mod access_rules;
 pub mod cluster;
@@ -30,9 +29,9 @@ pub use topics::{Topic, Topics};
 /// The cluster at one offset of the metadata log.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Image {
-    /// The offset after the last record that is in it.
+    /// The offset after its last record.
     pub end: Offset,
-    /// The epoch of the leader that wrote that record.
+    /// The leader epoch of that record.
     pub epoch: LeaderEpoch,
     /// Brokers and controllers.
     pub cluster: Arc<Cluster>,
@@ -42,11 +41,11 @@ pub struct Image {
     pub configs: Configs,
     /// Finalized features.
     pub features: Arc<Features>,
-    /// The first producer id that no block has given out yet; `None` before the first block.
+    /// The first producer id that has not been allocated; `None` before the first block.
     pub next_producer_id: Option<ProducerId>,
     /// Access rules (ACLs).
     pub access_rules: Arc<Rules>,
-    /// What is kept of users' passwords.
+    /// SCRAM credentials.
     pub credentials: Credentials,
     /// Delegation tokens.
     pub tokens: Tokens,

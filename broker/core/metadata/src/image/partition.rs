@@ -1,22 +1,22 @@
-//! One partition as the metadata log describes it: where it lies, who leads it, who is in sync.
+//! One partition as the metadata log describes it: its replicas, its leader and its ISR.
 
 use ottla_vocabulary::{LeaderEpoch, NodeId, Uuid};
 use ottla_wire::{Array, PartitionChangeRecord, PartitionRecord};
 
 use super::features::Features;
 
-/// Whether the leader was elected from replicas that have all committed data.
+/// Whether the leader has recovered from an unclean election.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum LeaderRecovery {
-    /// It was, or it has recovered since.
+    /// The leader was elected cleanly, or has recovered since.
     #[default]
     Recovered,
-    /// It was not (an unclean election), and has not yet said that it has recovered.
+    /// The leader was elected uncleanly, and has not yet reported its recovery.
     Recovering,
 }
 
 impl LeaderRecovery {
-    /// Kafka's number: 0 or 1.
+    /// Returns Kafka's code: 0 or 1.
     pub fn code(self) -> i8 {
         match self {
             LeaderRecovery::Recovered => 0,
@@ -24,7 +24,7 @@ impl LeaderRecovery {
         }
     }
 
-    /// The state of a number; `None` for one that Kafka does not know.
+    /// Converts Kafka's code. Returns `None` for an unknown one.
     pub fn from_code(code: i8) -> Option<LeaderRecovery> {
         match code {
             0 => Some(LeaderRecovery::Recovered),
@@ -37,31 +37,31 @@ impl LeaderRecovery {
 /// A partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Partition {
-    /// Who keeps it; the first is the preferred leader.
+    /// The replicas. The first is the preferred leader.
     pub replicas: Vec<NodeId>,
-    /// In which directory each of them keeps it, in the same order. Reserved ids ([`directory`]) stand for unknown ones.
+    /// The directory of each replica, in the same order. Reserved ids ([`directory`]) stand for unknown ones.
     pub directories: Vec<Uuid>,
-    /// Who is in sync.
+    /// The in-sync replicas.
     pub isr: Vec<NodeId>,
-    /// Who leaves when the reassignment is done.
+    /// The replicas that leave when the reassignment completes.
     pub removing: Vec<NodeId>,
-    /// Who joins by it.
+    /// The replicas that the reassignment adds.
     pub adding: Vec<NodeId>,
-    /// Who leads; `None` while nobody can.
+    /// The leader; `None` if no replica can lead.
     pub leader: Option<NodeId>,
-    /// Whether the leader lacks committed data.
+    /// Whether the leader has recovered from an unclean election.
     pub recovery: LeaderRecovery,
-    /// One higher with each leader.
+    /// Incremented with each leader change.
     pub leader_epoch: LeaderEpoch,
-    /// One higher with each change of this description.
+    /// Incremented with each change of the partition.
     pub partition_epoch: i32,
-    /// Who left the ISR while it was too small to lose data, and so may lead too (KIP-966).
+    /// The eligible leader replicas (KIP-966): they left the ISR while it was too small to commit anything.
     pub elr: Vec<NodeId>,
-    /// Who led last when everyone was lost.
+    /// The last known leader, while the partition has none.
     pub last_known_elr: Vec<NodeId>,
 }
 
-/// Directory ids with a meaning of their own (KIP-858).
+/// Reserved directory ids (KIP-858).
 pub mod directory {
     use ottla_vocabulary::Uuid;
 
@@ -73,12 +73,12 @@ pub mod directory {
 
     /// Written before directories had ids.
     pub const MIGRATING: Uuid = reserved(0);
-    /// The broker has several directories and has not said yet which it took.
+    /// The broker has several directories and has not reported its choice yet.
     pub const UNASSIGNED: Uuid = reserved(1);
     /// The directory was lost.
     pub const LOST: Uuid = reserved(2);
 
-    /// Whether this is no directory's own id: Kafka keeps the first hundred back.
+    /// Returns whether an id is one of the first hundred, which Kafka reserves.
     pub fn is_reserved(id: Uuid) -> bool {
         u128::from_be_bytes(id.0) < 100
     }
@@ -90,32 +90,32 @@ impl Partition {
         self.replicas.iter().filter(|replica| !self.removing.contains(replica)).count()
     }
 
-    /// The leader's number as Kafka writes it: −1 for none.
+    /// Returns the leader's id as Kafka writes it: −1 for none.
     pub fn leader_id(&self) -> NodeId {
         self.leader.unwrap_or(NodeId::NONE)
     }
 
-    /// The replica that should lead when all is well.
+    /// Returns the preferred leader.
     pub fn preferred_leader(&self) -> Option<NodeId> {
         self.replicas.first().copied()
     }
 
-    /// Whether it does.
+    /// Returns whether the preferred replica is the leader.
     pub fn has_preferred_leader(&self) -> bool {
         self.leader == self.preferred_leader()
     }
 
-    /// Whether replicas are being moved.
+    /// Returns whether a reassignment is in progress.
     pub fn is_reassigning(&self) -> bool {
         !self.removing.is_empty() || !self.adding.is_empty()
     }
 
-    /// The replicas without those that a reassignment is adding.
+    /// Returns the replicas, without those that a reassignment is adding.
     pub fn original_replicas(&self) -> Vec<NodeId> {
         self.replicas.iter().copied().filter(|replica| !self.adding.contains(replica)).collect()
     }
 
-    /// The directory in which a replica keeps it.
+    /// Returns the directory of a replica.
     pub fn directory_of(&self, replica: NodeId) -> Option<Uuid> {
         let place = self.replicas.iter().position(|own| *own == replica)?;
         Some(self.directories.get(place).copied().unwrap_or(directory::MIGRATING))
@@ -138,7 +138,7 @@ impl Partition {
         })
     }
 
-    /// The record that describes the whole partition, as far as the finalized features have room for it.
+    /// Returns the partition as a record, with the fields that the finalized features support.
     pub(crate) fn to_record(&self, topic_id: Uuid, partition_id: i32, features: &Features) -> PartitionRecord<'static> {
         let directories = match features.metadata_version().has_directories() {
             true => self.directories.clone(),
@@ -162,7 +162,8 @@ impl Partition {
         }
     }
 
-    /// What is left as it was where the record says nothing. `None` for a record that cannot be.
+    /// Returns the partition with a change applied, or `None` if the record is invalid. Absent fields keep their
+    /// values.
     pub(crate) fn changed(&self, record: &PartitionChangeRecord<'_>) -> Option<Partition> {
         let mut changed = self.clone();
         let merge = |own: &mut Vec<NodeId>, said: &Option<Array<'_, i32>>| {
@@ -193,9 +194,9 @@ impl Partition {
     }
 }
 
-/// The leader of a PartitionChangeRecord that changes none.
+/// The value in a PartitionChangeRecord that leaves the leader unchanged.
 pub(crate) const NO_LEADER_CHANGE: i32 = -2;
-/// The recovery state of a PartitionChangeRecord that changes none.
+/// The value in a PartitionChangeRecord that leaves the recovery state unchanged.
 pub(crate) const NO_RECOVERY_CHANGE: i8 = -1;
 
 fn leader(id: i32) -> Option<NodeId> {
@@ -210,7 +211,7 @@ pub(crate) fn ids(nodes: &[NodeId]) -> Array<'static, i32> {
     nodes.iter().map(|node| node.0).collect()
 }
 
-/// One directory for each replica; records from before KIP-858 name none.
+/// Returns one directory per replica. Records from before KIP-858 have none.
 fn directories(said: &Array<'_, Uuid>, replicas: usize) -> Option<Vec<Uuid>> {
     match said.len() {
         0 => Some(vec![directory::MIGRATING; replicas]),

@@ -15,102 +15,102 @@ pub struct Topic {
     pub name: TopicName,
     /// Its id.
     pub id: TopicId,
-    /// Its partitions: 0, 1, 2 … without a gap, unless a broken log says otherwise.
+    /// Its partitions, numbered from 0 without gaps unless the log is corrupt.
     pub partitions: BTreeMap<PartitionIndex, Arc<Partition>>,
 }
 
 impl Topic {
-    /// One partition.
+    /// Returns one partition.
     pub fn partition(&self, index: PartitionIndex) -> Option<&Arc<Partition>> {
         self.partitions.get(&index)
     }
 
-    /// How many replicas each partition has; Kafka takes that of the first.
+    /// Returns the replication factor. Like Kafka, it uses that of the first partition.
     pub fn replication_factor(&self) -> usize {
         self.partitions.first_key_value().map_or(0, |(_, partition)| partition.replicas.len())
     }
 }
 
-/// All topics. A copy is cheap and does not see what comes later.
+/// All topics. A clone is a cheap snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Topics {
     by_id: Shards<TopicId, Arc<Topic>>,
     by_name: Shards<TopicName, TopicId>,
-    /// Names with `.` or `_`, by what they share with the names whose metrics would collide with theirs.
+    /// The names that contain `.` or `_`, grouped by the metric name that they would share.
     colliding: Shards<String, BTreeSet<TopicName>>,
     partition_count: usize,
 }
 
 impl Topics {
-    /// How many topics.
+    /// Returns the number of topics.
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no topics.
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
 
-    /// How many partitions in all.
+    /// Returns the total number of partitions.
     pub fn partition_count(&self) -> usize {
         self.partition_count
     }
 
-    /// The topic of this id.
+    /// Returns the topic with this id.
     pub fn get(&self, id: TopicId) -> Option<&Arc<Topic>> {
         self.by_id.get(&id)
     }
 
-    /// The topic of this name.
+    /// Returns the topic with this name.
     pub fn by_name(&self, name: &TopicName) -> Option<&Arc<Topic>> {
         self.get(self.id_of(name)?)
     }
 
-    /// The topic of a name that may be no topic's at all.
+    /// Returns the topic with this name, which need not be a valid one.
     pub fn by_text(&self, name: &str) -> Option<&Arc<Topic>> {
         self.by_name(&TopicName::new(name).ok()?)
     }
 
-    /// The id of this name.
+    /// Returns the id of the topic with this name.
     pub fn id_of(&self, name: &TopicName) -> Option<TopicId> {
         self.by_name.get(name).copied()
     }
 
-    /// One partition.
+    /// Returns one partition.
     pub fn partition(&self, id: TopicId, index: PartitionIndex) -> Option<&Arc<Partition>> {
         self.get(id)?.partition(index)
     }
 
-    /// All topics, in no particular order.
+    /// Iterates over all topics, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Topic>> {
         self.by_id.iter().map(|(_, topic)| topic)
     }
 
-    /// All topics, by name.
+    /// Returns all topics, sorted by name.
     pub fn sorted(&self) -> Vec<&Arc<Topic>> {
         let mut topics: Vec<_> = self.iter().collect();
         topics.sort_by(|a, b| a.name.cmp(&b.name));
         topics
     }
 
-    /// All partitions, in no particular order.
+    /// Iterates over all partitions, in no particular order.
     pub fn partitions(&self) -> impl Iterator<Item = (&Arc<Topic>, PartitionIndex, &Arc<Partition>)> {
         self.iter().flat_map(|topic| topic.partitions.iter().map(move |(index, partition)| (topic, *index, partition)))
     }
 
-    /// Whether a broker leads anything.
+    /// Returns whether a broker leads any partition.
     pub fn has_leaderships(&self, broker: NodeId) -> bool {
         self.partitions().any(|(_, _, partition)| partition.leader == Some(broker))
     }
 
-    /// A topic that exists already and whose metrics would collide with those of a topic of this name: they differ only
-    /// in `.` and `_`, which metric names do not tell apart.
+    /// Returns an existing topic whose name differs from this one only in `.` and `_`. Metric names do not distinguish
+    /// the two.
     pub fn collision(&self, name: &TopicName) -> Option<&TopicName> {
         can_collide(name).then(|| self.colliding.get(&name.collision_key())).flatten()?.first()
     }
 
-    /// The topics in which this may differ from `former`, as id, then, now.
+    /// Returns the topics that may differ from `former`, each with its old and new state.
     pub(crate) fn differing<'a>(
         &'a self,
         former: &'a Topics,
@@ -118,7 +118,7 @@ impl Topics {
         self.by_id.differing(&former.by_id)
     }
 
-    // What follows is for replay alone.
+    // Only replay uses the methods below.
 
     pub(crate) fn create(&mut self, name: TopicName, id: TopicId) {
         if can_collide(&name) {
@@ -145,7 +145,7 @@ impl Topics {
         Some(topic)
     }
 
-    /// Puts a partition in; `false` when there is no such topic.
+    /// Inserts or replaces a partition. Returns `false` if the topic does not exist.
     pub(crate) fn set_partition(&mut self, id: TopicId, index: PartitionIndex, partition: Partition) -> bool {
         let Some(topic) = self.by_id.get_mut(&id) else { return false };
         let former = Arc::make_mut(topic).partitions.insert(index, Arc::new(partition));

@@ -1,7 +1,7 @@
-//! Metadata between Apache Kafka 4.4 and us: a log that Kafka wrote is replayed as Kafka replays it, the snapshots of
-//! either are read by the other, and a real Kafka starts on a formatted directory and on a log of ours.
+//! Metadata compatibility with Apache Kafka 4.4: we replay Kafka's log as Kafka does, each side reads the other's
+//! snapshots, and a real Kafka starts on a directory that we formatted and on a log that we wrote.
 
-// All of it is a test; clippy knows only the functions that are marked as one.
+// Clippy allows `unwrap` only in functions marked as tests, not in their helpers.
 #![allow(clippy::unwrap_used)]
 
 mod scram;
@@ -38,7 +38,7 @@ fn oracle(arguments: &[&str]) -> String {
     out.into_owned()
 }
 
-/// What the segments in a folder say, up to an offset: the state, the quorum's part, and the time of the last batch.
+/// Replays the segments in a folder up to an offset. Returns the metadata and the quorum state.
 fn replay_log(folder: &Path, end: Offset) -> (Metadata, Quorum) {
     let mut segments: Vec<PathBuf> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     segments.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
@@ -113,7 +113,7 @@ fn a_log_and_snapshots_of_apache_kafka_are_read_as_kafka_reads_them() {
     assert_eq!(image.credentials.sorted().len(), 1);
     assert!(image.next_producer_id.is_some());
 
-    // Ours of its log, read by Kafka.
+    // Kafka reads our snapshot of its log.
     let ours = tempfile::tempdir().unwrap();
     let id = SnapshotId { end: image.end, epoch: image.epoch };
     write_to(ours.path(), id, image, &quorum);
@@ -128,7 +128,7 @@ fn a_log_and_snapshots_of_apache_kafka_are_read_as_kafka_reads_them() {
         assert!(answer.contains(control), "{answer}");
     }
 
-    // Kafka's, read by us.
+    // We read Kafka's snapshots.
     let kafkas = snapshots(&metadata_log);
     assert!(kafkas.contains_key(&SnapshotId::BOOTSTRAP), "{kafkas:?}");
     assert!(1 < kafkas.len(), "Kafka made no snapshot by itself: {kafkas:?}");
@@ -144,7 +144,7 @@ fn a_log_and_snapshots_of_apache_kafka_are_read_as_kafka_reads_them() {
     assert!(first.iter().any(|record| matches!(record, Record::FeatureLevel(level) if level.feature_level == 33)));
 }
 
-/// A directory that Kafka's storage tool formatted, without the metadata that it put there.
+/// A directory formatted by Kafka's storage tool, with its metadata log removed.
 struct Directory {
     folder: tempfile::TempDir,
     formatted: ottla_harness::apache_kafka::Formatted,
@@ -202,7 +202,7 @@ fn apache_kafka_starts_on_a_directory_that_we_formatted() {
     kafka.stop().unwrap();
 }
 
-/// A controller of ours that writes its log as bytes.
+/// Our controller, writing its log to a buffer.
 struct Controller {
     metadata: Metadata,
     config: BrokerConfig,
@@ -312,7 +312,7 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
     ours.decide(|context, _| configs::decide_incremental_alter_configs(context, &change, false, true));
     ours.decide(|context, _| producer_ids::decide_allocate_producer_ids(context, NodeId(1), broker)).unwrap();
 
-    // A snapshot, more log behind it, and a clean stop.
+    // A snapshot, more records after it, and a clean stop.
     let log = folder.path().join("data").join(LOG_FOLDER);
     let quorum = Quorum { last_record: time, kraft_version: 1, voters: Some(voters) };
     let image = ours.metadata.published().clone();
@@ -347,7 +347,7 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
     assert_eq!(answer.lines().collect::<Vec<_>>(), expected);
     kafka.stop().unwrap();
 
-    // What Kafka wrote after ours is read on.
+    // We can replay the records that Kafka appended to ours.
     let (metadata, _) = replay_log(&log, Offset(i64::MAX));
     assert_eq!(metadata.image().topics.len(), 2);
     assert!(image.end < metadata.image().end);

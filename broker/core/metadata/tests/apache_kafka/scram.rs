@@ -1,4 +1,4 @@
-//! Decisions about SCRAM credentials, held against those of Kafka's own controller.
+//! Compares our decisions about SCRAM credentials with those of Kafka's controller.
 
 use std::io::Write;
 use std::path::Path;
@@ -11,7 +11,7 @@ use ottla_metadata::{Context, Metadata, Record, bootstrap};
 use ottla_replicated::Machine;
 use ottla_wire::alter_user_scram_credentials_request::{ScramCredentialDeletion, ScramCredentialUpsertion};
 
-/// Requests to one controller after the other; `scenarios/scram.txt` says what is behind each.
+/// A sequence of requests to one controller. `scenarios/scram.txt` explains each.
 const REQUESTS: &[&str] = &[
     "set alice:1:4096 set bob:2:4096",
     "set alice:1:16384",

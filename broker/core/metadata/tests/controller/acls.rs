@@ -1,5 +1,5 @@
-//! The commands about access rules: `create-acl User:alice allow=Read on=Topic/flights host=10.0.0.1 prefixed`, and `delete-acl`
-//! with a filter, of which each part can be missing.
+//! The commands for access rules: `create-acl User:alice allow=Read on=Topic/flights host=10.0.0.1 prefixed`, and
+//! `delete-acl` with a filter whose parts are all optional.
 
 use ottla_authorization::{Code, Filter, Operation, Pattern, PatternType, Permission, Rule};
 use ottla_metadata::Refusal;
@@ -12,7 +12,7 @@ fn word<T: Code>(name: &str) -> T {
     *T::ALL.iter().find(|word| format!("{word:?}") == name).unwrap_or(&T::ALL[0])
 }
 
-/// The operation with whether it is allowed.
+/// Returns the operation and permission of a command.
 fn what(command: &Command<'_>) -> (Operation, Permission) {
     let named = |permission: &str| command.option(permission).map(word);
     match (named("allow"), named("deny")) {

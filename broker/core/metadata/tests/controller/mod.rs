@@ -1,6 +1,6 @@
-//! A controller for scenarios: one image, its log, sessions, a clock and dice, driven by commands in text.
+//! A controller for scenarios, driven by text commands: an image with its log, sessions, a clock and random numbers.
 //!
-//! A command is a verb, what it is about, and options `name=value`; a list is separated by commas.
+//! A command consists of a verb, a subject, and options of the form `name=value`. Lists are comma-separated.
 
 mod acls;
 
@@ -42,7 +42,7 @@ pub(crate) struct Controller {
     features: BTreeMap<String, (i16, i16)>,
 }
 
-/// A command in its parts.
+/// A parsed command.
 struct Command<'a> {
     verb: &'a str,
     about: &'a str,
@@ -81,20 +81,20 @@ impl<'a> Command<'a> {
         NodeId(self.about.parse().expect("the number of a node"))
     }
 
-    /// `a.b:1,c:2` as names and values.
+    /// Parses `a.b:1,c:2` into names and values.
     fn pairs(&self, name: &str) -> Vec<(String, String)> {
         let list = self.option(name).unwrap_or_default().split(',').filter(|entry| !entry.is_empty());
         list.map(|entry| entry.split_once(':').unwrap_or((entry, ""))).map(|(a, b)| (a.into(), b.into())).collect()
     }
 
-    /// `1+2/3+4` as the replicas of two partitions.
+    /// Parses `1+2/3+4` into the replicas of two partitions.
     fn assignments(&self) -> Option<Vec<Vec<i32>>> {
         let numbers = |list: &str| list.split('+').filter_map(|number| number.parse().ok()).collect();
         Some(self.option("assign")?.split('/').map(numbers).collect())
     }
 }
 
-/// An id that a scenario names by a small number.
+/// Returns the id that a scenario abbreviates with a small number.
 fn id(number: u8) -> Uuid {
     Uuid([number; 16])
 }
@@ -127,13 +127,13 @@ impl Controller {
         Controller { harness, sessions, config, now, dice: 42, features }
     }
 
-    /// The first partition of a topic.
+    /// Returns the first partition of a topic.
     pub(crate) fn partition(&self, topic: &str) -> Arc<Partition> {
         let topic = self.harness.state.image().topics.by_text(topic).expect("a topic");
         Arc::clone(topic.partition(PartitionIndex(0)).expect("a partition"))
     }
 
-    /// Performs one command; answers what happened, line by line.
+    /// Performs one command, and returns the lines of its transcript.
     pub(crate) fn perform(&mut self, line: &str) -> Vec<String> {
         let command = Command::parse(line);
         let before = self.harness.state.published().clone();
@@ -206,7 +206,8 @@ impl Controller {
         vec![]
     }
 
-    /// Puts levels into the log as another's would stand there, and the ranges that registering nodes then claim.
+    /// Sets the range that registering nodes claim for a feature, and optionally finalizes a level as Apache Kafka
+    /// would have.
     fn support(&mut self, command: &Command<'_>) -> Vec<String> {
         let max = command.number("max", 0);
         self.features.insert(command.about.to_owned(), (0, max));
@@ -240,7 +241,7 @@ impl Controller {
         vec![]
     }
 
-    /// The connection over which a broker was heard of is gone.
+    /// Closes a broker's heartbeat connection.
     fn disconnected(&mut self, command: &Command<'_>) -> Vec<String> {
         self.sessions.hasten(command.about_node(), Duration::from_millis(500), self.now);
         vec![]
@@ -317,7 +318,7 @@ impl Controller {
         )
     }
 
-    /// `scram delete=alice:1 set=bob:1,carol:2 iterations=4096`: users with the numbers of mechanisms.
+    /// `scram delete=alice:1 set=bob:1,carol:2 iterations=4096`: user names with mechanism codes.
     fn scram(&mut self, command: &Command<'_>) -> Vec<String> {
         let named = |option: &str| {
             command.pairs(option).into_iter().map(|(user, code)| (user, code.parse().expect("a number")))
@@ -497,7 +498,7 @@ impl Controller {
         results.collect()
     }
 
-    /// `reassign t-0 to=3+4`, and without `to` the cancellation.
+    /// `reassign t-0 to=3+4`; without `to` it cancels the reassignment.
     fn reassign(&mut self, command: &Command<'_>) -> Vec<String> {
         let (topic, index) = command.about.rsplit_once('-').expect("a partition");
         let index = PartitionIndex(index.parse().expect("a partition"));
@@ -565,7 +566,7 @@ impl Controller {
         self.act(|context, _, _| features::decide_update_features(context, &[update], validate), |()| vec![])
     }
 
-    /// The image must come back from a snapshot as it went in.
+    /// Checks that the image survives a round trip through a snapshot.
     fn check_snapshot(&self) {
         let image = self.harness.state.published();
         let id = SnapshotId { end: image.end, epoch: image.epoch };

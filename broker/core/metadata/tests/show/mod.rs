@@ -5,7 +5,7 @@ use ottla_metadata::{Delta, Record, Refusal};
 use ottla_wire::MetadataRecord;
 use ottla_wire::create_topics_response::CreatableTopicResult;
 
-/// One record; of the fields of the common kinds those that matter.
+/// Formats a record. For the common kinds, shows only the relevant fields.
 pub(crate) fn record(record: &Record) -> String {
     match record {
         MetadataRecord::Topic(record) => format!("Topic {}", record.name),
@@ -105,12 +105,12 @@ pub(crate) fn record(record: &Record) -> String {
     }
 }
 
-/// A directory's id; those of scenarios are one byte sixteen times.
+/// Formats a directory id. Those in scenarios are one byte repeated sixteen times.
 fn directory(id: ottla_vocabulary::Uuid) -> String {
     if id.0.iter().all(|byte| *byte == id.0[0]) { id.0[0].to_string() } else { format!("reserved-{}", id.0[15]) }
 }
 
-/// What publishers are told.
+/// Formats a delta.
 pub(crate) fn delta(delta: &Delta) -> Vec<String> {
     let mut lines = Vec::new();
     let named = |what: &str, topics: &[std::sync::Arc<ottla_metadata::image::Topic>]| {
@@ -137,12 +137,12 @@ pub(crate) fn delta(delta: &Delta) -> Vec<String> {
     lines
 }
 
-/// A refusal.
+/// Formats an error.
 pub(crate) fn refusal(refusal: &Refusal) -> String {
     format!("refused: {refusal}")
 }
 
-/// Several replies.
+/// Formats several results.
 pub(crate) fn each(replies: &[Result<(), Refusal>]) -> Vec<String> {
     let line = |reply: &Result<(), Refusal>| match reply {
         Ok(()) => "done".to_owned(),
@@ -151,7 +151,7 @@ pub(crate) fn each(replies: &[Result<(), Refusal>]) -> Vec<String> {
     replies.iter().map(line).collect()
 }
 
-/// The answer to a creation.
+/// Formats the result of creating a topic.
 pub(crate) fn created(result: &CreatableTopicResult<'_>) -> Vec<String> {
     if result.error_code != 0 {
         let code = ottla_wire::ErrorCode::from(result.error_code);
@@ -165,7 +165,7 @@ pub(crate) fn created(result: &CreatableTopicResult<'_>) -> Vec<String> {
         result.num_partitions, result.replication_factor, result.topic_config_error_code
     )];
     let entries = result.configs.as_ref().into_iter().flat_map(|configs| configs.iter());
-    // Those of the table's defaults are all alike: only what somebody set is shown, and how many there are in all.
+    // Built-in defaults are the same everywhere, so show only the overrides and the total count.
     let shown: Vec<_> = entries.collect();
     for entry in shown.iter().filter(|entry| entry.config_source != 5) {
         lines.push(format!("{}={:?} from {}", entry.name, entry.value, entry.config_source));
@@ -176,7 +176,7 @@ pub(crate) fn created(result: &CreatableTopicResult<'_>) -> Vec<String> {
     lines
 }
 
-/// A part of the image.
+/// Formats a part of the image.
 pub(crate) fn image(image: &Image, part: &str) -> Vec<String> {
     match part {
         "topics" => {
