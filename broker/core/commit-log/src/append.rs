@@ -1,9 +1,9 @@
-//! Appending: as a leader one batch, which gets its place here; as a follower batches that have theirs.
+//! Appending: a leader appends one batch and assigns its offsets; a follower appends batches that already have offsets.
 //!
-//! A leader's batch comes as a parsed header, validated and patched by its caller, and the records' bytes where the request
-//! left them: header and records go out in one write, and nothing is copied. A batch is either wholly in the log or
-//! not at all: after a failed write the file is cut back to its last good end, and a log where that fails too is never
-//! written again. A full disk refuses batches until there is room.
+//! A leader's batch arrives as a parsed header, which the caller has validated and patched, and the record bytes in the
+//! request buffer. Both are written with one call, without copying. Appends are atomic: after a failed write the file
+//! is truncated to its last good end, and if that fails too, the log is never written again. A full disk rejects
+//! batches until space is freed.
 
 use std::io::IoSlice;
 
@@ -21,53 +21,54 @@ use crate::walk::marker_of;
 /// A batch to append as a leader.
 #[derive(Clone, Copy, Debug)]
 pub struct NewBatch<'a> {
-    /// Its header. Base offset and leader epoch are set on append; the rest, with a sum that fits it, is as it will be.
+    /// The header. The append sets the base offset and the leader epoch; all other fields, including the CRC, are
+    /// final.
     pub header: BatchHeader,
-    /// What comes after the header.
+    /// The bytes that follow the header.
     pub records: &'a [u8],
 }
 
-/// Where a batch is.
+/// The offsets of an appended batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Appended {
     /// The offset of its first record.
     pub base_offset: Offset,
     /// The offset of its last record.
     pub last_offset: Offset,
-    /// It was in the log already; the offsets are those it got then.
+    /// For a duplicate, the timestamp of the original batch. The offsets are then those of the original.
     pub duplicate_of: Option<Timestamp>,
-    /// It begins a new segment: what came before may be flushed.
+    /// Whether the append rolled a new segment, so that the earlier segments can be flushed.
     pub rolled: bool,
 }
 
-/// Why a batch is not in the log.
+/// Why an append failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
-    /// KAFKA_STORAGE_ERROR: the disk refused, now or before.
+    /// KAFKA_STORAGE_ERROR: an I/O error occurred, in this append or earlier.
     #[error(transparent)]
     Storage(#[from] FileError),
-    /// Its producer may not write it.
+    /// The producer state rejects the batch.
     #[error(transparent)]
     Producer(#[from] ProducerRefusal),
-    /// RECORD_LIST_TOO_LARGE: it fits no segment.
+    /// RECORD_LIST_TOO_LARGE: the batch is larger than a segment.
     #[error(
         "Message batch size is {bytes} bytes, which exceeds the maximum configured segment size of {segment_bytes}."
     )]
     LargerThanSegment {
-        /// Its size.
+        /// The size of the batch.
         bytes: u64,
         /// `segment.bytes`.
         segment_bytes: u32,
     },
-    /// CORRUPT_MESSAGE: what a leader sent is no batch. Those before it were not appended either.
+    /// CORRUPT_MESSAGE: the leader sent an invalid batch. The batches before it were not appended either.
     #[error(transparent)]
     Batch(#[from] BatchError),
-    /// A leader sent offsets that this log has already, or that do not rise.
+    /// The leader sent offsets that are already in this log, or that do not increase.
     #[error("Unexpected offset in append: {base_offset} is less than the next offset {expected}")]
     UnexpectedOffset {
         /// The batch's first offset.
         base_offset: Offset,
-        /// The least it could be.
+        /// The lowest acceptable offset.
         expected: Offset,
     },
 }
@@ -76,7 +77,7 @@ impl<F: Files> Log<F> {
     /// Appends a batch as the leader of `epoch`.
     ///
     /// # Errors
-    /// When its producer may not write it, or the disk refuses; then it is not in the log.
+    /// If the producer state rejects the batch, or on an I/O error. The log is then unchanged.
     pub fn append(
         &mut self,
         batch: NewBatch<'_>,
@@ -107,19 +108,20 @@ impl<F: Files> Log<F> {
         Ok(Appended { base_offset: header.base_offset, last_offset: header.last_offset(), duplicate_of: None, rolled })
     }
 
-    /// Where an empty log has to begin to take these batches, if that is before its end. A leader whose records were deleted up to the
-    /// middle of a batch still sends all of that batch.
+    /// Returns the offset at which an empty log must restart to accept these batches, if that is before its end. A
+    /// leader whose log start is in the middle of a batch still sends the whole batch.
     pub fn start_for(&self, bytes: &[u8]) -> Option<Offset> {
         let first = batches(bytes).next()?.ok()?;
         let (base, next) = (first.header().base_offset, first.header().next_offset());
         (self.log_start == self.log_end && base < self.log_end && self.log_end < next).then_some(base)
     }
 
-    /// Appends whole batches as a leader sent them, with their offsets and epochs. Bytes after the last whole batch are
-    /// left out: a leader cuts its answer at a size. Answers whether they begin a new segment.
+    /// Appends whole batches from the leader, keeping their offsets and epochs. Ignores a partial batch at the end,
+    /// because a leader may cut its response at a size limit. Returns whether a new segment was rolled.
     ///
     /// # Errors
-    /// When a batch is not sound or its offset does not fit; then none is in the log. When the disk refuses, some may be.
+    /// If a batch is corrupt or has an unexpected offset; nothing is appended then. After an I/O error, some batches
+    /// may have been appended.
     pub fn append_replicated(&mut self, bytes: &[u8], now: Now) -> Result<bool, AppendError> {
         self.check_writable()?;
         let mut found = Vec::new();
@@ -154,7 +156,7 @@ impl<F: Files> Log<F> {
         Ok(rolled)
     }
 
-    /// Appends what may be appended; all of it goes into one segment.
+    /// Appends validated batches, all to the same segment. Returns whether a new segment was rolled.
     fn append_checked(
         &mut self,
         found: &[(BatchHeader, Option<Marker>)],
@@ -190,8 +192,8 @@ impl<F: Files> Log<F> {
         Ok(rolled)
     }
 
-    /// Writes batches and the index entries of the transactions that they abort: both or neither. The entries come first, because they
-    /// are easier to take back. After a crash in between, recovery rebuilds the index.
+    /// Writes batches and the index entries of the transactions that they abort: both or neither. The entries are
+    /// written first, because they are easier to undo. After a crash in between, recovery rebuilds the index.
     fn write_batches(
         &mut self,
         slices: &[IoSlice<'_>],
@@ -205,7 +207,7 @@ impl<F: Files> Log<F> {
         let (index, length) = active.open_transaction_index(place)?;
         let written = match transaction_index::append_all(&index, length, aborted) {
             Ok(()) => active.append(place, slices, facts),
-            // The file could not be opened, so there is nothing to cut off.
+            // The file could not be opened, so there is nothing to truncate.
             Err(error) if error.fault == FileFault::Descriptors => return Err(error.into()),
             Err(error) => Err(error.into()),
         };
@@ -215,8 +217,8 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Notes epochs that begin with these batches, before the first record of one is written. Returns what was known before, if that
-    /// was something else.
+    /// Records the epochs that start with these batches, before their first records are written. Returns the previous
+    /// history if it changed.
     fn assign_epochs(&mut self, found: &[(BatchHeader, Option<Marker>)]) -> Result<Option<EpochHistory>, FileError> {
         let mut former = None;
         for (header, _) in found {
@@ -236,8 +238,8 @@ impl<F: Files> Log<F> {
         Ok(former)
     }
 
-    /// Forgets epochs whose records could not be written. If they were kept, what a leader sends again, from an epoch before them, would
-    /// seem to begin that epoch.
+    /// Removes epochs whose records could not be written. Otherwise, when the leader resends records of an earlier
+    /// epoch, that epoch would appear to start there.
     fn restore_epochs(&mut self, former: Option<EpochHistory>) {
         if let Some(former) = former {
             (self.epochs, self.are_epochs_unwritten) = (former, true);
@@ -253,7 +255,8 @@ fn facts_of(header: &BatchHeader) -> BatchFacts {
     }
 }
 
-/// The marker of a control batch whose header and records lie apart. Such a batch is some hundred bytes.
+/// Parses the marker of a control batch whose header and records are in separate buffers. Such a batch is small enough
+/// to copy.
 fn marker_in(header: &[u8], records: &[u8]) -> Option<Marker> {
     let whole = [header, records].concat();
     BatchView::parse(&whole).ok().and_then(|batch| marker_of(&batch))

@@ -1,7 +1,8 @@
-//! The small text files that a log directory keeps beside its partitions and each partition beside its segments: a
-//! version line, a line with the count, and a line an entry.
+//! Checkpoint files: small text files with a version line, a count line and one line per entry. Log directories and
+//! partitions both have them.
 //!
-//! Here: how such a text is made and read, and the file of offsets by partition. Each file is replaced whole.
+//! This module renders and parses the format, and reads and writes the files that hold one offset per partition. Each
+//! file is replaced atomically.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,31 +11,31 @@ use ottla_vocabulary::{Offset, PartitionIndex, TopicName, TopicPartition};
 
 use crate::files::{Durability, FileError, Files, read_whole, replace_whole};
 
-/// Some 300,000 partitions with names of the greatest length; a longer file is not one of ours.
+/// Enough for about 300,000 partitions with names of maximum length.
 const BYTES_MAX: u64 = 128 << 20;
 
-/// The only version there is.
+/// The only version of the format.
 const VERSION: i32 = 0;
 
-/// Why such a file cannot be used.
+/// Why a checkpoint file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckpointError {
-    /// It could not be read.
+    /// The file could not be read.
     #[error(transparent)]
     File(#[from] FileError),
-    /// Its text is not that of a checkpoint.
+    /// The file is not a valid checkpoint.
     #[error("line {line} of checkpoint {path} is {what}")]
     Malformed {
         /// The file.
         path: String,
-        /// From 1.
+        /// The line number, starting at 1.
         line: usize,
-        /// What is wrong.
+        /// A description of the problem.
         what: String,
     },
 }
 
-/// Makes the text of a checkpoint from the lines of its entries.
+/// Renders a checkpoint from the lines of its entries.
 pub(crate) fn render(entries: impl ExactSizeIterator<Item = String>) -> String {
     let mut text = format!("{VERSION}\n{}\n", entries.len());
     for entry in entries {
@@ -44,7 +45,7 @@ pub(crate) fn render(entries: impl ExactSizeIterator<Item = String>) -> String {
     text
 }
 
-/// Reads the entries of a checkpoint. An empty file has none: Kafka creates it before it has something to write.
+/// Parses the entries of a checkpoint. An empty file has none: Kafka creates the file before it has anything to write.
 pub(crate) fn parse<T>(path: &Path, text: &[u8], entry: impl Fn(&str) -> Option<T>) -> Result<Vec<T>, CheckpointError> {
     let malformed = |line: usize, what: &str| {
         let what = what.to_owned();
@@ -54,7 +55,7 @@ pub(crate) fn parse<T>(path: &Path, text: &[u8], entry: impl Fn(&str) -> Option<
     let mut lines = text.lines();
     let Some(version) = lines.next() else { return Ok(Vec::new()) };
     if version.parse() != Ok(VERSION) {
-        return Err(malformed(1, "of a version that is not known"));
+        return Err(malformed(1, "an unknown version"));
     }
     let Some(count) = lines.next() else { return Ok(Vec::new()) };
     let count: usize = count.parse().map_err(|_| malformed(2, "not a count of entries"))?;
@@ -68,10 +69,10 @@ pub(crate) fn parse<T>(path: &Path, text: &[u8], entry: impl Fn(&str) -> Option<
     Ok(entries)
 }
 
-/// Reads a file of offsets by partition; without the file there are none.
+/// Reads a checkpoint of offsets by partition. A missing file counts as empty.
 ///
 /// # Errors
-/// When the file cannot be read, or is not such a file.
+/// If the file cannot be read or is malformed.
 pub fn read_offsets<F: Files>(files: &F, path: &Path) -> Result<BTreeMap<TopicPartition, Offset>, CheckpointError> {
     let Some(text) = read_whole(files, path, BYTES_MAX)? else { return Ok(BTreeMap::new()) };
     let entries = parse(path, &text, |line| {
@@ -85,10 +86,10 @@ pub fn read_offsets<F: Files>(files: &F, path: &Path) -> Result<BTreeMap<TopicPa
     Ok(entries.into_iter().collect())
 }
 
-/// Replaces a file of offsets by partition; afterwards it survives a loss of power.
+/// Durably replaces a checkpoint of offsets by partition.
 ///
 /// # Errors
-/// When the disk refuses; then the old file stands.
+/// On an I/O error. The file then has either its old or its new content.
 pub fn write_offsets<F: Files>(
     files: &F,
     path: &Path,
@@ -104,14 +105,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_a_checkpoint_is_refused_by_its_line() {
+    fn a_malformed_checkpoint_is_reported_with_its_line() {
         let number = |line: &str| line.parse::<i32>().ok();
         let parse = |text: &str| parse(Path::new("x"), text.as_bytes(), number).map_err(|error| error.to_string());
         assert_eq!(parse(""), Ok(vec![]));
         assert_eq!(parse("0\n"), Ok(vec![]));
         assert_eq!(parse("0\n0\n"), Ok(vec![]));
         assert_eq!(parse("0\n2\n7\n8\n"), Ok(vec![7, 8]));
-        assert_eq!(parse("1\n0\n"), Err("line 1 of checkpoint x is of a version that is not known".into()));
+        assert_eq!(parse("1\n0\n"), Err("line 1 of checkpoint x is an unknown version".into()));
         assert_eq!(parse("0\nx\n"), Err("line 2 of checkpoint x is not a count of entries".into()));
         assert_eq!(parse("0\n1\nx\n"), Err("line 3 of checkpoint x is not an entry".into()));
         assert_eq!(

@@ -1,5 +1,5 @@
-//! The mark of a clean stop (`.kafka_cleanshutdown`): there only between a clean stop and the next start, with the epoch
-//! under which the broker was registered, so that the controller knows that it lost nothing (KIP-966).
+//! The clean shutdown marker (`.kafka_cleanshutdown`). It exists only between a clean shutdown and the next start, and
+//! holds the epoch of the broker's registration, which proves to the controller that the broker lost no data (KIP-966).
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -12,35 +12,35 @@ use crate::layout::CLEAN_SHUTDOWN;
 /// One short line.
 const BYTES_MAX: u64 = 4 << 10;
 
-/// What the mark of a clean stop says.
+/// The content of the clean shutdown marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CleanShutdown {
-    /// The broker's epoch; not told by Kafka before 3.8.
+    /// The broker epoch. Kafka before 3.8 does not write it.
     pub broker_epoch: Option<BrokerEpoch>,
 }
 
-/// Reads the mark; `None` when the last stop was not a clean one, or there was none.
+/// Reads the marker. Returns `None` after an unclean shutdown, or on the first start.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn read<F: Files>(files: &F, directory: &Path) -> Result<Option<CleanShutdown>, FileError> {
     let text = read_whole(files, &directory.join(CLEAN_SHUTDOWN), BYTES_MAX)?;
     Ok(text.map(|text| CleanShutdown { broker_epoch: str::from_utf8(&text).ok().and_then(parse) }))
 }
 
-/// Removes the mark, so that a crash from here on is seen as one.
+/// Removes the marker, so that a later crash is detected.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn remove<F: Files>(files: &F, directory: &Path) -> Result<(), FileError> {
     files.remove(&directory.join(CLEAN_SHUTDOWN))?;
     files.sync_folder(directory)
 }
 
-/// Sets the mark, as the last act of a clean stop.
+/// Writes the marker. This is the last step of a clean shutdown.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn write<F: Files>(files: &F, directory: &Path, broker_epoch: BrokerEpoch) -> Result<(), FileError> {
     let file = files.create(&directory.join(CLEAN_SHUTDOWN))?;
     file.write_at(0, &[IoSlice::new(render(broker_epoch).as_bytes())])?;
@@ -52,11 +52,11 @@ fn render(broker_epoch: BrokerEpoch) -> String {
     format!(r#"{{"version":0,"brokerEpoch":{}}}"#, broker_epoch.0)
 }
 
-/// Finds the epoch in the small JSON object; in anything else there is none.
+/// Extracts the epoch from the JSON object. Returns `None` for any other text.
 fn parse(text: &str) -> Option<BrokerEpoch> {
     let (_, rest) = text.split_once(r#""brokerEpoch""#)?;
     let rest = rest.trim_start().strip_prefix(':')?.trim_start();
-    let end = rest.find(|letter: char| letter != '-' && !letter.is_ascii_digit())?;
+    let end = rest.find(|next: char| next != '-' && !next.is_ascii_digit())?;
     rest[..end].parse().ok().map(BrokerEpoch)
 }
 

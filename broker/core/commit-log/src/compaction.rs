@@ -1,12 +1,14 @@
-//! Compaction: of the records with the same key, only the last one stays. Offsets and order never change.
+//! Compaction: of the records with the same key, only the last one is kept. Offsets and order never change.
 //!
-//! One pass has two phases. It first reads the dirty part of the log and notes the last record of each key (`offset_map`). It
-//! then filters all segments up to there (`filter`), oldest first, writes each group of small ones into one new segment (`output`),
-//! and swaps that in (`swap`). [`backlog`] decides whether a pass is due and how far it may go.
+//! A pass has two phases. It first reads the dirty part of the log and finds the last record of each key
+//! (`offset_map`). It then filters all segments up to that point (`filter`), oldest first, merges each group of small
+//! segments into a new one (`output`), and swaps that in (`swap`). [`backlog`] decides whether a pass is due and how
+//! far it may go.
 //!
-//! The caller alternates between [`Log::advance_compaction`], which is quick and needs the log, and [`Compaction::work`], which reads
-//! and writes a few megabytes without it. Files are opened, created and renamed only with the log at hand, so a pass never touches a
-//! folder that was deleted, moved or truncated meanwhile: it ends with [`CompactionError::Interrupted`]. A log has one pass at a time.
+//! The caller alternates between [`Log::advance_compaction`], which is quick and needs the log's lock, and
+//! [`Compaction::work`], which reads and writes a few megabytes without the lock. Files are opened, created and renamed
+//! only under the lock, so a pass never touches a folder that was deleted, moved or truncated in the meantime: it ends
+//! with [`CompactionError::Interrupted`]. A log has at most one pass at a time.
 
 pub mod backlog;
 mod filter;
@@ -36,26 +38,27 @@ use crate::read::ReadError;
 /// How many buffers [`Compaction::work`] reads before it returns: 4 MiB by default, a few milliseconds.
 const READS_PER_STEP: usize = 16;
 
-/// The most free space that a pass leaves to producers. They get at least as much as its output takes, up to this.
+/// The upper bound of the free space that a pass reserves for producers. Below it, the reserve equals the size of the
+/// output.
 const RESERVE_BYTES_MAX: u64 = 256 << 20;
 
-/// The memory of one pass.
+/// The memory limits of one pass.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct CompactionLimits {
-    /// The most bytes of the map of keys. A pass that fills it leaves the rest of the dirty part to the next one.
+    /// The maximum size of the key map. A pass that fills the map leaves the rest of the dirty part to the next pass.
     pub map_bytes: u64,
     /// How full the map may get, as a fraction.
     pub load_factor: f64,
-    /// The size of the buffer for reading, and of that for writing. A larger batch is read whole.
+    /// The size of the read buffer and of the write buffer. A larger batch is still read whole.
     pub buffer_bytes: usize,
 }
 
-/// What a pass has done so far.
+/// The progress of a pass.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct CompactionProgress {
     /// Bytes read to build the map of keys.
     pub mapped_bytes: u64,
-    /// Bytes read to filter them.
+    /// Bytes read to filter segments.
     pub read_bytes: u64,
     /// Bytes written to new segments.
     pub written_bytes: u64,
@@ -63,16 +66,16 @@ pub struct CompactionProgress {
     pub map_utilization: f64,
 }
 
-/// Why a pass ended early. Segments that it had swapped in by then stay.
+/// Why a pass ended early. Segments that it has already swapped in remain in place.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CompactionError {
     /// The log was truncated, moved, shortened by retention or reconfigured. Another pass may begin at once.
     #[error("the log changed during compaction")]
     Interrupted,
-    /// The disk refused.
+    /// An I/O error occurred.
     #[error(transparent)]
     Storage(#[from] FileError),
-    /// Going on would leave producers too little free space.
+    /// Continuing would leave producers too little free space.
     #[error("the pass needs {needed_bytes} bytes of free space, and the disk has {free_bytes}")]
     NoRoom {
         /// The bytes of the next step, and the reserve for producers.
@@ -83,14 +86,14 @@ pub enum CompactionError {
     /// A batch is corrupt, or exceeds a limit.
     #[error("cannot compact at offset {offset}: {reason}")]
     Batch {
-        /// Where the batch begins, or should.
+        /// The actual or expected base offset of the batch.
         offset: Offset,
-        /// What is wrong with it.
+        /// A description of the problem.
         reason: String,
     },
 }
 
-/// A pass of compaction that is under way.
+/// A running compaction pass.
 pub struct Compaction<F: Files> {
     files: F,
     /// The lineage of the log when the pass began.
@@ -108,7 +111,7 @@ pub struct Compaction<F: Files> {
     progress: CompactionProgress,
 }
 
-/// The work that a swap leaves to be done without the log.
+/// The work after a swap that does not need the log's lock.
 struct Swapped<F: Files> {
     /// The sync that makes the swap durable, or why it could not be prepared.
     flush: Result<Option<FlushWork<F>>, FileError>,
@@ -117,13 +120,14 @@ struct Swapped<F: Files> {
 }
 
 impl<F: Files> RecoveryPoints<F> {
-    /// Begins a pass if one is due. Without the wall clock's time, no tombstone or marker expires or gets its horizon.
+    /// Begins a pass if one is due. If `wall` is `None`, no tombstone or marker expires or gets a delete horizon.
     ///
-    /// The pass ends at the checkpointed recovery point at the latest. Beyond it, recovery would take the gaps that compaction leaves
-    /// between segments for lost records, and a loss of power could take a record whose predecessor was removed for it.
+    /// The pass never goes beyond the checkpointed recovery point. There, recovery would mistake the gaps that
+    /// compaction leaves between segments for lost records, and a power failure could lose a record after the older
+    /// value of its key was removed.
     ///
     /// # Errors
-    /// When the disk does not tell a segment's timestamps.
+    /// If a segment's timestamps cannot be read.
     pub fn begin_compaction(
         &self,
         partition: &TopicPartition,
@@ -152,15 +156,15 @@ impl<F: Files> RecoveryPoints<F> {
 }
 
 impl<F: Files> Compaction<F> {
-    /// Returns what the pass has done so far.
+    /// Returns the progress of the pass.
     pub fn progress(&self) -> CompactionProgress {
         CompactionProgress { map_utilization: self.filter.map_utilization(), ..self.progress }
     }
 
     /// Checks that the next [`Compaction::work`] fits into the free space of the volume and leaves a reserve for producers.
     ///
-    /// The size of the result is not known in advance. Demanding room for a whole segment would keep a nearly full disk from the very
-    /// passes that free it, so the reserve grows with the output instead.
+    /// The size of the result is not known in advance. Requiring room for a whole segment would block the passes that
+    /// could free a nearly full disk, so the reserve grows with the output instead.
     ///
     /// # Errors
     /// [`CompactionError::NoRoom`]. [`Log::abandon_compaction`] must follow.
@@ -173,10 +177,10 @@ impl<F: Files> Compaction<F> {
         if needed_bytes <= free_bytes { Ok(()) } else { Err(CompactionError::NoRoom { needed_bytes, free_bytes }) }
     }
 
-    /// Does the next piece of reading, writing or syncing.
+    /// Performs the next step of reading, writing or syncing.
     ///
     /// # Errors
-    /// When the disk refuses or a batch is corrupt. [`Log::abandon_compaction`] must follow.
+    /// On an I/O error or a corrupt batch. [`Log::abandon_compaction`] must follow.
     pub fn work(&mut self) -> Result<(), CompactionError> {
         if let Some(Swapped { flush, obsolete }) = self.swapped.take() {
             let flushed = flush.map(|flush| flush.map(FlushWork::run));
@@ -207,10 +211,11 @@ impl<F: Files> Compaction<F> {
 }
 
 impl<F: Files> Log<F> {
-    /// Prepares the next piece of a pass, and swaps in what it has finished. Returns whether [`Compaction::work`] has more to do.
+    /// Prepares the next step of a pass, and swaps in its finished output. Returns whether [`Compaction::work`] has
+    /// more to do.
     ///
     /// # Errors
-    /// When the log changed under the pass or the disk refuses. [`Log::abandon_compaction`] must follow.
+    /// If the log changed during the pass, or on an I/O error. [`Log::abandon_compaction`] must follow.
     pub fn advance_compaction(&mut self, pass: &mut Compaction<F>) -> Result<bool, CompactionError> {
         self.check_lineage(pass)?;
         self.check_writable()?;
@@ -249,16 +254,17 @@ impl<F: Files> Log<F> {
         Ok(true)
     }
 
-    /// Removes the files of a pass that failed. Returns the cause: an error that came of the log's changing is none of the disk.
+    /// Removes the files of a failed pass and returns the cause. If the log changed during the pass, the cause is
+    /// [`CompactionError::Interrupted`] regardless of `error`.
     ///
-    /// Only their names go here. Freeing their space can take seconds, and happens when the pass is dropped.
+    /// The files are only unlinked here. Freeing their space can take seconds, and happens when the pass is dropped.
     pub fn abandon_compaction(&mut self, pass: &Compaction<F>, error: CompactionError) -> CompactionError {
         // Files that cannot be removed now are removed by the next pass, or the next start.
         let _refused = self.discard_output();
         self.check_lineage(pass).err().unwrap_or(error)
     }
 
-    /// Ends the pass that is under way, if there is one, before it replaces another segment.
+    /// Interrupts the running pass, if any, before it replaces another segment.
     pub fn interrupt_compaction(&mut self) {
         self.lineage = Arc::default();
     }

@@ -1,6 +1,6 @@
-//! Deleting partitions. A deleted partition's folder first gets a name for removal, which is quick. Removing it for good
-//! takes as long as the disk does and needs no lock: [`LogDirectory::begin_removal`] says what is to be removed,
-//! [`FolderRemoval::run`] does it, and [`LogDirectory::finish_removal`] hears how it went.
+//! Deleting partitions. The folder of a deleted partition is first renamed, which is quick. Removing it can be slow and
+//! needs no lock: [`LogDirectory::begin_removal`] prepares the work, [`FolderRemoval::run`] performs it, and
+//! [`LogDirectory::finish_removal`] records the outcome.
 
 use std::path::PathBuf;
 
@@ -11,14 +11,14 @@ use crate::layout::deleted_folder;
 use crate::log::Log;
 use crate::log_directory::LogDirectory;
 
-/// How many folders got a name for removal, and how many of these names survive a loss of power.
+/// The number of folders renamed for removal, and how many of these renames are durable.
 #[derive(Debug, Default)]
 pub(crate) struct Deletions {
     renamed: u64,
     synced: u64,
 }
 
-/// Folders of deleted partitions to be removed.
+/// The pending removal of the folders of deleted partitions.
 #[derive(Debug)]
 pub struct FolderRemoval<F: Files> {
     files: F,
@@ -28,32 +28,33 @@ pub struct FolderRemoval<F: Files> {
     is_unsynced: bool,
 }
 
-/// How a removal went.
+/// The outcome of a [`FolderRemoval`].
 #[derive(Debug)]
-#[must_use = "the directory must hear of it"]
+#[must_use = "pass it to `LogDirectory::finish_removal`"]
 pub struct FolderRemovalOutcome {
     renamed_and_synced: u64,
     refused: Vec<(String, FileError)>,
 }
 
 impl<F: Files> LogDirectory<F> {
-    /// Takes a partition's folder out of the way, and returns its new name for [`LogDirectory::begin_removal`]. The
-    /// checkpoints speak of the partition until they are written again, or one of that name is created.
+    /// Renames a partition's folder for removal, and returns the new name for [`LogDirectory::begin_removal`]. The
+    /// checkpoints keep the partition until they are rewritten or a partition with the same name is created.
     ///
-    /// The new name survives a loss of power only from the removal on: a sync here would be one for each partition of a
-    /// large topic.
+    /// The rename only becomes durable when the removal runs: syncing here would cost one sync per partition of a large
+    /// topic.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn delete_log(&mut self, partition: &TopicPartition, log: Log<F>, unique: Uuid) -> Result<String, FileError> {
         drop(log);
         self.rename_for_removal(partition, unique)
     }
 
-    /// Does the same for a partition whose log is not open, if the directory was opened with a folder of this topic.
+    /// Like [`LogDirectory::delete_log`], for a partition whose log is not open. Does nothing unless a folder of this
+    /// topic was found when the directory was opened.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn delete_unopened(
         &mut self,
         partition: &TopicPartition,
@@ -76,7 +77,7 @@ impl<F: Files> LogDirectory<F> {
         Ok(name)
     }
 
-    /// Begins to remove folders that [`LogDirectory::delete_log`] took out of the way, or that were found as such.
+    /// Prepares the removal of folders that [`LogDirectory::delete_log`] renamed, in this run or an earlier one.
     pub fn begin_removal(&self, folders: Vec<String>) -> FolderRemoval<F> {
         let Deletions { renamed, synced } = self.deletions;
         FolderRemoval {
@@ -88,7 +89,7 @@ impl<F: Files> LogDirectory<F> {
         }
     }
 
-    /// Hears how a removal went, and returns the folders that are still there, each with the reason.
+    /// Records the outcome of a removal. Returns the folders that could not be removed, each with its error.
     pub fn finish_removal(&mut self, outcome: FolderRemovalOutcome) -> Vec<(String, FileError)> {
         self.deletions.synced = self.deletions.synced.max(outcome.renamed_and_synced);
         outcome.refused
@@ -96,10 +97,10 @@ impl<F: Files> LogDirectory<F> {
 }
 
 impl<F: Files> FolderRemoval<F> {
-    /// Removes the folders with all that is in them; may take as long as a disk does.
+    /// Removes the folders recursively. Blocks on the disk.
     pub fn run(self) -> FolderRemovalOutcome {
         if self.is_unsynced
-            // Else a partition could come back with a part of its files, and be taken for whole.
+            // Without this sync, a partition could reappear with only some of its files and be mistaken for complete.
             && let Err(error) = self.files.sync_folder(&self.directory)
         {
             let refused = self.folders.into_iter().map(|folder| (folder, error.clone())).collect();

@@ -1,21 +1,22 @@
-//! A file of entries of one size, of which the last few wait in memory: what the offset index and the time index share.
+//! A file of fixed-size entries whose last few are buffered in memory. The offset index and the time index are built on
+//! it.
 //!
-//! Kafka maps its indexes into memory, ten mebibytes ahead. We keep neither a map nor a preallocated file, so that an
-//! idle partition costs no memory and a thousand new ones no disk: new entries gather here and are written in
-//! groups, at the latest when the segment is closed; searching reads the file. An index is never needed to
-//! survive a crash, since recovery makes it again from the records.
+//! Kafka preallocates 10 MiB for each index and maps it into memory. We do neither, so that an idle partition costs no
+//! memory and a thousand new ones no disk space. New entries are buffered and written in groups, at the latest when the
+//! segment is closed; searches read the file. An index does not have to survive a crash, because recovery rebuilds it
+//! from the records.
 
 use std::io::IoSlice;
 
 use crate::files::{FileError, LogFile};
 
-/// Entries that wait in memory: at an index interval of 4 KiB one write of the index for each 512 KiB of records.
+/// The number of buffered entries: at an index interval of 4 KiB, one index write per 512 KiB of records.
 const WAITING_MAX: usize = 128;
 
-/// While more entries than this are left, searching reads one entry at a time; then the rest at once.
+/// A search reads single entries until at most this many remain, and then reads the rest in one call.
 const SEARCH_AT_ONCE: u32 = 256;
 
-/// A growing list of entries of `SIZE` bytes, on disk up to some entry and in memory from there.
+/// An append-only list of entries of `SIZE` bytes: a prefix on disk and the rest in memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EntryFile<const SIZE: usize> {
     on_disk: u32,
@@ -23,22 +24,23 @@ pub(crate) struct EntryFile<const SIZE: usize> {
 }
 
 impl<const SIZE: usize> EntryFile<SIZE> {
-    /// A file of this length; a torn entry at its end is not one.
+    /// Creates the list for a file of this length, ignoring a torn entry at its end.
     pub(crate) fn of_length(length: u64) -> EntryFile<SIZE> {
         EntryFile { on_disk: u32::try_from(length / SIZE as u64).unwrap_or(u32::MAX), waiting: Vec::new() }
     }
 
-    /// How many entries there are.
+    /// Returns the number of entries.
     pub(crate) fn count(&self) -> u32 {
         self.on_disk + self.waiting.len() as u32
     }
 
-    /// Whether there are entries that only memory has.
+    /// Returns whether any entries are only in memory.
     pub(crate) fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Whether it is time to write out waiting entries. Adding one never fails: who adds sees to it before.
+    /// Returns whether the buffered entries should be written. Callers check this before adding an entry, so that
+    /// adding never fails.
     pub(crate) fn is_crowded(&self) -> bool {
         self.waiting.len() >= WAITING_MAX
     }
@@ -48,7 +50,8 @@ impl<const SIZE: usize> EntryFile<SIZE> {
         self.waiting.push(entry);
     }
 
-    /// Writes all waiting entries. When that fails they wait on, and the next try writes them at the same place.
+    /// Writes all buffered entries. On failure they stay buffered, and the next attempt writes them at the same
+    /// position.
     pub(crate) fn write_out(&mut self, file: &impl LogFile) -> Result<(), FileError> {
         if self.waiting.is_empty() {
             return Ok(());
@@ -60,35 +63,36 @@ impl<const SIZE: usize> EntryFile<SIZE> {
         Ok(())
     }
 
-    /// Forgets the entries from this one on.
+    /// Keeps only the first `count` entries.
     pub(crate) fn truncate(&mut self, count: u32, file: &impl LogFile) -> Result<(), FileError> {
         if count >= self.on_disk {
             self.waiting.truncate((count - self.on_disk) as usize);
             return Ok(());
         }
-        // Forgotten first: when the disk refuses, the file is longer than what counts, and is overwritten from there.
+        // Update the count first: if truncating fails, the stale entries are ignored and later overwritten.
         self.on_disk = count;
         self.waiting = Vec::new();
         file.truncate(u64::from(count) * SIZE as u64)
     }
 
-    /// The entry at a place below [`EntryFile::count`].
+    /// Returns the entry at an index below [`EntryFile::count`].
     pub(crate) fn get(&self, place: u32, file: &impl LogFile) -> Result<[u8; SIZE], FileError> {
         if place >= self.on_disk {
             return Ok(self.waiting[(place - self.on_disk) as usize]);
         }
         let mut entry = [0; SIZE];
-        // A file shorter than it was reads as zeroes: an entry that points to the segment's start, from where all is found.
+        // A file that has shrunk reads as zeroes. Such an entry points to the segment's start, so lookups still
+        // succeed.
         file.read_at(u64::from(place) * SIZE as u64, &mut entry)?;
         Ok(entry)
     }
 
-    /// The last entry.
+    /// Returns the last entry.
     pub(crate) fn last(&self, file: &impl LogFile) -> Result<Option<[u8; SIZE]>, FileError> {
         self.count().checked_sub(1).map(|place| self.get(place, file)).transpose()
     }
 
-    /// How many of the first entries satisfy a predicate that holds for a beginning of them and for none after it.
+    /// Returns the number of leading entries that satisfy a predicate, like [`slice::partition_point`].
     pub(crate) fn partition_point(
         &self,
         file: &impl LogFile,

@@ -1,7 +1,7 @@
-//! Which leader epoch began at which offset (`leader-epoch-checkpoint`): what followers, and consumers that were
-//! elsewhere, find the end of their common past by (KIP-101, KIP-279, KIP-320).
+//! The start offset of each leader epoch (`leader-epoch-checkpoint`). Followers and consumers use it to find where
+//! their log diverges from the leader's (KIP-101, KIP-279, KIP-320).
 //!
-//! In memory here, in Kafka's order of entries; the log writes it to its file before the first record of an epoch.
+//! The history is kept in memory. The log writes it to the file before the first record of a new epoch.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use ottla_vocabulary::{LeaderEpoch, Offset};
 use crate::checkpoint::{self, CheckpointError};
 use crate::files::{Durability, FileError, Files, read_whole, replace_whole};
 
-/// A million epochs; a longer file is not one of ours.
+/// Enough for a million epochs.
 const BYTES_MAX: u64 = 32 << 20;
 
 /// A leader epoch and the offset of its first record.
@@ -18,21 +18,21 @@ const BYTES_MAX: u64 = 32 << 20;
 pub struct EpochStart {
     /// The epoch.
     pub epoch: LeaderEpoch,
-    /// Where it began.
+    /// The offset of its first record.
     pub start: Offset,
 }
 
-/// The epochs of a partition, rising in both epoch and start.
+/// The epochs of a partition. Both epoch and start offset increase.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EpochHistory {
     entries: Vec<EpochStart>,
 }
 
 impl EpochHistory {
-    /// Reads the file; without one there are no epochs.
+    /// Reads the file. A missing file counts as empty.
     ///
     /// # Errors
-    /// When the file cannot be read, or is not such a file.
+    /// If the file cannot be read or is malformed.
     pub fn read<F: Files>(files: &F, path: &Path) -> Result<EpochHistory, CheckpointError> {
         let Some(text) = read_whole(files, path, BYTES_MAX)? else { return Ok(EpochHistory::default()) };
         let entries = checkpoint::parse(path, &text, |line| {
@@ -51,29 +51,29 @@ impl EpochHistory {
     /// Replaces the file.
     ///
     /// # Errors
-    /// When the disk refuses; then the old file stands.
+    /// On an I/O error. The file then has either its old or its new content.
     pub fn write<F: Files>(&self, files: &F, path: &Path, durability: Durability) -> Result<(), FileError> {
         let lines = self.entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start));
         replace_whole(files, path, checkpoint::render(lines).as_bytes(), durability)
     }
 
-    /// All epochs, the oldest first.
+    /// Returns all epochs, oldest first.
     pub fn entries(&self) -> &[EpochStart] {
         &self.entries
     }
 
-    /// The last epoch that began.
+    /// Returns the latest epoch.
     pub fn latest(&self) -> Option<EpochStart> {
         self.entries.last().copied()
     }
 
-    /// Returns whether a record of this epoch at this offset belongs to the last epoch that began.
+    /// Returns whether a record of this epoch at this offset belongs to the latest epoch.
     pub fn continues(&self, epoch: LeaderEpoch, offset: Offset) -> bool {
         self.latest().is_some_and(|latest| latest.epoch == epoch && latest.start <= offset)
     }
 
-    /// Notes that an epoch began at an offset, and tells whether that is news. Entries that contradict it go: they are of
-    /// records that were never there or are no longer.
+    /// Records that an epoch starts at an offset, and returns whether the history changed. Removes conflicting entries,
+    /// whose records were never written or have been truncated.
     pub fn assign(&mut self, epoch: LeaderEpoch, start: Offset) -> bool {
         let is_news = !self.continues(epoch, start);
         if is_news {
@@ -85,14 +85,14 @@ impl EpochHistory {
         is_news
     }
 
-    /// Which epoch a record at this offset is of.
+    /// Returns the epoch of the record at this offset.
     pub fn epoch_of(&self, offset: Offset) -> Option<LeaderEpoch> {
         let above = self.entries.partition_point(|entry| entry.start <= offset);
         above.checked_sub(1).map(|place| self.entries[place].epoch)
     }
 
-    /// Where the records of an epoch end, and of which epoch these really are: the asked one or, when it left no records,
-    /// the nearest before it. `None` for an epoch that this log cannot know. Kafka's answers for every case.
+    /// Returns the requested epoch, or the nearest earlier one if it has no records, and the offset where that epoch
+    /// ends. Returns `None` for an epoch that this log cannot know. Matches Kafka in every case.
     pub fn end_of(&self, epoch: LeaderEpoch, log_end: Offset) -> Option<(LeaderEpoch, Offset)> {
         if epoch < LeaderEpoch(0) {
             return None;
@@ -102,12 +102,12 @@ impl EpochHistory {
         }
         let above = self.entries.partition_point(|entry| entry.epoch <= epoch);
         let next = self.entries.get(above)?;
-        // Of an epoch older than all that are left, the records ended at the latest where the oldest of them began.
+        // An epoch older than all remaining entries ended no later than the start of the oldest entry.
         let known = above.checked_sub(1).map_or(epoch, |place| self.entries[place].epoch);
         Some((known, next.start))
     }
 
-    /// Forgets the epochs that began at or after this offset, and tells whether there were any.
+    /// Removes the epochs that start at or after this offset, and returns whether there were any.
     pub fn truncate_from_end(&mut self, end: Offset) -> bool {
         let keep = self.entries.partition_point(|entry| entry.start < end);
         let changed = keep < self.entries.len();
@@ -115,8 +115,8 @@ impl EpochHistory {
         changed
     }
 
-    /// Forgets the epochs that ended before this offset: the one that it is in begins there now. Tells whether anything
-    /// changed.
+    /// Removes the epochs that ended before this offset, and moves the start of the epoch that contains it up to the
+    /// offset. Returns whether anything changed.
     pub fn truncate_from_start(&mut self, start: Offset) -> bool {
         let above = self.entries.partition_point(|entry| entry.start <= start);
         let Some(place) = above.checked_sub(1) else { return false };
@@ -126,7 +126,7 @@ impl EpochHistory {
         changed
     }
 
-    /// Forgets all.
+    /// Removes all epochs.
     pub fn clear(&mut self) {
         self.entries = Vec::new();
     }
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_epoch_drops_what_contradicts_it() {
+    fn a_new_epoch_removes_conflicting_entries() {
         assert_eq!(shown(&history(&[(0, 0), (2, 10), (2, 20)])), [(0, 0), (2, 10)], "it began once");
         assert_eq!(shown(&history(&[(0, 0), (2, 10), (3, 10)])), [(0, 0), (3, 10)], "epoch 2 left no record");
         assert_eq!(shown(&history(&[(0, 0), (2, 10), (4, 20), (1, 5)])), [(0, 0), (1, 5)]);

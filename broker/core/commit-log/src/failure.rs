@@ -1,8 +1,8 @@
-//! Why a log is no longer written, as the log and its flushes know it together.
+//! The failure state of a log, shared between the log and its flushes.
 //!
-//! A flush runs outside of the log's lock, so a second one, or the log's closing, may run at the same time. Linux reports a
-//! lost write to one sync of an open file, and the next sync succeeds. Therefore syncs that a promise is based on take
-//! turns, and the failure of one is known to those after it even when nobody hears its outcome.
+//! A flush runs outside the log's lock, so it can overlap with another flush or with closing the log. Linux reports a
+//! lost write to only one sync of an open file, and the next sync succeeds. Syncs that establish durability are
+//! therefore serialized, and later syncs see an earlier failure even if its outcome was dropped.
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -13,7 +13,7 @@ use crate::files::{Act, FileError, Files};
 use crate::layout::SYNC_FAILED;
 use crate::past_lives;
 
-/// The first failure of a log that was beyond repair, and the turn to sync its files.
+/// The first unrecoverable failure of a log, and the lock that serializes its syncs.
 #[derive(Debug, Default)]
 pub(crate) struct Failure {
     first: OnceLock<FileError>,
@@ -25,24 +25,24 @@ impl Failure {
         self.first.get()
     }
 
-    /// Refuses what may not be done with a log that has failed.
+    /// Returns the failure as an error, if the log has failed.
     pub(crate) fn check(&self) -> Result<(), FileError> {
         self.get().map_or(Ok(()), |failure| Err(failure.clone()))
     }
 
-    /// Lets nothing be written from here on. After a failed sync a mark tells the next process, which would otherwise find
-    /// in memory what the disk never got, and sync it with success.
+    /// Rejects all further writes. After a failed sync, a marker file warns the next process, which would otherwise
+    /// find data in the page cache that never reached the disk, and sync it successfully.
     pub(crate) fn set<F: Files>(&self, error: &FileError, files: &F, folder: &Path) {
         if error.act == Act::Sync && self.get().is_none() {
-            // Without the mark, on a disk that takes no file either, nothing is worse than before.
+            // Best effort: the disk may be unable to create a file, too.
             let _ = files.create(&folder.join(SYNC_FAILED));
-            // If the broker is killed now, the memory of the machine has not kept everything.
+            // The page cache can no longer be trusted to hold every write if the broker is killed.
             let _ = folder.parent().map(|directory| past_lives::forget(files, directory));
         }
         let _ = self.first.set(error.clone()); // a later failure changes nothing
     }
 
-    /// Waits until no other flush of the log is running. What failed before is known then.
+    /// Waits until no other flush of the log is running, after which any earlier failure is visible.
     pub(crate) fn turn(&self) -> MutexGuard<'_, ()> {
         self.turn.lock()
     }
@@ -56,7 +56,7 @@ mod tests {
     use crate::files::FileFault;
 
     #[test]
-    fn whoever_waits_for_a_sync_knows_that_it_failed() {
+    fn a_waiting_sync_sees_an_earlier_failure() {
         let (failure, in_turn) = (Failure::default(), Barrier::new(2));
         let error = FileError::new(Act::Sync, Path::new("/x"), FileFault::Io("lost".to_owned()));
         std::thread::scope(|scope| {

@@ -1,12 +1,13 @@
-//! The seam between the log and a disk: [`Files`] names, lists, creates and removes; [`LogFile`] reads, writes and syncs.
+//! The seam between the log and a disk: [`Files`] names, lists, creates and removes; [`LogFile`] reads, writes and
+//! syncs.
 //!
-//! `disk` implements it over a real file system, `simulation` over one in memory that loses unsynced writes, tears
-//! them, fills up and fails. Every call can fail, so that every fault has a place; [`FileFault`] tells apart what a
-//! caller treats differently.
+//! `disk` implements it on a real file system. `simulation` implements it in memory, with lost and torn writes, full
+//! disks and I/O errors. Every call can fail, so a fault can be injected anywhere; [`FileFault`] distinguishes the
+//! failures that callers handle differently.
 //!
-//! A [`LogFile`] is a handle by name: nothing is opened before it is used, and the implementation may close and reopen
-//! descriptors behind it to stay within its budget. What must survive a rename or removal of the name, such as a span
-//! on its way to a socket, takes the handle's [`LogFile::descriptor`].
+//! A [`LogFile`] refers to a file by path. The file is opened on first use, and the implementation may close and reopen
+//! it to stay within its descriptor budget. Anything that must survive a rename or removal, such as a span being sent
+//! to a socket, uses [`LogFile::descriptor`].
 
 use std::fmt;
 use std::io::IoSlice;
@@ -15,70 +16,70 @@ use std::path::{Path, PathBuf};
 
 use ottla_vocabulary::Timestamp;
 
-/// A file system as the log sees it. Cheap to clone; all clones are one disk.
+/// The file system as the log sees it. Cheap to clone; all clones refer to the same disk.
 pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
     /// A handle to a file.
     type File: LogFile;
-    /// Keeps a folder ours while it lives.
+    /// A guard that holds a folder's lock until it is dropped.
     type Lock: fmt::Debug + Send + Sync + 'static;
 
-    /// A handle to a file that exists, or whose absence shows when it is used.
+    /// Returns a handle to a file. If the file does not exist, the error appears on first use.
     fn file(&self, path: &Path) -> Self::File;
 
-    /// Creates an empty file, or empties the one that is there.
+    /// Creates an empty file, or truncates an existing one.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn create(&self, path: &Path) -> Result<Self::File, FileError>;
 
-    /// What is known of a file or folder; `None` when there is none.
+    /// Returns the metadata of a file or folder, or `None` if it does not exist.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn facts(&self, path: &Path) -> Result<Option<Facts>, FileError>;
 
-    /// The names in a folder, in no particular order.
+    /// Lists a folder, in no particular order.
     ///
     /// # Errors
-    /// [`FileFault::NotFound`] without the folder.
+    /// [`FileFault::NotFound`] if the folder does not exist.
     fn list(&self, folder: &Path) -> Result<Vec<Entry>, FileError>;
 
-    /// Creates a folder and those above it; one that is there already is no error.
+    /// Creates a folder and its parents. Succeeds if it already exists.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn create_folder(&self, path: &Path) -> Result<(), FileError>;
 
-    /// Gives a file or folder another name on the same disk, in place of a file that has it.
+    /// Renames a file or folder on the same disk, replacing any file with the new name.
     ///
     /// # Errors
-    /// [`FileFault::NotFound`] when there is nothing of the old name.
+    /// [`FileFault::NotFound`] if `from` does not exist.
     fn rename(&self, from: &Path, to: &Path) -> Result<(), FileError>;
 
-    /// Removes a file; one that is absent already is no error.
+    /// Removes a file. Succeeds if it does not exist.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn remove(&self, path: &Path) -> Result<(), FileError>;
 
-    /// Removes a folder with all that is in it; one that is absent already is no error.
+    /// Removes a folder recursively. Succeeds if it does not exist.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn remove_folder(&self, path: &Path) -> Result<(), FileError>;
 
-    /// Makes the creations, renames and removals in a folder survive a loss of power.
+    /// Makes the creations, renames and removals in a folder durable.
     ///
     /// # Errors
-    /// When the disk refuses; then nothing may be assumed of what was to survive. [`Act::Open`] when the folder could not
-    /// be opened: then it is as it was, and may be tried again.
+    /// On an I/O error, after which nothing is known about the durability of those changes. With [`Act::Open`], the
+    /// folder could not be opened: nothing was lost, and the call may be retried.
     fn sync_folder(&self, folder: &Path) -> Result<(), FileError>;
 
-    /// Names the memory by which writes go to the disk. While it has the same name, nothing that was written is lost without
-    /// a sync, whatever happens to the process. `None` when that cannot be told.
+    /// Returns an identifier of the page cache in front of the disk, or `None` if it is unknown. As long as the
+    /// identifier stays the same, unsynced writes survive even if the process is killed.
     fn memory(&self) -> Option<String>;
 
-    /// Takes the exclusive lock that this file stands for, creating it, or fails at once.
+    /// Creates this file if needed and locks it exclusively, without blocking.
     ///
     /// # Errors
     /// [`FileFault::Locked`] when another process or another log of this process holds it.
@@ -87,112 +88,112 @@ pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
 
 /// A handle to one file of a [`Files`].
 pub trait LogFile: Clone + fmt::Debug + Send + Sync + 'static {
-    /// An open file that outlives its name and the handle; the shell sends from it.
+    /// An open file that stays usable after the handle is dropped or the file is renamed or removed. The shell sends
+    /// from it.
     type Descriptor: Descriptor;
 
-    /// Reads until the buffer is full or the file ends, and says how much.
+    /// Reads until the buffer is full or the file ends, and returns the number of bytes read.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError>;
 
-    /// Writes all slices one after the other at a place, in one call to the system where possible.
+    /// Writes the slices consecutively at a position, with one system call if possible.
     ///
     /// # Errors
-    /// When the disk refuses; then any part of the bytes may have been written.
+    /// On an I/O error. Any part of the bytes may have been written.
     fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError>;
 
-    /// Makes all that was written survive a loss of power.
+    /// Makes all earlier writes durable.
     ///
     /// # Errors
-    /// When the disk refuses. What was written before is then lost or not, and no later success says otherwise: the
-    /// caller must not write on as if it had been synced. [`Act::Open`] when the file could not be opened: then it is as
-    /// it was.
+    /// On an I/O error. Earlier writes may then be lost even if a later sync succeeds, so the caller must not continue
+    /// as if they were durable. With [`Act::Open`], the file could not be opened and nothing was lost.
     fn sync(&self) -> Result<(), FileError>;
 
-    /// Lets later reads come from the disk itself, where memory holds what a failed sync did not get there. What waits to
-    /// be written still is kept.
+    /// Drops the file's clean pages from the page cache, so that later reads do not return data that a failed sync
+    /// never wrote. Dirty pages are kept.
     ///
     /// # Errors
-    /// When the file cannot be opened.
+    /// If the file cannot be opened.
     fn forget_cached(&self) -> Result<(), FileError>;
 
-    /// The length in bytes.
+    /// Returns the length in bytes.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn length(&self) -> Result<u64, FileError>;
 
-    /// Cuts the file off at a length.
+    /// Truncates the file to a length.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn truncate(&self, length: u64) -> Result<(), FileError>;
 
-    /// A stretch that the disk refused to read, if it ever did: other stretches can be read still.
+    /// Returns a byte range that failed to read earlier, if any. The rest of the file may still be readable.
     fn unreadable(&self) -> Option<Range<u64>>;
 
-    /// The open file behind the handle.
+    /// Returns the open file behind the handle.
     ///
     /// # Errors
-    /// When it cannot be opened.
+    /// If the file cannot be opened.
     fn descriptor(&self) -> Result<Self::Descriptor, FileError>;
 }
 
-/// An open file to read from, whatever becomes of its name.
+/// An open file that stays readable after it is renamed or removed.
 pub trait Descriptor: Clone + fmt::Debug + Send + Sync + 'static {
-    /// Reads until the buffer is full or the file ends, and says how much.
+    /// Reads until the buffer is full or the file ends, and returns the number of bytes read.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError>;
 
-    /// The same without waiting for the disk: `None` when the bytes are not in memory.
+    /// Like [`Descriptor::read_at`], but returns `None` instead of blocking if the bytes are not in the page cache.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     fn read_cached(&self, position: u64, buffer: &mut [u8]) -> Result<Option<usize>, FileError>;
 
-    /// Makes all that was written through any handle to this file survive a loss of power.
+    /// Makes all earlier writes to this file durable, whichever handle made them.
     ///
     /// # Errors
     /// As [`LogFile::sync`].
     fn sync(&self) -> Result<(), FileError>;
 }
 
-/// What is known of a file without reading it.
+/// The metadata of a file or folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Facts {
     /// Whether it is a folder.
     pub is_folder: bool,
-    /// Its length in bytes; of a folder whatever the disk says.
+    /// The length in bytes. Meaningless for a folder.
     pub length: u64,
-    /// When it was last written.
+    /// The time of the last write.
     pub modified: Timestamp,
 }
 
-/// A name in a folder.
+/// An entry of a folder.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
-    /// The name. One that is not UTF-8 is none of ours and is not listed.
+    /// The name. Names that are not UTF-8 cannot be ours and are not listed.
     pub name: String,
     /// Whether it is a folder.
     pub is_folder: bool,
 }
 
-/// What a disk refused, and why.
+/// A failed file operation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{act} {}: {fault}", path.display())]
 pub struct FileError {
-    /// What was attempted.
+    /// The operation.
     pub act: Act,
-    /// On what.
+    /// The file or folder.
     pub path: PathBuf,
-    /// What the disk said.
+    /// The cause.
     pub fault: FileFault,
 }
 
-/// What can be asked of a disk.
+/// A file operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[expect(missing_docs, reason = "each is the call of that name")]
 pub enum Act {
@@ -227,61 +228,60 @@ impl fmt::Display for Act {
     }
 }
 
-/// Why a disk refused: as many kinds as are treated differently.
+/// The cause of a failed file operation. The variants are the cases that callers handle differently.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FileFault {
-    /// No room: writing may succeed when something else was removed.
+    /// The disk is full. Writing may succeed after space is freed.
     #[error("no space is left on the disk")]
     Full,
-    /// There is nothing of that name.
+    /// The file or folder does not exist.
     #[error("it does not exist")]
     NotFound,
-    /// Another holds the lock.
+    /// The lock is already held.
     #[error("another process or log directory holds the lock")]
     Locked,
-    /// The process has no descriptor left.
+    /// The process has run out of file descriptors.
     #[error("too many files are open")]
     Descriptors,
-    /// Everything else: the disk is broken, read-only or forbidden.
+    /// Any other error: the disk is broken or read-only, or access is denied.
     #[error("{0}")]
     Io(String),
 }
 
 impl FileError {
-    /// Puts an error together.
+    /// Creates an error.
     pub fn new(act: Act, path: &Path, fault: FileFault) -> FileError {
         FileError { act, path: path.to_owned(), fault }
     }
 
-    /// Whether the cause is that nothing of that name is there.
+    /// Returns whether the file or folder does not exist.
     pub fn is_not_found(&self) -> bool {
         self.fault == FileFault::NotFound
     }
 
-    /// Whether the disk may do later what it refuses now. That says nothing of the log, which may have failed by it.
+    /// Returns whether the cause may be temporary. The log may have failed permanently even so.
     pub fn may_pass(&self) -> bool {
         matches!(self.fault, FileFault::Full | FileFault::Descriptors)
     }
 }
 
-/// Whether a whole file must survive a loss of power once it has been written.
+/// Whether a replaced file must be durable when the call returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
-    /// It must: its content is synced before it takes the name, and its folder afterwards.
+    /// The content is synced before the rename, and the folder after it.
     Synced,
-    /// It can be made again from what is synced.
+    /// Nothing is synced, because the file can be rebuilt from synced data.
     Unsynced,
 }
 
-/// Reads a whole small file; `None` when there is none.
+/// Reads a whole small file. Returns `None` if it does not exist.
 ///
 /// # Errors
-/// When the disk refuses, or the file is longer than `length_max`: its bytes must not size our memory.
+/// On an I/O error, or if the file is longer than `length_max`, which bounds the allocation.
 pub fn read_whole<F: Files>(files: &F, path: &Path, length_max: u64) -> Result<Option<Vec<u8>>, FileError> {
     let Some(facts) = files.facts(path)? else { return Ok(None) };
     if facts.length > length_max {
-        let fault =
-            FileFault::Io(format!("it has {} bytes, more than the {length_max} that fit such a file", facts.length));
+        let fault = FileFault::Io(format!("the file has {} bytes, more than the limit of {length_max}", facts.length));
         return Err(FileError::new(Act::Read, path, fault));
     }
     let mut bytes = vec![0; usize::try_from(facts.length).unwrap_or(usize::MAX)];
@@ -295,11 +295,10 @@ pub fn read_whole<F: Files>(files: &F, path: &Path, length_max: u64) -> Result<O
     }
 }
 
-/// Puts a whole small file in the place of another, so that either the old or the new content is ever seen: under the
-/// name with `.tmp` behind it first, as Kafka names it.
+/// Atomically replaces a small file. Like Kafka, writes it under its name with the suffix `.tmp` first.
 ///
 /// # Errors
-/// When the disk refuses; then the old content stands.
+/// On an I/O error. The file then has either its old or its new content.
 pub fn replace_whole<F: Files>(files: &F, path: &Path, bytes: &[u8], durability: Durability) -> Result<(), FileError> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".tmp");

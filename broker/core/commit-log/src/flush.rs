@@ -1,11 +1,11 @@
-//! Flushing: making the log survive a loss of power up to some offset, which is then the recovery point.
+//! Flushing: making the log durable up to some offset, which becomes the recovery point.
 //!
-//! In three steps, so that nobody waits for a disk with the log's lock held: [`Log::begin_flush`] says what is to be
-//! synced, [`FlushWork::run`] does it, [`Log::finish_flush`] hears how it went. A failed sync fails the log for good: the
-//! kernel forgets what it could not write, and the next sync would report success.
+//! A flush has three steps, so that the log's lock is not held during a sync: [`Log::begin_flush`] collects the files,
+//! [`FlushWork::run`] syncs them, and [`Log::finish_flush`] records the outcome. A failed sync fails the log
+//! permanently, because the kernel drops the pages that it could not write and the next sync would report success.
 //!
-//! Flushes of one log run one after the other, on whatever threads. A failure fails the log at once, so neither a later
-//! flush nor a clean stop can vouch for what an earlier one lost, even if the earlier outcome is dropped.
+//! Flushes of one log are serialized, on whichever threads they run. A failure fails the log immediately, even if its
+//! outcome is dropped, so neither a later flush nor a clean shutdown can declare lost data durable.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,17 +17,17 @@ use crate::files::{Act, Descriptor, FileError, Files, LogFile};
 use crate::log::Log;
 use crate::segment::INDEXES;
 
-/// After so many new bytes a log is due to be written to disk although nobody waits for it. Linux delays whoever writes once
-/// the unwritten data exceed some 15 % of the memory of a pod, 300 MiB of 2 GiB: this leaves room for four logs that
-/// are written at full speed. With 16 MiB, every produced megabyte cost a tenth more processor time.
+/// A log is flushed after this many new bytes even if no request needs it. Linux throttles writers once dirty pages
+/// exceed about 15% of a pod's memory, or 300 MiB of 2 GiB, so this leaves room for four logs written at full speed.
+/// With 16 MiB, each produced megabyte cost 10% more CPU time.
 pub(crate) const WRITE_BACK_BYTES: u64 = 64 << 20;
 
-/// What is to be synced.
+/// The files and folders to sync in one flush.
 #[derive(Debug)]
 pub struct FlushWork<F: Files> {
     files: F,
     folder: PathBuf,
-    /// Shared with the log, which sees by it that this flush has not ended.
+    /// Shared with the log, which uses the reference count to detect a running flush.
     failure: Arc<Failure>,
     descriptors: Vec<<F::File as LogFile>::Descriptor>,
     folders: Vec<PathBuf>,
@@ -37,16 +37,16 @@ pub struct FlushWork<F: Files> {
     cuts: Option<Cuts>,
 }
 
-/// Which cuts at the end of a segment's file a flush makes durable.
+/// The truncations of a segment's file that a flush makes durable.
 #[derive(Clone, Copy, Debug)]
 struct Cuts {
     segment: Offset,
     count: u32,
 }
 
-/// How a flush went.
+/// The outcome of a [`FlushWork`].
 #[derive(Debug)]
-#[must_use = "the log must hear of it"]
+#[must_use = "pass it to `Log::finish_flush`"]
 pub struct FlushOutcome {
     /// Shared with the log that was flushed.
     failure: Arc<Failure>,
@@ -58,19 +58,19 @@ pub struct FlushOutcome {
 }
 
 impl<F: Files> FlushWork<F> {
-    /// Up to which offset the log survives a loss of power after this.
+    /// Returns the offset up to which this flush makes the log durable.
     pub fn up_to(&self) -> Offset {
         self.up_to
     }
 
-    /// Syncs; may take as long as a disk does, and waits for another flush of the log that is running.
+    /// Syncs the files. Blocks on the disk, and on any other running flush of the log.
     pub fn run(self) -> FlushOutcome {
         let failure = Arc::clone(&self.failure);
         let _turn = failure.turn();
         self.run_in_turn()
     }
 
-    /// The same for a caller that has the turn.
+    /// Like [`FlushWork::run`], for a caller that already holds [`Failure::turn`].
     fn run_in_turn(self) -> FlushOutcome {
         let result = self.failure.check().and_then(|()| self.sync());
         if let Err(error) = &result
@@ -91,16 +91,16 @@ impl<F: Files> FlushWork<F> {
 }
 
 impl<F: Files> Log<F> {
-    /// What is to be synced so that the log up to its present end survives a loss of power; `None` when it does already.
+    /// Prepares a flush up to the current log end. Returns `None` if everything is already durable.
     ///
     /// # Errors
-    /// When the log has failed, or its files cannot be opened.
+    /// If the log has failed or its files cannot be opened.
     pub fn begin_flush(&mut self) -> Result<Option<FlushWork<F>>, FileError> {
         let end = self.log_end;
         self.flush_work(end).map_err(|error| self.noted(error))
     }
 
-    /// The same for all segments but the last: what is due when the log has rolled.
+    /// Prepares a flush of all segments except the active one. Call it after the log has rolled.
     ///
     /// # Errors
     /// As [`Log::begin_flush`].
@@ -109,9 +109,10 @@ impl<F: Files> Log<F> {
         self.flush_work(base).map_err(|error| self.noted(error))
     }
 
-    /// The same as [`Log::begin_flush`], if so much was appended since the last flush that the disk should be kept busy with
-    /// it: otherwise the kernel gathers unwritten data until it has to delay whoever writes. To be asked after an append.
-    /// `None` also while a flush has not ended, so that a slow disk gets no more of them than it can do.
+    /// Like [`Log::begin_flush`], but only if enough was appended since the last flush. Otherwise the kernel would
+    /// accumulate dirty pages until it has to throttle writers. Call it after an append.
+    ///
+    /// Returns `None` while another flush is running, so that flushes do not pile up on a slow disk.
     ///
     /// # Errors
     /// As [`Log::begin_flush`].
@@ -120,20 +121,20 @@ impl<F: Files> Log<F> {
         if is_flushing || self.unflushed_bytes < WRITE_BACK_BYTES { Ok(None) } else { self.begin_flush() }
     }
 
-    /// Hears how a flush went.
+    /// Records the outcome of a flush.
     ///
     /// # Errors
-    /// When it failed. From now on nothing is appended, unless something could not even be opened to be synced, which
-    /// passes: the next flush has it all to do again.
+    /// If the flush failed. The log then rejects all appends, unless the error was a temporary failure to open a file:
+    /// in that case the next flush repeats the work.
     pub fn finish_flush(&mut self, outcome: FlushOutcome) -> Result<(), FileError> {
         if !Arc::ptr_eq(&outcome.failure, &self.failure) {
-            return Ok(()); // the flush was of the log whose place this one has taken, in another directory
+            return Ok(()); // the flush belongs to the log that this one replaced in a relocation
         }
         outcome.result.map_err(|error| self.noted(error))?;
-        // Another sync failed meanwhile, perhaps with the error that this one should have met.
+        // Another sync failed in the meantime, and may have consumed an error that concerned this one.
         self.check_writable()?;
         if outcome.truncations != self.truncations {
-            return Ok(()); // what was synced is in part not the log's any more; the next flush will say
+            return Ok(()); // some of the synced data was truncated; the next flush advances the recovery point
         }
         if let Some(cuts) = outcome.cuts
             && let (_, active) = self.active()
@@ -141,7 +142,7 @@ impl<F: Files> Log<F> {
         {
             active.on_cuts_synced(cuts.count);
         }
-        // A file that was replaced since is another one.
+        // A file that was replaced after the flush began still needs a sync.
         self.unsynced.retain(|(_, change)| outcome.name_changes < *change);
         self.is_parent_unsynced = false;
         if outcome.name_changes == self.name_changes {
@@ -152,10 +153,10 @@ impl<F: Files> Log<F> {
         Ok(())
     }
 
-    /// Flushes all at once.
+    /// Runs all three steps of a flush.
     ///
     /// # Errors
-    /// When the disk refuses; when it was a sync, nothing is appended from now on.
+    /// On an I/O error. After a failed sync, the log rejects all appends.
     pub fn flush(&mut self) -> Result<(), FileError> {
         match self.begin_flush()? {
             Some(work) => self.finish_flush(work.run()),
@@ -163,14 +164,14 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Leaves the log as Kafka and the next start expect it after a clean stop: all on disk, indexes written out and
-    /// trimmed, the producers' state kept as of the end.
+    /// Closes the log for a clean shutdown, as both Kafka and the next start expect it: everything synced, indexes
+    /// written and trimmed, and a producer snapshot at the log end. Returns the log end offset.
     ///
     /// # Errors
-    /// When the log had failed or the disk refuses: then the stop is not a clean one.
+    /// If the log has failed, or on an I/O error. The shutdown is then unclean.
     pub fn close(mut self, _now: Now) -> Result<Offset, FileError> {
         let failure = Arc::clone(&self.failure);
-        let _turn = failure.turn(); // to the end: a flush that ran meanwhile could be told what is missed here
+        let _turn = failure.turn(); // held throughout: a concurrent flush could consume a write error
         self.close_in_turn().map_err(|error| self.noted(error))
     }
 
@@ -209,7 +210,7 @@ impl<F: Files> Log<F> {
         for index in self.segment_of(self.recovery_point)..self.segments.len() {
             let is_last = index + 1 == self.segments.len();
             let (place, segment) = self.segment(index);
-            // An empty segment counts when its file is new or was cut just now.
+            // An empty segment needs a sync too if its file was just created or truncated.
             if segment.base() >= up_to && !(is_last && up_to == log_end && is_folder_unsynced) {
                 break;
             }
@@ -219,7 +220,7 @@ impl<F: Files> Log<F> {
         for (path, _) in &self.unsynced {
             match self.files.file(path).descriptor() {
                 Ok(descriptor) => descriptors.push(descriptor),
-                Err(error) if error.is_not_found() => {} // it was removed since, or was not needed
+                Err(error) if error.is_not_found() => {} // already removed, or never created
                 Err(error) => return Err(error),
             }
         }

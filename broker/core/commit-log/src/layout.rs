@@ -1,5 +1,5 @@
-//! How things are called on disk: the files of a partition's folder, of a log directory, and the suffixes of what is on
-//! its way in or out. All names are Kafka's; its tools and its broker find their way by them.
+//! Names on disk: the files of a partition's folder and of a log directory, and the suffixes of files and folders in
+//! transition. Unless noted, the names are Kafka's, so its tools and its broker can read our directories.
 
 use std::path::{Path, PathBuf};
 
@@ -13,15 +13,15 @@ pub const OFFSET_INDEX: &str = ".index";
 pub const TIME_INDEX: &str = ".timeindex";
 /// Suffix of a segment's index of aborted transactions.
 pub const TRANSACTION_INDEX: &str = ".txnindex";
-/// Suffix of the state of all producers before an offset.
+/// Suffix of a snapshot of the producer state at an offset.
 pub const PRODUCER_SNAPSHOT: &str = ".snapshot";
-/// Second suffix of what is going to be removed.
+/// Additional suffix of a file that awaits removal.
 pub const DELETED: &str = ".deleted";
-/// Second suffix of what compaction is writing: worthless after a crash.
+/// Additional suffix of a file that compaction is writing. Recovery discards it.
 pub const CLEANED: &str = ".cleaned";
-/// Second suffix of what compaction has finished: to take its place after a crash.
+/// Additional suffix of a file that compaction has finished. Recovery swaps it in.
 pub const SWAP: &str = ".swap";
-/// What Kafka appends to snapshots of the metadata topic that are going to be removed; its own recovery handles them.
+/// Kafka's suffix for metadata snapshots that await removal. The metadata log's own recovery handles them.
 pub const CHECKPOINT_DELETED: &str = ".checkpoint.deleted";
 
 /// The partition's leader epochs.
@@ -29,42 +29,42 @@ pub const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 /// The partition's topic id.
 pub const PARTITION_METADATA: &str = "partition.metadata";
 
-/// There when a sync failed: what memory shows of the partition may not be on disk. Ours alone; Kafka ignores it.
+/// Marks a failed sync: the partition's cached pages may not be on disk. Specific to Ottla; Kafka ignores it.
 pub const SYNC_FAILED: &str = "ottla-sync-failed";
 
 /// The lock of a log directory.
 pub const LOCK: &str = ".lock";
-/// Who a log directory belongs to.
+/// The cluster and node that own a log directory.
 pub const META_PROPERTIES: &str = "meta.properties";
-/// There after a clean stop only.
+/// The clean shutdown marker.
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
-/// Which brokers ran here without a loss. Ours alone; Kafka ignores it.
+/// The earlier broker incarnations whose writes are intact. Specific to Ottla; Kafka ignores it.
 pub const LIVES: &str = ".ottla_lives";
-/// Up to where each partition is known to be on disk.
+/// The offset up to which each partition is known to be durable.
 pub const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 /// The high watermarks.
 pub const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
-/// Up to where compaction has been in each partition.
+/// The offset up to which each partition is compacted.
 pub const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
-/// Log start offsets that lie within a segment.
+/// Log start offsets that the name of the first segment does not imply.
 pub const LOG_STARTS: &str = "log-start-offset-checkpoint";
 
-/// The name of a segment's file: its base offset in twenty digits and a suffix.
+/// Returns the name of a segment's file: its base offset in twenty digits, and a suffix.
 pub fn segment_file(base: Offset, suffix: &str) -> String {
     format!("{:020}{suffix}", base.0)
 }
 
-/// Its path within a partition's folder.
+/// Returns the path of a segment's file in a partition's folder.
 pub fn segment_path(folder: &Path, base: Offset, suffix: &str) -> PathBuf {
     folder.join(segment_file(base, suffix))
 }
 
-/// The path of a segment's file with a second suffix: [`CLEANED`], [`SWAP`] or [`DELETED`].
+/// Returns the path of a segment's file with an additional suffix: [`CLEANED`], [`SWAP`] or [`DELETED`].
 pub fn staged_path(folder: &Path, base: Offset, suffix: &str, stage: &str) -> PathBuf {
     folder.join(segment_file(base, suffix) + stage)
 }
 
-/// What a file in a partition's folder is.
+/// The kind of a file in a partition's folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PartitionFile {
     /// A segment's records.
@@ -75,18 +75,18 @@ pub enum PartitionFile {
     TimeIndex(Offset),
     /// A segment's aborted transactions.
     TransactionIndex(Offset),
-    /// The producers before an offset.
+    /// A snapshot of the producer state at an offset.
     ProducerSnapshot(Offset),
-    /// Something that was going to be removed, or was only half written.
+    /// A file that awaits removal, or unfinished output of compaction.
     Leftover,
-    /// A segment's file that compaction finished and had not yet put in its place.
+    /// A file that compaction has finished but not yet swapped in.
     Swap,
-    /// None of the log's: the metadata topic keeps its snapshots and its quorum state beside the segments.
+    /// Any other file, such as the snapshots and the quorum state of the metadata topic.
     Other,
 }
 
 impl PartitionFile {
-    /// Tells by the name.
+    /// Classifies a file by its name.
     pub fn of(name: &str) -> PartitionFile {
         if name.ends_with(CHECKPOINT_DELETED) {
             return PartitionFile::Other;
@@ -113,28 +113,28 @@ impl PartitionFile {
     }
 }
 
-/// What a folder in a log directory is.
+/// The kind of a folder in a log directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartitionFolder {
-    /// A partition's.
+    /// The folder of a partition.
     Partition(TopicPartition),
-    /// A partition's that was deleted, to be removed.
+    /// A deleted partition that awaits removal.
     Deleted,
-    /// A partition's that was being copied here from another log directory.
+    /// A partition that was being copied from another log directory.
     Future,
-    /// A partition's that the cluster did not know of when it was last looked at.
+    /// A partition that was set aside because the cluster metadata did not list it.
     Stray,
-    /// None of the log's.
+    /// Any other folder.
     Other,
 }
 
 impl PartitionFolder {
-    /// Tells by the name.
+    /// Classifies a folder by its name.
     pub fn of(name: &str) -> PartitionFolder {
         if let Some(partition) = TopicPartition::from_folder(name) {
             return PartitionFolder::Partition(partition);
         }
-        // Kafka puts a dot, 32 digits of a random id and the word behind the partition's name.
+        // Kafka appends a dot, a random id in 32 hex digits and the suffix to the partition's name.
         let in_flight = |suffix: &str| {
             let rest = name.strip_suffix(suffix);
             rest.and_then(|rest| rest.rsplit_once('.')).is_some_and(|(partition, _)| partition.contains('-'))
@@ -151,28 +151,28 @@ impl PartitionFolder {
     }
 }
 
-/// The name of a partition's folder on its way to removal.
+/// Returns the name of a deleted partition's folder.
 pub fn deleted_folder(partition: &TopicPartition, unique: Uuid) -> String {
     passing_folder(partition, unique, "delete")
 }
 
-/// The name of the folder in which a partition is being copied from another log directory.
+/// Returns the name of the folder into which a partition is copied from another log directory.
 pub fn future_folder(partition: &TopicPartition, unique: Uuid) -> String {
     passing_folder(partition, unique, "future")
 }
 
-/// Which partition was being copied into a folder of this name. Topics whose names would be cut for it are never moved.
+/// Returns the partition that a future folder belongs to. Topics whose names would be shortened in it are never moved.
 pub fn partition_of_future(name: &str) -> Option<TopicPartition> {
     let (partition, _) = name.strip_suffix("-future")?.rsplit_once('.')?;
     TopicPartition::from_folder(partition)
 }
 
-/// The name of the folder of a partition that the cluster does not know.
+/// Returns the name of the folder of a partition that the cluster does not know.
 pub fn stray_folder(partition: &TopicPartition, unique: Uuid) -> String {
     passing_folder(partition, unique, "stray")
 }
 
-/// It is cut to 255 bytes, which a file system allows, and stays unique by the id.
+/// Shortens the topic name so that the result fits the file system's limit of 255 bytes. The id keeps it unique.
 fn passing_folder(partition: &TopicPartition, unique: Uuid, word: &str) -> String {
     let hex: String = unique.0.iter().map(|byte| format!("{byte:02x}")).collect();
     let ending = format!(".{hex}-{word}");
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partitions_files_are_told_by_their_names() {
+    fn a_partitions_files_are_classified_by_name() {
         let at = Offset(368_769);
         assert_eq!(segment_file(at, LOG), "00000000000000368769.log");
         for (name, kind) in [
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directorys_folders_are_told_by_their_names() {
+    fn a_directorys_folders_are_classified_by_name() {
         let partition = TopicPartition::new(TopicName::new("a-b").unwrap(), PartitionIndex(7));
         let deleted = deleted_folder(&partition, Uuid::ONE);
         assert_eq!(deleted, "a-b-7.00000000000000000000000000000001-delete");

@@ -1,5 +1,5 @@
-//! What a stop in the middle of something leaves in a partition's folder, put in order before the log is opened: removed
-//! files that waited for their end, compaction half done, indexes without a segment.
+//! Cleans up a partition's folder before its log is opened. An interrupted broker can leave files that await removal,
+//! an unfinished compaction, and indexes without a segment.
 
 use std::path::Path;
 
@@ -9,20 +9,20 @@ use crate::files::{FileError, Files};
 use crate::layout::{CLEANED, LOG, PartitionFile, SWAP};
 use crate::walk::{SCAN_BYTES, Walk};
 
-/// What is in a partition's folder after tidying.
+/// The contents of a partition's folder after the cleanup.
 #[derive(Debug, Default)]
 pub(crate) struct Contents {
-    /// Base offsets of the segments, rising.
+    /// Base offsets of the segments, in ascending order.
     pub(crate) segments: Vec<Offset>,
-    /// Offsets of the producer snapshots, rising.
+    /// Offsets of the producer snapshots, in ascending order.
     pub(crate) snapshots: Vec<Offset>,
 }
 
-/// Puts a folder in order and tells what is in it.
+/// Cleans up a folder and returns its contents.
 pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileError> {
     let names = names(files, folder)?;
     let half_cleaned = names.iter().filter(|name| name.ends_with(CLEANED)).filter_map(|name| offset_of(name)).min();
-    // First, because only the `.cleaned` files tell which swaps are incomplete, should this start be interrupted too.
+    // Handle swaps first: if this start is interrupted too, only the `.cleaned` files show which swaps are incomplete.
     finish_swaps(files, folder, &names, half_cleaned)?;
     for name in &names {
         if PartitionFile::of(name) == PartitionFile::Leftover {
@@ -53,8 +53,8 @@ pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileE
     Ok(contents)
 }
 
-/// Puts segments that compaction finished in the place of those that they are made of. One that belongs to a split of
-/// which a part is still half written is worthless: the segment that was to be split is there.
+/// Swaps in the segments that compaction finished. A swap file at or after the first `.cleaned` file is incomplete and
+/// is discarded; the original segments still exist in that case.
 fn finish_swaps<F: Files>(
     files: &F,
     folder: &Path,
@@ -85,7 +85,8 @@ fn finish_swaps<F: Files>(
             }
         }
     }
-    // The records first: while they are a `.swap`, the next start would remove indexes that are in place already.
+    // Rename the `.log` first: while it is still a `.swap`, the next start would remove indexes that are already in
+    // place.
     swaps.sort_by_key(|name| !name.contains(LOG));
     for name in swaps {
         let place = name.strip_suffix(SWAP).unwrap_or(name);
@@ -107,11 +108,11 @@ fn next_offset<F: Files>(files: &F, path: &Path, base: Offset) -> Result<Offset,
 fn names<F: Files>(files: &F, folder: &Path) -> Result<Vec<String>, FileError> {
     let entries = files.list(folder)?.into_iter();
     let mut names: Vec<String> = entries.filter(|entry| !entry.is_folder).map(|entry| entry.name).collect();
-    names.sort_unstable(); // disks list in any order, and two runs must not differ
+    names.sort_unstable(); // listing order is arbitrary, and runs must be deterministic
     Ok(names)
 }
 
-/// The offset that a file's name begins with.
+/// Parses the offset at the start of a file name.
 fn offset_of(name: &str) -> Option<Offset> {
     let (digits, rest) = name.split_at_checked(20)?;
     let is_segment = rest.starts_with('.') && digits.bytes().all(|byte| byte.is_ascii_digit());

@@ -1,15 +1,14 @@
-//! The log of a partition in Kafka's own file formats, over any disk: topic partitions, `__cluster_metadata`,
-//! `__consumer_offsets` and `__transaction_state` are the same log.
+//! The log of a partition, in Kafka's file formats and on any implementation of [`Files`]. Topic partitions,
+//! `__cluster_metadata`, `__consumer_offsets` and `__transaction_state` all use it.
 //!
-//! Given batches, offsets and times, it writes, finds, keeps and removes them; what goes out to a consumer leaves as a
-//! [`Span`] of a file. Deliberately elsewhere: what makes a batch valid (`records`), who may be told what (`node`), real
-//! files (`disk`), and which log is compacted when (`node`).
+//! It appends, looks up, retains and removes batches. A read returns a [`Span`] of a file. Batch validation is in
+//! `records`, real files are in `disk`, and `node` decides what each reader may see and when each log is compacted.
 //!
-//! Reading order: [`files`] the seam to a disk, [`layout`] names on disk, [`log`] the façade and what it is made of:
-//! [`append`], [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`compaction`], [`truncate`], [`recover`]; [`log_directory`] for all
-//! logs of a directory, with [`positions`] and [`deletion`]; below them [`offset_index`], [`time_index`],
-//! [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`], [`partition_metadata`],
-//! [`meta_properties`], [`clean_shutdown`], [`past_lives`].
+//! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
+//! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`compaction`], [`truncate`] and [`recover`]; then
+//! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
+//! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
+//! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_lives`].
 
 pub mod append;
 pub mod checkpoint;

@@ -1,8 +1,8 @@
-//! A partition's log: what it holds, where it begins and ends, and whether it may still be written.
+//! The state of a partition's log: its segments, its offsets, and whether it is still writable.
 //!
-//! Each thing that can be done with it has a file of its own: [`crate::append`], [`crate::read`], [`crate::times`] to look
-//! up timestamps, [`crate::roll`], [`crate::flush`], [`crate::retain`], [`crate::compaction`], [`crate::truncate`], and [`crate::recover`], which
-//! opens one. What a log directory does for all its logs is [`crate::log_directory`].
+//! Each operation has its own module: [`crate::append`], [`crate::read`], [`crate::times`] for lookups by timestamp,
+//! [`crate::roll`], [`crate::flush`], [`crate::retain`], [`crate::compaction`], [`crate::truncate`], and
+//! [`crate::recover`], which opens a log. Operations on all logs of a directory are in [`crate::log_directory`].
 //!
 //! ```text
 //! log start ≤ last stable offset ≤ high watermark ≤ log end        what a reader may see
@@ -25,66 +25,69 @@ use crate::settings::LogSettings;
 
 /// A partition's log over some [`Files`].
 ///
-/// One caller at a time: who shares a log puts a lock around it. What takes long and needs no lock comes out as a value:
-/// a span to send, a [`crate::FlushWork`] or a [`crate::SegmentRemoval`] to do.
+/// A shared log needs an external lock. Slow work that can run without the lock is returned as a value: a span to send,
+/// a [`crate::FlushWork`] or a [`crate::SegmentRemoval`].
 #[derive(Debug)]
 pub struct Log<F: Files> {
     pub(crate) files: F,
     pub(crate) folder: PathBuf,
     pub(crate) settings: Arc<LogSettings>,
-    /// By base offset; never empty, and only the last one is written.
+    /// Sorted by base offset and never empty. Only the last one, the active segment, is written.
     pub(crate) segments: Vec<Segment<F>>,
-    /// Bytes of all segments but the last: a log may have thousands, and each append tells its size.
+    /// The size of all segments except the active one. Cached because a log may have thousands, and every append
+    /// reports the size.
     pub(crate) sealed_bytes: u64,
     pub(crate) log_start: Offset,
     pub(crate) log_end: Offset,
     pub(crate) high_watermark: Offset,
     pub(crate) recovery_point: Offset,
-    /// The greatest recovery point that a checkpoint may name, on disk or on its way there; never below the recovery point.
-    /// Segments before it are not looked at after a crash, so none may come to lie there unsynced.
+    /// The highest recovery point that a written or pending checkpoint may contain; never below the recovery point.
+    /// Recovery does not check the segments before it, so they must all be synced.
     pub(crate) trusted: Offset,
     pub(crate) epochs: EpochHistory,
-    /// Whether the file of epochs says something else, because the disk refused.
+    /// Whether the epoch file is out of date because writing it failed.
     pub(crate) are_epochs_unwritten: bool,
     pub(crate) producers: ProducerState,
-    /// The offsets of the producer snapshots on disk, rising.
+    /// The offsets of the producer snapshots on disk, in ascending order.
     pub(crate) snapshots: Vec<Offset>,
-    /// Files that must be synced before the recovery point may rise, each with the change of names that brought it.
+    /// Files that must be synced before the recovery point can advance, each with the value of `name_changes` when it
+    /// was written.
     pub(crate) unsynced: Vec<(PathBuf, u64)>,
-    /// Counts the changes of names in the folder: what changes while a flush is under way is not synced by it.
+    /// Counts creations, renames and removals in the folder. A flush does not cover changes made after it began.
     pub(crate) name_changes: u64,
     /// Whether names in the folder changed since it was synced.
     pub(crate) is_folder_unsynced: bool,
-    /// Whether the folder itself is new in its directory.
+    /// Whether the creation of the folder itself is not durable yet.
     pub(crate) is_parent_unsynced: bool,
     /// Removed files that readers may still be sending.
     pub(crate) doomed: VecDeque<Doomed>,
-    /// Bytes that were appended since a flush was last begun.
+    /// Bytes appended since the last flush began.
     pub(crate) unflushed_bytes: u64,
-    /// Counts what makes a flush that is under way meaningless.
+    /// Counts truncations. A truncation invalidates any running flush.
     pub(crate) truncations: u64,
-    /// Where in the last segment recent readers stopped: who reads along finds its place without looking.
+    /// Where recent reads ended in the active segment, so that a reader at the tail needs no index lookup.
     pub(crate) reached: [Reached; 4],
-    /// Why nothing may be written any more.
+    /// The failure that made the log read-only, if any.
     pub(crate) failure: Arc<Failure>,
-    /// Up to where the log is compacted.
+    /// The offset up to which the log is compacted.
     pub(crate) cleaned: Offset,
-    /// Replaced by every truncation and interruption. A pass of compaction goes on only while it shares this with the log.
+    /// Replaced on every truncation and interruption. A compaction pass continues only while it shares this with the
+    /// log.
     pub(crate) lineage: Arc<()>,
-    /// The base offset of `.cleaned` files that may lie in the folder.
+    /// The base offset of `.cleaned` files that may exist in the folder.
     pub(crate) unfinished_output: Option<Offset>,
-    /// Why a compacted segment was swapped in only halfway. Nothing is read until the next start has completed that.
+    /// The error that interrupted the swap of a compacted segment. Reads fail until the next start completes the swap.
     pub(crate) torn_swap: Option<FileError>,
 }
 
-/// A file under its name for removal.
+/// A file that was renamed to `.deleted` and awaits removal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Doomed {
     pub(crate) due: Instant,
     pub(crate) path: PathBuf,
 }
 
-/// An offset at which a batch begins, or will.
+/// The position of a batch, or of the next batch to be appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Reached {
     pub(crate) offset: Offset,
@@ -97,38 +100,38 @@ impl Reached {
 }
 
 impl<F: Files> Log<F> {
-    /// The partition's folder.
+    /// Returns the partition's folder.
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// The first offset that can be read.
+    /// Returns the first offset that can be read.
     pub fn log_start(&self) -> Offset {
         self.log_start
     }
 
-    /// The offset that the next record gets.
+    /// Returns the offset that the next record will get.
     pub fn log_end(&self) -> Offset {
         self.log_end
     }
 
-    /// Up to where all in-sync replicas have the log: what consumers may read.
+    /// Returns the offset up to which all in-sync replicas have the log, and consumers may read.
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
     }
 
-    /// Up to where the outcome of all transactions is known: what consumers of committed records may read.
+    /// Returns the offset before which all transactions have ended, and `read_committed` consumers may read.
     pub fn last_stable_offset(&self) -> Offset {
         let unstable = self.producers.first_unstable().map(|unstable| unstable.max(self.log_start));
         unstable.unwrap_or(self.high_watermark).min(self.high_watermark)
     }
 
-    /// Up to where the log survives a loss of power.
+    /// Returns the offset up to which the log is durable.
     pub fn recovery_point(&self) -> Offset {
         self.recovery_point
     }
 
-    /// Bytes of all segments, without indexes.
+    /// Returns the size of all segments, excluding indexes.
     pub fn bytes(&self) -> u64 {
         debug_assert_eq!(self.sealed_bytes, self.count_sealed(), "of {}", self.folder.display());
         self.sealed_bytes + self.segments.last().map_or(0, |segment| u64::from(segment.size()))
@@ -138,37 +141,37 @@ impl<F: Files> Log<F> {
         self.segments.iter().rev().skip(1).map(|segment| u64::from(segment.size())).sum()
     }
 
-    /// How many segments there are, for metrics.
+    /// Returns the number of segments.
     pub fn segment_count(&self) -> usize {
         self.segments.len()
     }
 
-    /// Which leader epochs wrote it.
+    /// Returns the history of leader epochs.
     pub fn epochs(&self) -> &EpochHistory {
         &self.epochs
     }
 
-    /// Who wrote to it with idempotence or transactions.
+    /// Returns the state of the idempotent and transactional producers.
     pub fn producers(&self) -> &ProducerState {
         &self.producers
     }
 
-    /// The settings in force.
+    /// Returns the current settings.
     pub fn settings(&self) -> &LogSettings {
         &self.settings
     }
 
-    /// Puts other settings in force from the next act on.
+    /// Replaces the settings for all later operations.
     pub fn set_settings(&mut self, settings: Arc<LogSettings>) {
         self.settings = settings;
     }
 
-    /// Why nothing may be written any more, after a write or sync that failed beyond repair. Reads go on.
+    /// Returns the unrecoverable write or sync error that made the log read-only, if any.
     pub fn failure(&self) -> Option<&FileError> {
         self.failure.get()
     }
 
-    /// Hears that all in-sync replicas have the log up to this offset; not beyond its end, and never backwards.
+    /// Advances the high watermark. It never exceeds the log end and never moves backwards.
     pub fn advance_high_watermark(&mut self, high_watermark: Offset) {
         let high_watermark = high_watermark.min(self.log_end);
         if high_watermark > self.high_watermark {
@@ -177,22 +180,22 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Where an epoch ended, and of which epoch the records before that really are; see [`EpochHistory::end_of`].
+    /// Returns where an epoch ended; see [`EpochHistory::end_of`].
     pub fn epoch_end_offset(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         self.epochs.end_of(epoch, self.log_end)
     }
 
-    /// Forgets producers that were silent for `producer.id.expiration.ms`.
+    /// Removes producers that have been idle for `producer.id.expiration.ms`, and returns how many.
     pub fn expire_producers(&mut self, wall: Timestamp) -> usize {
         self.producers.expire(wall, self.settings.producer_expiration_ms)
     }
 
-    /// Forgets producers that were silent for a shorter time, to save memory.
+    /// Like [`Log::expire_producers`], with a shorter timeout to save memory.
     pub fn expire_producers_early(&mut self, wall: Timestamp, expiration_ms: i64) -> usize {
         self.producers.expire(wall, expiration_ms)
     }
 
-    /// Closes files that were not used since the last call. To be called now and then, so that idle partitions hold no
+    /// Closes files that were not used since the last call. Call it periodically, so that idle partitions hold no
     /// descriptors.
     pub fn rest(&mut self) {
         for segment in &mut self.segments {
@@ -200,7 +203,8 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// The recovery-point checkpoint on disk was lowered to what this log says, and no higher one is being written.
+    /// Records that the checkpoint on disk now has this log's lowered recovery point, and that no higher one is being
+    /// written.
     pub(crate) fn on_recovery_point_lowered(&mut self) {
         self.trusted = self.recovery_point;
     }
@@ -209,13 +213,13 @@ impl<F: Files> Log<F> {
         Place { files: &self.files, folder: &self.folder, index_interval_bytes: self.settings.index_interval_bytes }
     }
 
-    /// The last segment, with the place it lies in.
+    /// Returns the active segment and its location.
     pub(crate) fn active(&mut self) -> (Place<'_, F>, &mut Segment<F>) {
         let last = self.segments.len() - 1;
         self.segment(last)
     }
 
-    /// A segment, with the place it lies in.
+    /// Returns a segment and its location.
     pub(crate) fn segment(&mut self, index: usize) -> (Place<'_, F>, &mut Segment<F>) {
         let place = Place {
             files: &self.files,
@@ -225,18 +229,18 @@ impl<F: Files> Log<F> {
         (place, &mut self.segments[index])
     }
 
-    /// The segment that an offset belongs into; of an offset before all of them, the first.
+    /// Returns the index of the segment that contains an offset, or 0 if the offset precedes all segments.
     pub(crate) fn segment_of(&self, offset: Offset) -> usize {
         self.segments.partition_point(|segment| segment.base() <= offset).saturating_sub(1)
     }
 
-    /// Refuses to write to a log that failed.
+    /// Returns an error if the log has failed.
     pub(crate) fn check_writable(&self) -> Result<(), FileError> {
         self.failure.check()
     }
 
-    /// Takes note of what a disk refused: a full disk or too many open files may pass, anything else is for good, and so
-    /// is a sync that failed, whatever the reason.
+    /// Fails the log unless the error is temporary, and returns the error. A full disk and too many open files are
+    /// temporary, except in a sync.
     pub(crate) fn noted(&self, error: FileError) -> FileError {
         match (error.act, &error.fault) {
             (Act::Sync, _) | (_, FileFault::NotFound | FileFault::Locked | FileFault::Io(_)) => self.fail(&error),
@@ -245,12 +249,12 @@ impl<F: Files> Log<F> {
         error
     }
 
-    /// Lets nothing be written from here on.
+    /// Rejects all further writes.
     pub(crate) fn fail(&self, error: &FileError) {
         self.failure.set(error, &self.files, &self.folder);
     }
 
-    /// Replaces the file of leader epochs. It need not survive a loss of power before the records of the epoch do.
+    /// Replaces the leader epoch file. It only has to become durable together with the epoch's records.
     pub(crate) fn write_epochs(&mut self) -> Result<(), FileError> {
         let path = self.folder.join(LEADER_EPOCHS);
         self.are_epochs_unwritten = true;
@@ -271,7 +275,7 @@ impl<F: Files> Log<F> {
         self.name_changes += 1;
     }
 
-    /// Forgets where readers stopped, because batches have moved.
+    /// Clears the cached read positions after batches have moved.
     pub(crate) fn forget_reached(&mut self) {
         self.reached = [Reached::NOWHERE; 4];
     }

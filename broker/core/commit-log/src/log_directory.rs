@@ -1,9 +1,8 @@
-//! A log directory: the logs of one disk, and the small files that speak of all of them. Opening one takes its lock, tells
-//! who it belongs to and which partitions it has; each log is then opened with what the checkpoints say of it.
+//! A log directory: the logs of one disk and the small files that describe them. Opening a directory locks it, reads
+//! its owner and lists its partitions; each log is then opened with its checkpointed offsets.
 //!
-//! The logs themselves are held by `node`, each under a lock of its own. What the checkpoints say of them is in
-//! [`crate::positions`], and how partitions are deleted in [`crate::deletion`]. Folders that are not a partition's
-//! (removed, being moved, stray) are listed and left alone.
+//! `node` owns the logs themselves, each under its own lock. Checkpoints are in [`crate::positions`], and deletion is
+//! in [`crate::deletion`]. Deleted, future and stray folders are listed but not touched.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -23,7 +22,7 @@ use crate::positions::{Checkpoints, LogPositions};
 use crate::recover::{Checkpointed, Recovery};
 use crate::settings::LogSettings;
 
-/// A log directory that is ours while this lives.
+/// An open log directory. It stays locked until this value is dropped.
 #[derive(Debug)]
 pub struct LogDirectory<F: Files> {
     files: F,
@@ -38,22 +37,23 @@ pub struct LogDirectory<F: Files> {
     _lock: F::Lock,
 }
 
-/// A partition that a directory has.
+/// A partition found in a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundPartition {
-    /// Which.
+    /// The partition.
     pub partition: TopicPartition,
-    /// Of which topic, if the folder says so.
+    /// The topic id, if the folder records one.
     pub topic: Option<TopicId>,
 }
 
 /// Why a directory cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
-    /// The disk refused; [`crate::FileFault::Locked`] when another broker uses the directory.
+    /// An I/O error occurred. The fault is [`crate::FileFault::Locked`] if another broker uses the directory.
     #[error(transparent)]
     File(#[from] FileError),
-    /// A checkpoint is damaged. Guessing would lose records or bring removed ones back, so a person must look.
+    /// A checkpoint is corrupt. Guessing could lose records or restore deleted ones, so an administrator must
+    /// intervene.
     #[error(transparent)]
     Checkpoint(#[from] CheckpointError),
     /// `meta.properties` is damaged.
@@ -62,11 +62,11 @@ pub enum DirectoryError {
 }
 
 impl<F: Files> LogDirectory<F> {
-    /// Opens a directory, creating it when it is absent. The mark of a clean stop is taken away and remembered: a crash
-    /// from here on is one.
+    /// Opens a directory, creating it if needed. Reads and removes the clean shutdown marker, so that a later crash is
+    /// detected.
     ///
     /// # Errors
-    /// When the disk refuses, another broker has the directory, or one of its files is damaged.
+    /// On an I/O error, if another broker holds the lock, or if one of the directory's files is corrupt.
     pub fn open(files: F, path: &Path) -> Result<LogDirectory<F>, DirectoryError> {
         create_synced(&files, path)?;
         let lock = files.lock(&path.join(LOCK))?;
@@ -93,53 +93,54 @@ impl<F: Files> LogDirectory<F> {
         })
     }
 
-    /// Where it is.
+    /// Returns the directory's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Who it belongs to; `None` when it was not formatted.
+    /// Returns the directory's owner, or `None` if it is not formatted.
     pub fn meta(&self) -> Option<&MetaProperties> {
         self.meta.as_ref()
     }
 
-    /// The brokers that ran here before, as far as the directory still has everything that they wrote.
+    /// Returns the earlier broker incarnations whose writes to this directory are all intact.
     pub fn past_lives(&self) -> &PastLives {
         &self.past_lives
     }
 
-    /// Notes that a broker begins to run here, so that the next one knows it if this one is killed.
+    /// Records the current broker incarnation, so that the next one knows about it if this one is killed.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn begin_life(&self, life: Uuid) -> Result<(), FileError> {
         past_lives::write(&self.files, &self.path, &self.past_lives, life)
     }
 
-    /// The partitions that it had when it was opened.
+    /// Returns the partitions found when the directory was opened.
     pub fn partitions(&self) -> &[FoundPartition] {
         &self.partitions
     }
 
-    /// Other folders that it had when it was opened: those of deleted partitions are for [`LogDirectory::begin_removal`].
+    /// Returns the other folders found when the directory was opened. Pass those of deleted partitions to
+    /// [`LogDirectory::begin_removal`].
     pub fn others(&self) -> &[(String, PartitionFolder)] {
         &self.others
     }
 
-    /// Says who the directory belongs to.
+    /// Writes `meta.properties`.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn write_meta(&mut self, meta: MetaProperties) -> Result<(), FileError> {
         meta_properties::write(&self.files, &self.path, &meta)?;
         self.meta = Some(meta);
         Ok(())
     }
 
-    /// Opens the log of a partition that the directory has.
+    /// Opens the log of an existing partition.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn open_log(
         &mut self,
         partition: &TopicPartition,
@@ -150,21 +151,21 @@ impl<F: Files> LogDirectory<F> {
         let folder = self.path.join(partition.to_string());
         let (mut log, recovery) = Log::open(self.files.clone(), folder, settings, checkpointed, now)?;
         if log.recovery_point() < checkpointed.recovery_point || log.cleaned < checkpointed.cleaned {
-            // The disk lost records that it had promised to keep. What is written in their place is not synced yet.
+            // The disk lost synced records. The records that replace them will not be synced yet.
             self.lower_recovery_points([(partition, &mut log)])?;
         }
         Ok((log, recovery))
     }
 
-    /// Returns whether the checkpoints speak of records of a partition.
+    /// Returns whether the checkpoints show that a partition had records.
     pub fn had_records(&self, partition: &TopicPartition) -> bool {
         Offset::ZERO < self.checkpoints.of(partition, false).recovery_point
     }
 
-    /// Takes a partition out of the checkpoints, whose log tells by itself how far it goes.
+    /// Removes a partition from the checkpoints, so that its offsets are recovered from the log alone.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn forget_positions(&self, partition: &TopicPartition) -> Result<(), FileError> {
         self.checkpoints.forget(partition)
     }
@@ -172,7 +173,7 @@ impl<F: Files> LogDirectory<F> {
     /// Creates a partition with an empty log.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn create_log(
         &mut self,
         partition: &TopicPartition,
@@ -181,13 +182,13 @@ impl<F: Files> LogDirectory<F> {
         now: Now,
     ) -> Result<Log<F>, FileError> {
         self.checkpoints.forget(partition)?;
-        // What was found under the name is not what will be there: nobody may take this one out of the way for it.
+        // Forget any folder found under this name, so that the new one is not deleted in its place.
         self.forget_found(partition);
         let folder = self.path.join(partition.to_string());
         let was_there = self.files.facts(&folder)?.is_some();
         self.create_in(&folder, topic, settings, now).inspect_err(|_| {
-            // Half made it would be in the way of the next attempt. Where even that is refused,
-            // [`LogDirectory::remove_unused`] does it then.
+            // A partly created folder would block the next attempt. If this removal fails too,
+            // [`LogDirectory::remove_unused`] retries it then.
             if !was_there {
                 let _ = self.files.remove_folder(&folder);
             }
@@ -210,11 +211,11 @@ impl<F: Files> LogDirectory<F> {
         Ok(log)
     }
 
-    /// Removes a partition's folder if it is what an attempt to create one for this topic left: of no other topic, and
-    /// without a record. Answers whether it was.
+    /// Removes a partition's folder if it is the leftover of a failed creation: it has no records and belongs to no
+    /// other topic. Returns whether it was removed.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn remove_unused(&mut self, partition: &TopicPartition, topic: TopicId) -> Result<bool, FileError> {
         let folder = self.path.join(partition.to_string());
         if partition_metadata::read(&self.files, &folder)?.is_some_and(|other| other != topic) {
@@ -230,11 +231,11 @@ impl<F: Files> LogDirectory<F> {
         Ok(true)
     }
 
-    /// Notes whose a partition is that was found without a word about it, so that it is not taken for a later topic's of the
-    /// same name.
+    /// Writes the topic id into a folder that was found without one, so that a later topic with the same name cannot
+    /// claim it.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn adopt(&mut self, partition: &TopicPartition, topic: TopicId) -> Result<(), FileError> {
         let found = self.partitions.iter_mut().find(|found| found.partition == *partition && found.topic.is_none());
         let Some(found) = found else { return Ok(()) };
@@ -243,11 +244,11 @@ impl<F: Files> LogDirectory<F> {
         Ok(())
     }
 
-    /// Ends a clean stop, after all logs that the directory has were closed: writes the checkpoints and the mark, and gives
-    /// the lock back.
+    /// Completes a clean shutdown after all logs are closed: writes the checkpoints and the marker, and releases the
+    /// lock.
     ///
     /// # Errors
-    /// When the disk refuses; then the stop is not a clean one.
+    /// On an I/O error. The shutdown is then unclean.
     pub fn close<'p>(
         self,
         positions: impl IntoIterator<Item = (&'p TopicPartition, LogPositions)>,
@@ -261,13 +262,13 @@ impl<F: Files> LogDirectory<F> {
         &self.files
     }
 
-    /// A partition that was found is there no longer.
+    /// Removes a partition from the list of found partitions.
     pub(crate) fn forget_found(&mut self, partition: &TopicPartition) {
         self.partitions.retain(|found| found.partition != *partition);
     }
 }
 
-/// Creates a folder and those above it so that they survive a loss of power.
+/// Durably creates a folder and its parents.
 fn create_synced<F: Files>(files: &F, path: &Path) -> Result<(), FileError> {
     if files.facts(path)?.is_some() {
         return Ok(());

@@ -1,5 +1,5 @@
-//! Who a log directory belongs to (`meta.properties`, version 1): the cluster, the node, and the directory's own id. A
-//! broker refuses a directory of another cluster or node, and a copy of one that it has already.
+//! The owner of a log directory (`meta.properties`, version 1): the cluster, the node, and the directory's own id. A
+//! broker rejects a directory of another cluster or node, and a copy of a directory that it already uses.
 
 use std::path::Path;
 
@@ -11,37 +11,37 @@ use crate::layout::META_PROPERTIES;
 /// Four short lines and a comment.
 const BYTES_MAX: u64 = 64 << 10;
 
-/// What the file says.
+/// The content of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetaProperties {
-    /// The cluster's id: any text, though Kafka makes it from a UUID.
+    /// The cluster id. It can be any text, although Kafka derives it from a UUID.
     pub cluster_id: String,
     /// The node's id.
     pub node_id: NodeId,
-    /// The directory's id; Kafka before 3.7 gave none.
+    /// The directory id. Kafka before 3.7 does not write it.
     pub directory_id: Option<Uuid>,
 }
 
 /// Why the file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MetaPropertiesError {
-    /// The disk refused.
+    /// An I/O error occurred.
     #[error(transparent)]
     File(#[from] FileError),
-    /// It is not such a file.
+    /// The file is malformed.
     #[error("{path} {what}")]
     Malformed {
         /// The file.
         path: String,
-        /// What is wrong with it.
+        /// A description of the problem.
         what: String,
     },
 }
 
-/// Reads the file of a log directory; `None` when the directory was not formatted.
+/// Reads the file of a log directory. Returns `None` if the directory is not formatted.
 ///
 /// # Errors
-/// When the disk refuses, or the file says not what it must.
+/// On an I/O error, or if the file is malformed.
 pub fn read<F: Files>(files: &F, directory: &Path) -> Result<Option<MetaProperties>, MetaPropertiesError> {
     let path = directory.join(META_PROPERTIES);
     let Some(text) = read_whole(files, &path, BYTES_MAX)? else { return Ok(None) };
@@ -49,10 +49,10 @@ pub fn read<F: Files>(files: &F, directory: &Path) -> Result<Option<MetaProperti
     parse(&text).map(Some).map_err(malformed)
 }
 
-/// Writes the file of a log directory; afterwards it survives a loss of power.
+/// Durably writes the file of a log directory.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn write<F: Files>(files: &F, directory: &Path, properties: &MetaProperties) -> Result<(), FileError> {
     replace_whole(files, &directory.join(META_PROPERTIES), render(properties).as_bytes(), Durability::Synced)
 }
@@ -63,19 +63,19 @@ fn render(properties: &MetaProperties) -> String {
     format!("#\nversion=1\ncluster.id={}\nnode.id={node_id}\n{directory}", escape(cluster_id))
 }
 
-/// Java's way to write a property's value.
+/// Escapes a property value as Java does.
 fn escape(value: &str) -> String {
     let mut escaped = String::with_capacity(value.len());
-    for (place, letter) in value.chars().enumerate() {
-        match letter {
-            '\\' | '=' | ':' | '#' | '!' => escaped.extend(['\\', letter]),
+    for (place, character) in value.chars().enumerate() {
+        match character {
+            '\\' | '=' | ':' | '#' | '!' => escaped.extend(['\\', character]),
             ' ' if place == 0 => escaped.push_str("\\ "),
             '\n' => escaped.push_str("\\n"),
             '\r' => escaped.push_str("\\r"),
             '\t' => escaped.push_str("\\t"),
-            ' '..='~' => escaped.push(letter),
+            ' '..='~' => escaped.push(character),
             _ => {
-                for unit in letter.encode_utf16(&mut [0; 2]) {
+                for unit in character.encode_utf16(&mut [0; 2]) {
                     escaped.push_str(&format!("\\u{unit:04X}"));
                 }
             }
@@ -90,11 +90,11 @@ fn parse(text: &[u8]) -> Result<MetaProperties, String> {
     let version = needed("version")?;
     let node_key = match version.as_str() {
         "1" => "node.id",
-        "0" => "broker.id", // of a cluster that was once run with ZooKeeper
-        _ => return Err(format!("has version {version}, of which nothing is known")),
+        "0" => "broker.id", // written by a ZooKeeper-based cluster
+        _ => return Err(format!("has the unknown version {version}")),
     };
     let node = needed(node_key)?;
-    let node_id = node.parse().map(NodeId).map_err(|_| format!("has {node_key} `{node}`, which is no number"))?;
+    let node_id = node.parse().map(NodeId).map_err(|_| format!("has {node_key} `{node}`, which is not a number"))?;
     let directory = properties.get("directory.id");
     let directory_id = directory.map(|id| id.parse::<Uuid>().map_err(|error| format!("has directory.id {error}")));
     Ok(MetaProperties { cluster_id: needed("cluster.id")?.clone(), node_id, directory_id: directory_id.transpose()? })
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_kafka_wrote_is_read() {
+    fn a_file_from_kafka_is_parsed() {
         let text = "#\n#Sat Nov 21 10:53:00 UTC 2026\ncluster.id=b-VQjfUSQ9\\=x\ndirectory.id=vPeOCWypqUOSepEvx0cbog\nnode.id=7\nversion=1\n";
         let properties = parse(text.as_bytes()).unwrap();
         assert_eq!(properties.cluster_id, "b-VQjfUSQ9=x");
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn odd_cluster_ids_come_back() {
+    fn unusual_cluster_ids_round_trip() {
         for cluster_id in ["a=b:c#d!e\\f", " lead", "tab\tnew\nline", "schön"] {
             let properties =
                 MetaProperties { cluster_id: cluster_id.to_owned(), node_id: NodeId(0), directory_id: None };
@@ -124,11 +124,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn errors_name_the_missing_or_invalid_key() {
         let error = |text: &str| parse(text.as_bytes()).unwrap_err();
         assert_eq!(error(""), "has no version");
-        assert_eq!(error("version=2"), "has version 2, of which nothing is known");
-        assert_eq!(error("version=1\nnode.id=x"), "has node.id `x`, which is no number");
+        assert_eq!(error("version=2"), "has the unknown version 2");
+        assert_eq!(error("version=1\nnode.id=x"), "has node.id `x`, which is not a number");
         assert_eq!(error("version=1\nnode.id=1"), "has no cluster.id");
         assert!(error("version=1\nnode.id=1\ncluster.id=c\ndirectory.id=d").starts_with("has directory.id `d` is not"));
     }

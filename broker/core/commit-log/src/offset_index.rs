@@ -1,8 +1,7 @@
-//! The offset index of a segment (`.index`): entries of 8 bytes, a batch's last offset relative to the segment's base
-//! and the batch's place in the file, both as big-endian 32 bits.
+//! The offset index of a segment (`.index`). An entry has 8 bytes: a batch's last offset relative to the segment's
+//! base, and the batch's position in the file, both as big-endian 32-bit integers.
 //!
-//! Given appended batches by the segment, it answers from which place on an offset is to be looked for. Which batch
-//! gets an entry is the segment's choice.
+//! The index gives the position from which to scan for an offset. The segment decides which batches get an entry.
 
 use ottla_vocabulary::Offset;
 
@@ -11,7 +10,7 @@ use crate::files::{FileError, LogFile};
 
 const ENTRY_BYTES: usize = 8;
 
-/// An offset and the place of the batch that it is in.
+/// An offset and the position of its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OffsetPosition {
     /// The last offset of the batch.
@@ -20,7 +19,7 @@ pub struct OffsetPosition {
     pub position: u32,
 }
 
-/// The offset index of one segment, without its file: each call that needs the file is given it.
+/// The offset index of one segment. It does not own its file; methods that need the file take it as an argument.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OffsetIndex {
     base: Offset,
@@ -28,32 +27,32 @@ pub struct OffsetIndex {
 }
 
 impl OffsetIndex {
-    /// The index of a segment with this base offset, whose file has this length.
+    /// Creates the index for a segment with this base offset and an index file of this length.
     pub fn of_length(base: Offset, length: u64) -> OffsetIndex {
         OffsetIndex { base, entries: EntryFile::of_length(length) }
     }
 
-    /// How many entries there are.
+    /// Returns the number of entries.
     pub fn count(&self) -> u32 {
         self.entries.count()
     }
 
-    /// Whether there are entries that only memory has.
+    /// Returns whether any entries are only in memory.
     pub fn has_waiting(&self) -> bool {
         self.entries.has_waiting()
     }
 
-    /// Whether one more entry would exceed the bound on the file.
+    /// Returns whether another entry would exceed the size limit.
     pub fn is_full(&self, bytes_max: u32) -> bool {
         self.count() >= bytes_max / ENTRY_BYTES as u32
     }
 
-    /// Whether it is time to write out waiting entries.
+    /// Returns whether the buffered entries should be written.
     pub fn is_crowded(&self) -> bool {
         self.entries.is_crowded()
     }
 
-    /// Adds an entry; its offset is within 2³¹ of the base, which the segment asserts before it takes the batch.
+    /// Adds an entry. Its offset must be within 2³¹ of the base; the log rolls a new segment otherwise.
     pub fn push(&mut self, entry: OffsetPosition) {
         let relative = entry.offset.0 - self.base.0;
         debug_assert!((0..=i64::from(i32::MAX)).contains(&relative), "{relative} does not fit the index");
@@ -63,27 +62,27 @@ impl OffsetIndex {
         self.entries.push(bytes);
     }
 
-    /// Writes waiting entries to the file.
+    /// Writes the buffered entries to the file.
     ///
     /// # Errors
-    /// When the disk refuses; they wait on.
+    /// On an I/O error. The entries then stay buffered.
     pub fn write_out(&mut self, file: &impl LogFile) -> Result<(), FileError> {
         self.entries.write_out(file)
     }
 
-    /// The entry with the greatest offset that is not above this one.
+    /// Returns the last entry at or before this offset.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn at_or_before(&self, offset: Offset, file: &impl LogFile) -> Result<Option<OffsetPosition>, FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).offset <= offset)?;
         self.get_before(above, file)
     }
 
-    /// The entry with the greatest place that is not above this one: a boundary between batches.
+    /// Returns the last entry at or before this position. Its position is a batch boundary.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn at_or_before_position(
         &self,
         position: u32,
@@ -93,18 +92,18 @@ impl OffsetIndex {
         self.get_before(above, file)
     }
 
-    /// The last entry.
+    /// Returns the last entry.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn last(&self, file: &impl LogFile) -> Result<Option<OffsetPosition>, FileError> {
         Ok(self.entries.last(file)?.map(|entry| self.parse(&entry)))
     }
 
-    /// Removes the entries of this and later offsets.
+    /// Removes the entries at or after this offset.
     ///
     /// # Errors
-    /// When the disk refuses; the entries count as removed all the same.
+    /// On an I/O error. The entries count as removed even if the file could not be truncated.
     pub fn truncate_to(&mut self, offset: Offset, file: &impl LogFile) -> Result<(), FileError> {
         let keep = self.entries.partition_point(file, |entry| self.parse(entry).offset < offset)?;
         self.entries.truncate(keep, file)

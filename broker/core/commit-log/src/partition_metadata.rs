@@ -1,5 +1,5 @@
-//! A partition's topic id on disk (`partition.metadata`): by it a folder that is left of a deleted topic is told from one
-//! of a new topic with the same name.
+//! A partition's topic id on disk (`partition.metadata`). It distinguishes the leftover folder of a deleted topic from
+//! that of a new topic with the same name.
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -12,11 +12,11 @@ use crate::layout::PARTITION_METADATA;
 /// Two short lines.
 const BYTES_MAX: u64 = 4 << 10;
 
-/// Reads the topic id from a partition's folder; `None` when the file is absent or is not one: a crash may have left it
-/// empty, and then the folder's topic is known by its name only.
+/// Reads the topic id from a partition's folder. Returns `None` if the file is missing or malformed, for example empty
+/// after a crash. Only the folder's name identifies the topic then.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn read<F: Files>(files: &F, folder: &Path) -> Result<Option<TopicId>, FileError> {
     Ok(read_whole(files, &folder.join(PARTITION_METADATA), BYTES_MAX)?.and_then(|text| parse(&text)))
 }
@@ -24,7 +24,7 @@ pub fn read<F: Files>(files: &F, folder: &Path) -> Result<Option<TopicId>, FileE
 /// Writes the topic id into a partition's new folder. It is synced together with the first records.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn write<F: Files>(files: &F, folder: &Path, topic: TopicId) -> Result<(), FileError> {
     let file = files.create(&folder.join(PARTITION_METADATA))?;
     file.write_at(0, &[IoSlice::new(render(topic).as_bytes())])
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_comes_back_and_a_torn_file_has_none() {
+    fn an_id_round_trips_and_a_torn_file_has_none() {
         let topic = TopicId("vPeOCWypqUOSepEvx0cbog".parse().unwrap());
         let text = render(topic);
         assert_eq!(text, "version: 0\ntopic_id: vPeOCWypqUOSepEvx0cbog");

@@ -1,8 +1,9 @@
-//! Which brokers ran on a log directory before, as far as nothing that they wrote can be lost (`.ottla_lives`). With it a broker
-//! that was killed tells the controller that it still has everything, which else only a clean stop shows (KIP-966).
+//! The earlier incarnations ("lives") of a broker whose writes to a log directory are all intact (`.ottla_lives`). With
+//! this file, a broker that was killed can prove to the controller that it lost no data, which otherwise takes a clean
+//! shutdown (KIP-966).
 //!
-//! Given the memory by which writes go to the disk: as long as that stays the same, a killed process loses nothing. The file is
-//! never synced, because it says nothing after a loss of power.
+//! The file names the page cache that it was written through ([`Files::memory`]): as long as that is the same, a killed
+//! process has lost nothing. The file is never synced, because it is meaningless after a power failure.
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -14,40 +15,40 @@ use crate::layout::LIVES;
 
 /// The maximum number of remembered lives. A broker in a crash loop forgets the oldest ones.
 const LIVES_MAX: usize = 64;
-/// A line for each life, and a few others. The file always has this length, and is written over: a broker that starts again on a full disk
-/// could not make another, and would count as one that lost its power.
+/// Room for one line per life and a few more. The file always has this length and is overwritten in place: a broker
+/// that restarts on a full disk could not create a new one, and would be treated as if it had lost power.
 const BYTES_MAX: u64 = 4 << 10;
 
-/// The past lives of a broker, up to the last loss.
+/// The past lives of a broker since it last may have lost data.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PastLives {
-    /// The epoch of one that stopped cleanly.
+    /// The broker epoch of the last life that shut down cleanly.
     pub stopped: Option<BrokerEpoch>,
-    /// The incarnation ids of the others.
+    /// The incarnation ids of the other lives.
     pub killed: Vec<Uuid>,
 }
 
 impl PastLives {
-    /// Returns whether this registration is of a past life, so that nothing is lost that was written since then.
+    /// Returns whether a registration belongs to one of these lives, so that nothing written since then is lost.
     pub fn contain(&self, epoch: BrokerEpoch, incarnation: Uuid) -> bool {
         self.stopped == Some(epoch) || self.killed.contains(&incarnation)
     }
 }
 
-/// Reads them.
+/// Reads the past lives of a directory.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub(crate) fn read<F: Files>(files: &F, directory: &Path) -> Result<PastLives, FileError> {
     let Some(memory) = files.memory() else { return Ok(PastLives::default()) };
     let text = read_whole(files, &directory.join(LIVES), BYTES_MAX)?;
     Ok(text.and_then(|text| parse(str::from_utf8(&text).ok()?, &memory)).unwrap_or_default())
 }
 
-/// Adds the life that begins now to the past ones, in case it is killed.
+/// Writes the past lives together with the current one, in case the broker is killed.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub(crate) fn write<F: Files>(files: &F, directory: &Path, past: &PastLives, life: Uuid) -> Result<(), FileError> {
     let Some(memory) = files.memory() else { return Ok(()) };
     let path = directory.join(LIVES);
@@ -58,10 +59,10 @@ pub(crate) fn write<F: Files>(files: &F, directory: &Path, past: &PastLives, lif
     file.write_at(0, &[IoSlice::new(text.as_bytes())])
 }
 
-/// Forgets all lives up to now, because a sync failed: what it should have written may be lost, although the memory is there.
+/// Forgets all lives so far. Called after a failed sync, which can lose writes even though the page cache is the same.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn forget<F: Files>(files: &F, directory: &Path) -> Result<(), FileError> {
     files.remove(&directory.join(LIVES))
 }
@@ -73,7 +74,7 @@ fn render(past: &PastLives, life: Uuid, memory: &str) -> String {
     format!("memory={memory}\n{stopped}{killed}end\n")
 }
 
-/// Returns nothing for a file that is of another memory, or was written only in part.
+/// Returns `None` for a file that names another page cache or was only partly written.
 fn parse(text: &str, memory: &str) -> Option<PastLives> {
     let rest = text
         .strip_prefix("memory=")?
@@ -97,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lives_count_in_the_same_memory_and_when_written_as_a_whole() {
+    fn lives_need_the_same_page_cache_and_a_complete_file() {
         let (one, other) = (Uuid([1; 16]), Uuid([2; 16]));
         let past = PastLives { stopped: Some(BrokerEpoch(42)), killed: vec![one] };
         let text = render(&past, other, "here");
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_never_gets_far_fits_the_file() {
+    fn a_crash_loop_does_not_overflow_the_file() {
         let mut past = PastLives { stopped: Some(BrokerEpoch(i64::MAX)), killed: Vec::new() };
         for life in 0..200 {
             let text = render(&past, Uuid([life; 16]), "here");

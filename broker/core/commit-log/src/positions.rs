@@ -1,10 +1,10 @@
-//! The offsets of a directory's logs that outlive the process: up to where each log is synced, committed and compacted, and
-//! where it begins. They are kept in Kafka's checkpoint files.
+//! The persistent offsets of a directory's logs: recovery point, high watermark, log start and compaction progress.
+//! They are stored in Kafka's checkpoint files.
 //!
-//! Writing those files takes as long as the disk does, so no lock of the caller's is needed for it:
-//! [`LogDirectory::begin_checkpoint`] is quick, and [`CheckpointWork::run`] writes. Meanwhile a recovery point may be
-//! lowered for a truncation, or a deleted partition may be created again. So every write of the files has a number, and a
-//! checkpoint that was begun before the latest write gives up: it could bring back what was corrected.
+//! Writing these files can be slow, so it needs none of the caller's locks: [`LogDirectory::begin_checkpoint`] is
+//! quick, and [`CheckpointWork::run`] writes. In between, a truncation may lower a recovery point, or a deleted
+//! partition may be created again. Writes are therefore numbered, and a checkpoint that began before the latest write
+//! is skipped, because it could undo that correction.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,18 +22,18 @@ use crate::log_directory::LogDirectory;
 use crate::recover::Checkpointed;
 use crate::truncate::TruncateError;
 
-/// The offsets of a log that checkpoints hold.
+/// The offsets of a log that are checkpointed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogPositions {
-    /// Up to where it survives a loss of power.
+    /// The offset up to which the log is durable.
     pub recovery_point: Offset,
-    /// Up to where all in-sync replicas have it.
+    /// The offset up to which all in-sync replicas have the log.
     pub high_watermark: Offset,
-    /// Where it begins.
+    /// The log start offset.
     pub log_start: Offset,
-    /// Whether the first segment's name, which is on disk, says so as well.
+    /// Whether the durable name of the first segment already implies the log start.
     pub is_start_on_disk: bool,
-    /// Up to where it is compacted.
+    /// The offset up to which the log is compacted.
     pub cleaned: Offset,
 }
 
@@ -42,15 +42,15 @@ pub struct LogPositions {
 pub enum Checkpoint {
     /// All of them.
     All,
-    /// The high watermarks alone.
+    /// Only the high watermarks.
     HighWatermarks,
-    /// The log starts alone.
+    /// Only the log start offsets.
     LogStarts,
-    /// The progress of compaction alone.
+    /// Only the progress of compaction.
     Cleaned,
 }
 
-/// A checkpoint to be written.
+/// A pending checkpoint.
 #[derive(Debug)]
 pub struct CheckpointWork<F: Files> {
     checkpoints: Arc<Checkpoints<F>>,
@@ -63,14 +63,14 @@ pub struct CheckpointWork<F: Files> {
 pub(crate) struct Checkpoints<F: Files> {
     files: F,
     directory: PathBuf,
-    /// How many writes were begun.
+    /// The number of writes begun so far.
     begun: AtomicU64,
     written: Mutex<Written>,
 }
 
 type Offsets = BTreeMap<TopicPartition, Offset>;
 
-/// What the files say.
+/// The current content of the files.
 #[derive(Debug)]
 struct Written {
     /// The number of the latest write.
@@ -82,7 +82,7 @@ struct Written {
 }
 
 impl<F: Files> Log<F> {
-    /// The offsets that checkpoints hold.
+    /// Returns the offsets to checkpoint.
     pub fn positions(&self) -> LogPositions {
         LogPositions {
             recovery_point: self.recovery_point,
@@ -95,7 +95,8 @@ impl<F: Files> Log<F> {
 }
 
 impl<F: Files> LogDirectory<F> {
-    /// Begins a checkpoint. The positions of the logs are taken afterwards, and given to [`CheckpointWork::run`].
+    /// Begins a checkpoint. Collect the positions of the logs after this call, and pass them to
+    /// [`CheckpointWork::run`].
     pub fn begin_checkpoint(&self, which: Checkpoint) -> CheckpointWork<F> {
         let checkpoints = Arc::clone(&self.checkpoints);
         CheckpointWork { number: checkpoints.next_number(), checkpoints, which }
@@ -104,7 +105,7 @@ impl<F: Files> LogDirectory<F> {
     /// Writes all checkpoints at once.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn checkpoint<'p>(
         &self,
         positions: impl IntoIterator<Item = (&'p TopicPartition, LogPositions)>,
@@ -112,11 +113,11 @@ impl<F: Files> LogDirectory<F> {
         self.begin_checkpoint(Checkpoint::All).run(positions)
     }
 
-    /// Lowers the recovery points of logs that are to be truncated to those that the logs have now, on disk and in the
-    /// logs' knowledge of it; see [`Log::lower_recovery_point`].
+    /// Writes the current, lowered recovery points of logs that are about to be truncated, and informs the logs; see
+    /// [`Log::lower_recovery_point`].
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn lower_recovery_points<'l>(
         &mut self,
         logs: impl IntoIterator<Item = (&'l TopicPartition, &'l mut Log<F>)>,
@@ -134,8 +135,8 @@ impl<F: Files> LogDirectory<F> {
     }
 }
 
-/// The recovery-point checkpoint of a log directory, for truncating and compacting its logs. It works without the lock of the directory, which
-/// may be held while another log is opened.
+/// Access to the checkpoints of a log directory for truncating and compacting its logs. It does not need the
+/// directory's lock, which may be held while another log is being opened.
 #[derive(Clone, Debug)]
 pub struct RecoveryPoints<F: Files>(Arc<Checkpoints<F>>);
 
@@ -143,7 +144,7 @@ impl<F: Files> RecoveryPoints<F> {
     /// Lowers the recovery point of a log on disk, and truncates the log as [`Log::truncate_to`] does.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn truncate(
         &self,
         partition: &TopicPartition,
@@ -156,10 +157,10 @@ impl<F: Files> RecoveryPoints<F> {
         log.truncate_to(offset, now).map(drop).map_err(TruncateError::of_disk)
     }
 
-    /// Lowers the recovery point of a log on disk, empties the log, and continues it at an offset.
+    /// Lowers the recovery point of a log on disk, empties the log, and restarts it at an offset.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn start_anew(
         &self,
         partition: &TopicPartition,
@@ -173,7 +174,7 @@ impl<F: Files> RecoveryPoints<F> {
         log.truncate_fully_and_start_at(offset, now).map(drop).map_err(TruncateError::of_disk)
     }
 
-    /// Returns what the checkpoint files say of a partition. Waits while one of them is being written.
+    /// Returns the checkpointed offsets of a partition. Blocks while a checkpoint file is being written.
     pub fn checkpointed(&self, partition: &TopicPartition) -> Checkpointed {
         self.0.of(partition, false)
     }
@@ -193,12 +194,14 @@ impl<F: Files> LogDirectory<F> {
 }
 
 impl<F: Files> CheckpointWork<F> {
-    /// Writes the files that have something new to say; may take as long as a disk does. What they said of a partition
-    /// that is not given stays while it has its folder: it may not have been opened yet. Writes nothing when a
-    /// correction came in between; the next checkpoint makes up for it.
+    /// Writes the files whose content has changed. Blocks on the disk.
+    ///
+    /// A partition that is not in `positions` keeps its entries as long as its folder exists, because it may not have
+    /// been opened yet. Writes nothing if a correction happened since the checkpoint began; the next checkpoint catches
+    /// up.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn run<'p>(
         self,
         positions: impl IntoIterator<Item = (&'p TopicPartition, LogPositions)>,
@@ -233,7 +236,7 @@ impl<F: Files> Checkpoints<F> {
         })
     }
 
-    /// What the files say of a partition.
+    /// Returns the checkpointed offsets of a partition.
     pub(crate) fn of(&self, partition: &TopicPartition, clean_stop: bool) -> Checkpointed {
         let written = self.written.lock();
         let of = |offsets: &Offsets| offsets.get(partition).copied().unwrap_or(Offset::ZERO);
@@ -246,8 +249,8 @@ impl<F: Files> Checkpoints<F> {
         }
     }
 
-    /// Takes a partition out of the files: what they say of a deleted one must not be believed of another of its name.
-    /// Others that are gone go with it, so that a topic of many partitions costs one write.
+    /// Removes a partition from the files, so that the offsets of a deleted partition are not applied to a new one with
+    /// the same name. Also removes all other deleted partitions, so that a topic with many partitions costs one write.
     pub(crate) fn forget(&self, partition: &TopicPartition) -> Result<(), FileError> {
         let mut written = self.written.lock();
         written.number = self.next_number();
@@ -268,7 +271,7 @@ impl<F: Files> Checkpoints<F> {
         Ok(())
     }
 
-    /// Writes what there is to say of one partition.
+    /// Writes all offsets of one partition.
     pub(crate) fn write_one(&self, partition: &TopicPartition, positions: LogPositions) -> Result<(), FileError> {
         let mut written = self.written.lock();
         written.number = self.next_number();
@@ -283,22 +286,22 @@ impl<F: Files> Checkpoints<F> {
     ) -> Result<(), FileError> {
         let Written { recovery_points, high_watermarks, log_starts, cleaned, .. } = written;
         if which == Checkpoint::All {
-            self.tell(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
+            self.update(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
         }
         if matches!(which, Checkpoint::All | Checkpoint::HighWatermarks) {
-            self.tell(HIGH_WATERMARKS, high_watermarks, given, |log| Some(log.high_watermark))?;
+            self.update(HIGH_WATERMARKS, high_watermarks, given, |log| Some(log.high_watermark))?;
         }
         if matches!(which, Checkpoint::All | Checkpoint::LogStarts) {
-            // Only where no segment's name says it.
-            self.tell(LOG_STARTS, log_starts, given, |log| (!log.is_start_on_disk).then_some(log.log_start))?;
+            // Omit log starts that the first segment's name implies.
+            self.update(LOG_STARTS, log_starts, given, |log| (!log.is_start_on_disk).then_some(log.log_start))?;
         }
         if matches!(which, Checkpoint::All | Checkpoint::Cleaned) {
-            self.tell(CLEANER_OFFSETS, cleaned, given, |log| (Offset::ZERO < log.cleaned).then_some(log.cleaned))?;
+            self.update(CLEANER_OFFSETS, cleaned, given, |log| (Offset::ZERO < log.cleaned).then_some(log.cleaned))?;
         }
         Ok(())
     }
 
-    /// The directory of which they speak.
+    /// Returns the log directory.
     pub(crate) fn directory(&self) -> &Path {
         &self.directory
     }
@@ -322,8 +325,8 @@ impl<F: Files> Checkpoints<F> {
         self.begun.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Writes a file: of the partitions that are given what they say, and of others what it said before.
-    fn tell(
+    /// Writes one file, with new offsets for the given partitions and the previous offsets for all others.
+    fn update(
         &self,
         name: &str,
         known: &mut Offsets,
@@ -333,21 +336,21 @@ impl<F: Files> Checkpoints<F> {
         let stays = |partition: &TopicPartition| !given.contains_key(partition) && self.is_there(partition);
         let kept = known.iter().filter(|(partition, _)| stays(partition));
         let kept = kept.map(|(partition, offset)| (partition.clone(), *offset));
-        let told = given.iter().filter_map(|(partition, log)| Some(((*partition).clone(), offset(log)?)));
-        let told = kept.chain(told).collect();
-        self.replace(name, known, told)
+        let updated = given.iter().filter_map(|(partition, log)| Some(((*partition).clone(), offset(log)?)));
+        let updated = kept.chain(updated).collect();
+        self.replace(name, known, updated)
     }
 
-    /// Replaces a file if that changes what it says.
-    fn replace(&self, name: &str, known: &mut Offsets, told: Offsets) -> Result<(), FileError> {
-        if told != *known {
-            checkpoint::write_offsets(&self.files, &self.directory.join(name), &told)?;
-            *known = told;
+    /// Replaces a file if its content changes.
+    fn replace(&self, name: &str, known: &mut Offsets, updated: Offsets) -> Result<(), FileError> {
+        if updated != *known {
+            checkpoint::write_offsets(&self.files, &self.directory.join(name), &updated)?;
+            *known = updated;
         }
         Ok(())
     }
 
-    /// Whether a partition has its folder; where the disk does not say, it has.
+    /// Returns whether a partition's folder exists. Assumes that it does on an I/O error.
     fn is_there(&self, partition: &TopicPartition) -> bool {
         !matches!(self.files.facts(&self.directory.join(partition.to_string())), Ok(None))
     }

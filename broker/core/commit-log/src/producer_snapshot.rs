@@ -1,8 +1,8 @@
-//! The `.snapshot` files: the producers of a partition as of an offset, so that recovery need not read the log from its
-//! beginning. Kafka's format, version 1: version, CRC-32C of what follows, count, and 46 bytes a producer.
+//! The `.snapshot` files: the producer state of a partition at an offset, so that recovery does not have to read the
+//! whole log. The format is Kafka's version 1: version, CRC-32C of the rest, count, and 46 bytes per producer.
 //!
-//! A snapshot is named by the offset up to which it speaks: the base offset of each segment, and the log's end at a
-//! clean stop.
+//! A snapshot is named after the offset up to which it covers the log. One is taken at the base offset of each segment,
+//! and one at the log end on a clean shutdown.
 
 use ottla_records::crc::crc32c;
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
@@ -15,13 +15,13 @@ const COUNT_AT: usize = 6;
 const ENTRIES_AT: usize = 10;
 const ENTRY_BYTES: usize = 46;
 
-/// Room for five million producers. A longer file is not one of ours; a shorter one sizes our memory by what it holds.
+/// Enough for five million producers. The allocation follows the file's real length, not the count that it claims.
 pub(crate) const BYTES_MAX: u64 = 230 << 20;
 
-/// Why a snapshot cannot be used; the log then uses an older one and reads more of itself.
+/// Why a snapshot cannot be used. The log then falls back to an older one and replays more batches.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// Its length is not that of a snapshot of so many producers.
+    /// The length does not match the number of producers.
     #[error("a producer snapshot of {count} producers cannot have {bytes} bytes")]
     Length {
         /// The claimed count.
@@ -29,20 +29,20 @@ pub enum SnapshotError {
         /// The length.
         bytes: usize,
     },
-    /// Of a version that is not known.
+    /// The version is unknown.
     #[error("producer snapshot of unknown version {0}")]
     Version(i16),
-    /// The bytes are not those that were summed.
+    /// The checksum does not match.
     #[error("producer snapshot is corrupt: stored crc {stored:#010x}, computed crc {computed:#010x}")]
     Crc {
-        /// What the file says.
+        /// The stored checksum.
         stored: u32,
-        /// What the bytes say.
+        /// The computed checksum.
         computed: u32,
     },
 }
 
-/// The bytes of a snapshot.
+/// Serializes a snapshot.
 pub fn render(state: &ProducerState) -> Vec<u8> {
     let producers = state.producers();
     let mut bytes = Vec::with_capacity(ENTRIES_AT + producers.len() * ENTRY_BYTES);
@@ -65,10 +65,10 @@ pub fn render(state: &ProducerState) -> Vec<u8> {
     bytes
 }
 
-/// Reads a snapshot of the log up to `end`.
+/// Parses a snapshot of the log up to `end`.
 ///
 /// # Errors
-/// When the bytes are not a whole, sound snapshot.
+/// If the snapshot is truncated, corrupt or of an unknown version.
 pub fn parse(end: Offset, bytes: &[u8]) -> Result<ProducerState, SnapshotError> {
     let Some((head, entries)) = bytes.split_first_chunk::<ENTRIES_AT>() else {
         return Err(SnapshotError::Length { count: 0, bytes: bytes.len() });
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_comes_back_and_damage_shows() {
+    fn a_snapshot_round_trips_and_corruption_is_detected() {
         let batch = RememberedBatch {
             last_sequence: Sequence(9),
             last_offset: Offset(109),

@@ -1,9 +1,9 @@
-//! What a partition knows of its idempotent and transactional producers: the last five batches of each, its epoch, the
-//! start of its open transaction. Kafka's ProducerStateManager and ProducerAppendInfo.
+//! The state of a partition's idempotent and transactional producers: for each, its last five batches, its epoch and
+//! the start of its open transaction. Corresponds to Kafka's ProducerStateManager and ProducerAppendInfo.
 //!
-//! [`ProducerState::decide`] judges a batch before it is appended and changes nothing; [`ProducerState::replay`] takes a
-//! batch that is in the log and refuses nothing, so that appending, following and recovering share it. Reading and
-//! writing the `.snapshot` files is [`crate::producer_snapshot`].
+//! [`ProducerState::decide`] checks a batch before it is appended and changes nothing. [`ProducerState::replay`]
+//! applies a batch that is already in the log and never fails, so leaders, followers and recovery all use it. The
+//! `.snapshot` files are in [`crate::producer_snapshot`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +12,13 @@ use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 use crate::transaction_index::AbortedTransaction;
 
-/// How many batches of a producer are remembered: as many as a client may have in flight (KIP-98).
+/// The number of batches remembered per producer: as many as a client may have in flight (KIP-98).
 pub const BATCHES_REMEMBERED: usize = 5;
 
-/// Who appends, and so what is checked.
+/// The source of an append, which determines the checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// A producer: epoch, sequence and transaction are checked, and a repeated batch is recognised.
+    /// A producer: epoch, sequence and transaction are checked, and duplicates are detected.
     Client,
     /// A coordinator or the controller: its records have no sequences, so only epochs are checked.
     Coordinator,
@@ -31,19 +31,19 @@ pub struct RememberedBatch {
     pub last_sequence: Sequence,
     /// The offset of its last record.
     pub last_offset: Offset,
-    /// The last offset less the first.
+    /// The last offset minus the first.
     pub offset_delta: i32,
     /// Its greatest timestamp.
     pub timestamp: Timestamp,
 }
 
 impl RememberedBatch {
-    /// The offset of its first record.
+    /// Returns the offset of the first record.
     pub fn first_offset(&self) -> Offset {
         Offset(self.last_offset.0 - i64::from(self.offset_delta))
     }
 
-    /// The sequence of its first record, with the turn from 2³¹−1 to 0.
+    /// Returns the sequence of the first record, accounting for the wraparound from 2³¹−1 to 0.
     pub fn first_sequence(&self) -> Sequence {
         let first = i64::from(self.last_sequence.0) - i64::from(self.offset_delta);
         let turned = if first < 0 && self.last_sequence != Sequence::NONE { first + (1 << 31) } else { first };
@@ -56,9 +56,9 @@ impl RememberedBatch {
 pub struct ProducerEntry {
     /// The highest epoch seen.
     pub epoch: ProducerEpoch,
-    /// The epoch of the transaction coordinator that wrote the last marker; −1 before one did.
+    /// The epoch of the transaction coordinator that wrote the last marker, or −1.
     pub coordinator_epoch: i32,
-    /// When it last wrote.
+    /// The timestamp of its last batch or marker.
     pub last_timestamp: Timestamp,
     /// The first offset of its open transaction.
     pub transaction_start: Option<Offset>,
@@ -69,57 +69,57 @@ pub struct ProducerEntry {
 /// A marker that ends a transaction, as found in a control batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Marker {
-    /// Whether it aborts; else it commits.
+    /// Whether the marker aborts the transaction rather than commits it.
     pub aborts: bool,
     /// The epoch of the coordinator that wrote it.
     pub coordinator_epoch: i32,
 }
 
-/// What is to be done with a batch.
+/// The decision about an acceptable batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It goes into the log.
+    /// Append the batch.
     Append,
-    /// It is there already: the producer did not hear of it.
+    /// The batch is already in the log; the producer missed the acknowledgement.
     Duplicate(RememberedBatch),
 }
 
-/// Why a batch may not go into the log. The texts are Kafka's.
+/// Why the producer state rejects a batch. The messages are Kafka's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProducerRefusal {
-    /// OUT_OF_ORDER_SEQUENCE_NUMBER: a batch before it is missing.
+    /// OUT_OF_ORDER_SEQUENCE_NUMBER: an earlier batch is missing.
     #[error(
         "Out of order sequence number for producer {}: {} (incoming seq. number), {} (current end sequence number)",
         producer.0, first_sequence.0, last_sequence.0
     )]
     OutOfOrderSequence {
-        /// Whose batch.
+        /// The producer.
         producer: ProducerId,
-        /// Its first sequence.
+        /// The first sequence of the batch.
         first_sequence: Sequence,
         /// The last sequence that is in the log.
         last_sequence: Sequence,
     },
-    /// INVALID_PRODUCER_EPOCH: a later life of the producer has written.
+    /// INVALID_PRODUCER_EPOCH: the producer has already written with a newer epoch.
     #[error("Epoch of producer {} is {}, which is smaller than the last seen epoch {}", producer.0, epoch.0, last.0)]
     InvalidProducerEpoch {
-        /// Whose batch.
+        /// The producer.
         producer: ProducerId,
-        /// Its epoch.
+        /// The epoch of the batch.
         epoch: ProducerEpoch,
         /// The epoch that fences it.
         last: ProducerEpoch,
     },
-    /// INVALID_TXN_STATE: a batch outside of the transaction that its producer has open.
+    /// INVALID_TXN_STATE: a non-transactional batch from a producer with an open transaction.
     #[error("Expected transactional write from producer {}", producer.0)]
     InvalidTransactionState {
-        /// Whose batch.
+        /// The producer.
         producer: ProducerId,
     },
-    /// TRANSACTION_COORDINATOR_FENCED: a marker by a coordinator that has been replaced.
+    /// TRANSACTION_COORDINATOR_FENCED: a marker from a coordinator that has been replaced.
     #[error("Invalid coordinator epoch for producer {}: {epoch} (zombie), {last} (current)", producer.0)]
     CoordinatorFenced {
-        /// Whose transaction.
+        /// The producer of the transaction.
         producer: ProducerId,
         /// The epoch of the marker's writer.
         epoch: i32,
@@ -131,18 +131,19 @@ pub enum ProducerRefusal {
 /// All producers of a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProducerState {
-    /// Strangers choose the keys, so the map is an ordered one.
+    /// Clients choose the keys, so an ordered map avoids hash flooding.
     producers: BTreeMap<ProducerId, ProducerEntry>,
     /// Open transactions by their first offset.
     open: BTreeMap<Offset, ProducerId>,
-    /// Ended transactions whose markers are not below the high watermark yet: first offset to marker's offset.
+    /// Ended transactions whose markers are not yet below the high watermark: maps the first offset to the marker's
+    /// offset.
     unreplicated: BTreeMap<Offset, Offset>,
-    /// The offset after the last batch taken in.
+    /// The offset after the last replayed batch.
     end: Offset,
 }
 
 impl ProducerEntry {
-    /// The state of a producer that was not seen yet.
+    /// Returns the state of an unknown producer.
     fn unseen() -> ProducerEntry {
         ProducerEntry {
             epoch: ProducerEpoch::NONE,
@@ -153,7 +154,7 @@ impl ProducerEntry {
         }
     }
 
-    /// The state that a snapshot holds: of the batches only the last.
+    /// Creates the state from a snapshot entry, which has only the last batch.
     pub(crate) fn from_snapshot(
         epoch: ProducerEpoch,
         coordinator_epoch: i32,
@@ -165,12 +166,12 @@ impl ProducerEntry {
         ProducerEntry { epoch, coordinator_epoch, last_timestamp, transaction_start, batches }
     }
 
-    /// Its last batch in this epoch.
+    /// Returns the last batch in the current epoch.
     pub fn last_batch(&self) -> Option<&RememberedBatch> {
         self.batches.last()
     }
 
-    /// The sequence of its last record in this epoch.
+    /// Returns the sequence of the last record in the current epoch.
     pub fn last_sequence(&self) -> Sequence {
         self.last_batch().map_or(Sequence::NONE, |batch| batch.last_sequence)
     }
@@ -199,12 +200,12 @@ impl ProducerEntry {
 }
 
 impl ProducerState {
-    /// A partition without producers whose first batch comes at this offset.
+    /// Creates the state of a partition that has no producers and continues at this offset.
     pub fn starting_at(end: Offset) -> ProducerState {
         ProducerState { end, ..ProducerState::default() }
     }
 
-    /// A partition's producers as a snapshot of the log up to `end` has them.
+    /// Creates the state from the entries of a snapshot of the log up to `end`.
     pub fn from_entries(end: Offset, entries: impl IntoIterator<Item = (ProducerId, ProducerEntry)>) -> ProducerState {
         let mut state = ProducerState::starting_at(end);
         for (producer, entry) in entries {
@@ -216,12 +217,12 @@ impl ProducerState {
         state
     }
 
-    /// The offset after the last batch taken in.
+    /// Returns the offset after the last replayed batch.
     pub fn end(&self) -> Offset {
         self.end
     }
 
-    /// The producers, by id: DescribeProducers shows them.
+    /// Returns the producers, ordered by id.
     pub fn producers(&self) -> impl ExactSizeIterator<Item = (ProducerId, &ProducerEntry)> {
         self.producers.iter().map(|(producer, entry)| (*producer, entry))
     }
@@ -236,10 +237,10 @@ impl ProducerState {
         self.open.values().next().and_then(|producer| self.get(*producer))
     }
 
-    /// What is to be done with a batch that is about to be appended. `marker` is given of a control batch.
+    /// Checks a batch before it is appended. `marker` is the marker of a control batch.
     ///
     /// # Errors
-    /// When its producer may not write it.
+    /// If the batch has a wrong epoch or sequence, or conflicts with an open transaction.
     pub fn decide(
         &self,
         header: &BatchHeader,
@@ -270,8 +271,8 @@ impl ProducerState {
         Ok(Verdict::Append)
     }
 
-    /// Takes in a batch that is in the log. `marker` is given of a control batch, unless compaction emptied it. Answers
-    /// the transaction that the batch aborted.
+    /// Applies a batch that is in the log, and returns the transaction that it aborted, if any. `marker` is the marker
+    /// of a control batch, unless compaction has emptied the batch.
     pub fn replay(&mut self, header: &BatchHeader, marker: Option<Marker>) -> Option<AbortedTransaction> {
         self.end = header.next_offset();
         if !header.has_producer_id() {
@@ -302,7 +303,7 @@ impl ProducerState {
             return Vec::new();
         }
         let mut producers: BTreeSet<ProducerId> = batches.iter().map(|(header, _)| header.producer_id).collect();
-        // Of all other transactions, only the oldest can decide a last stable offset.
+        // Of all other transactions, only the oldest can determine the last stable offset.
         let oldest_other = self.open.values().copied().find(|producer| !producers.contains(producer));
         producers.extend(oldest_other);
         let entries = producers.into_iter().filter_map(|producer| Some((producer, self.get(producer)?.clone())));
@@ -315,7 +316,7 @@ impl ProducerState {
         entry.enter_epoch(header.producer_epoch);
         entry.coordinator_epoch = marker.coordinator_epoch;
         entry.last_timestamp = header.max_timestamp;
-        // A marker of a transaction without records here changes nothing that a reader could see.
+        // A marker for a transaction without records in this partition has no visible effect.
         let start = entry.transaction_start.take()?;
         let last_offset = header.base_offset;
         self.open.remove(&start);
@@ -325,26 +326,26 @@ impl ProducerState {
         marker.aborts.then_some(AbortedTransaction { producer, first_offset: start, last_offset, last_stable_offset })
     }
 
-    /// Says that the log goes on at this offset though the last batch ended before it.
+    /// Advances the end offset across a gap after the last batch.
     pub fn skip_to(&mut self, end: Offset) {
         self.end = self.end.max(end);
     }
 
-    /// The first offset whose fate is open: of a transaction that goes on, or whose marker is not replicated yet.
+    /// Returns the first offset of the oldest transaction that is open or whose marker is not replicated yet.
     pub fn first_unstable(&self) -> Option<Offset> {
         let open = self.open.keys().next().copied();
         let unreplicated = self.unreplicated.keys().next().copied();
         open.into_iter().chain(unreplicated).min()
     }
 
-    /// Hears that what is below this offset is replicated.
+    /// Forgets the ended transactions whose markers are below the high watermark.
     pub fn on_high_watermark(&mut self, high_watermark: Offset) {
         if !self.unreplicated.is_empty() {
             self.unreplicated.retain(|_, marker| *marker >= high_watermark);
         }
     }
 
-    /// Forgets producers that have not written for long and have no transaction open, and tells how many.
+    /// Removes expired producers that have no open transaction, and returns how many.
     pub fn expire(&mut self, now: Timestamp, expiration_ms: i64) -> usize {
         let before = self.producers.len();
         self.producers.retain(|_, entry| {
@@ -365,14 +366,14 @@ fn check_coordinator_epoch(header: &BatchHeader, marker: Marker, entry: &Produce
 }
 
 fn check_sequence(header: &BatchHeader, entry: &ProducerEntry) -> Result<(), ProducerRefusal> {
-    // Of a producer that is not known, perhaps because its records are gone, any sequence is taken (KIP-360).
+    // An unknown producer, whose records may have been deleted, can start at any sequence (KIP-360).
     if entry.epoch == ProducerEpoch::NONE {
         return Ok(());
     }
     let first_sequence = header.base_sequence;
     let last_sequence = entry.last_sequence();
     let in_order = if header.producer_epoch == entry.epoch {
-        // "No sequence" is −1, so the first of a producer without remembered batches is 0.
+        // "No sequence" is −1, so a producer without remembered batches must start at 0.
         first_sequence == last_sequence.plus(1)
     } else {
         first_sequence == Sequence(0)

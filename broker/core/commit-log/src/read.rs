@@ -1,8 +1,8 @@
-//! Reading by offset: the answer is a span, a stretch of one segment's file that holds whole batches, which the shell
-//! sends or reads without the log.
+//! Reading by offset. A read returns a span: a range of whole batches in one segment's file, which the shell sends or
+//! reads without the log's lock.
 //!
-//! The first batch of a span may begin before the asked offset; clients skip the records they did not ask for. The last
-//! one ends within the bound on offsets and, except for the first batch, the bound on bytes.
+//! The first batch of a span may start before the requested offset; clients skip the extra records. The span respects
+//! the offset limit and, except for its first batch, the byte limit.
 
 use std::ops::Range;
 
@@ -14,7 +14,7 @@ use crate::log::{Log, Reached};
 use crate::transaction_index::{AbortedTransaction, Walk};
 use crate::walk::WalkError;
 
-/// A stretch of a segment's file.
+/// A byte range of a segment's file.
 #[derive(Clone, Debug)]
 pub struct Span<D> {
     /// The open file. It stays readable when the segment is removed meanwhile.
@@ -23,17 +23,18 @@ pub struct Span<D> {
     pub(crate) segment: Offset,
     /// Where the first batch begins.
     pub position: u64,
-    /// How many bytes: whole batches.
+    /// The length in bytes. It covers whole batches.
     pub length: u32,
     /// True if the byte limit or the end of the segment stopped the read before its upper bound.
     pub has_more: bool,
 }
 
 impl<D: Descriptor> Span<D> {
-    /// Reads the bytes; for who cannot send from the file.
+    /// Reads the bytes into memory, for callers that cannot send from the file. Returns fewer bytes if the file was
+    /// truncated in the meantime.
     ///
     /// # Errors
-    /// When the disk refuses, or the file ends before the span does.
+    /// On an I/O error.
     pub fn read(&self) -> Result<Vec<u8>, FileError> {
         let mut bytes = vec![0; self.length as usize];
         let read = self.file.read_at(self.position, &mut bytes)?;
@@ -42,37 +43,38 @@ impl<D: Descriptor> Span<D> {
     }
 }
 
-/// The span that a handle of these files gives.
+/// The span type for an implementation of [`Files`].
 pub type SpanOf<F> = Span<<<F as Files>::File as LogFile>::Descriptor>;
 
-/// How much to read.
+/// The limits of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadLimits {
-    /// Only batches that end before this offset.
+    /// Only batches that end before this offset are returned.
     pub upper_bound: Offset,
-    /// Only so many bytes.
+    /// The maximum number of bytes.
     pub bytes_max: u32,
-    /// The first batch even when it has more bytes: else a large batch would block its readers for ever.
+    /// Whether to return the first batch even if it exceeds `bytes_max`. Otherwise a large batch would block its
+    /// readers forever.
     pub at_least_one: bool,
 }
 
-/// Why nothing could be read.
+/// Why a read failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// OFFSET_OUT_OF_RANGE.
     #[error("offset {offset} is outside of the log, which goes from {log_start} to {log_end}")]
     OutOfRange {
-        /// What was asked for.
+        /// The requested offset.
         offset: Offset,
-        /// The first that could be.
+        /// The lowest valid offset.
         log_start: Offset,
-        /// The last that could be.
+        /// The highest valid offset.
         log_end: Offset,
     },
-    /// KAFKA_STORAGE_ERROR: the disk refused.
+    /// KAFKA_STORAGE_ERROR: an I/O error occurred.
     #[error(transparent)]
     Storage(#[from] FileError),
-    /// INVALID_RECORD: a lookup by time met a compressed record that is larger than the topic allows by now.
+    /// INVALID_RECORD: a lookup by time found a compressed record that exceeds the topic's current limit.
     #[error("max.decompressed.message.bytes is {bytes_max}, and a record has {bytes} bytes")]
     RecordTooLarge {
         /// The record's size.
@@ -80,23 +82,23 @@ pub enum ReadError {
         /// The limit.
         bytes_max: i32,
     },
-    /// CORRUPT_MESSAGE, and a replica is to be asked: what is in the file is not what was written.
+    /// CORRUPT_MESSAGE: the file is corrupt, and the data must come from another replica.
     #[error("segment {base} of {folder} is corrupt {what}")]
     Corrupt {
         /// The partition's folder.
         folder: String,
-        /// Which segment.
+        /// The base offset of the segment.
         base: Offset,
-        /// Where and how.
+        /// The position and kind of the corruption.
         what: String,
     },
 }
 
 impl<F: Files> Log<F> {
-    /// Finds batches from an offset on; `None` when there are none within the limits.
+    /// Returns a span of batches starting at an offset, or `None` if there are none within the limits.
     ///
     /// # Errors
-    /// When the offset is not in the log, or the disk refuses.
+    /// If the offset is out of range or the segment is corrupt, or on an I/O error.
     pub fn read(&mut self, offset: Offset, limits: ReadLimits) -> Result<Option<SpanOf<F>>, ReadError> {
         self.check_in_range(offset)?;
         let upper_bound = limits.upper_bound.min(self.log_end);
@@ -135,11 +137,11 @@ impl<F: Files> Log<F> {
         Ok(Some(Span { file, segment: base, position: first.into(), length: end - first, has_more }))
     }
 
-    /// The aborted transactions that a reader of committed records must know to leave out what they wrote between
-    /// `from` and `upper_bound`.
+    /// Returns the aborted transactions that overlap `from..upper_bound`. A `read_committed` consumer uses them to skip
+    /// aborted records.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn aborted_transactions(
         &mut self,
         from: Offset,
@@ -155,11 +157,11 @@ impl<F: Files> Log<F> {
         Ok(found)
     }
 
-    /// Returns the aborted transactions that have records in a span which [`Log::read`] has just returned for `from`. A reader that
-    /// is far behind is not told of all those up to `upper_bound`.
+    /// Returns the aborted transactions that have records in a span which [`Log::read`] has just returned for `from`.
+    /// For a reader that is far behind, these are far fewer than all those up to `upper_bound`.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn aborted_transactions_in(
         &mut self,
         span: &SpanOf<F>,
@@ -170,14 +172,15 @@ impl<F: Files> Log<F> {
         let after = match self.in_segment(index, |place, segment| segment.batch_at(place, end)) {
             Ok(Some(next)) => next.header.base_offset,
             Ok(None) => self.segments.get(index + 1).map_or(self.log_end, |next| next.base()),
-            // A damaged batch after the span does not keep the span from being read.
+            // A corrupt batch after the span must not prevent reading the span.
             Err(_) => upper_bound,
         };
         self.aborted_transactions(from, after.min(upper_bound))
     }
 
-    /// Returns up to where a segment can be read from its batch at these positions on. What a disk has refused to read once is refused at
-    /// once, for this log alone: a reply that cannot be sent to its end would take those of other logs along.
+    /// Returns the position up to which a segment is readable, starting with the batch in this byte range. A range that
+    /// failed to read before fails immediately, and only for this log: an error in the middle of sending a response
+    /// would fail the other partitions in it too.
     fn readable_to(&mut self, index: usize, batch: Range<u32>) -> Result<u32, FileError> {
         let (place, segment) = self.segment(index);
         let Some(unreadable) = segment.log(place).unreadable() else { return Ok(u32::MAX) };
@@ -185,7 +188,7 @@ impl<F: Files> Log<F> {
         if unreadable.end <= start {
             Ok(u32::MAX)
         } else if unreadable.start < end {
-            let fault = FileFault::Io("the disk could not read this before".to_owned());
+            let fault = FileFault::Io("an earlier read of this range failed".to_owned());
             let [path, ..] = segment.paths(place.folder);
             Err(FileError::new(Act::Read, &path, fault))
         } else {
@@ -202,7 +205,8 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// The first batch that has this or a later offset: its segment, and where it begins and ends.
+    /// Finds the first batch that contains this or a later offset. Returns its segment index and its start and end
+    /// positions.
     fn find_first(&mut self, offset: Offset) -> Result<Option<(usize, u32, u32)>, ReadError> {
         let reached = self.reached.iter().find(|reached| reached.offset == offset).copied();
         for index in self.segment_of(offset)..self.segments.len() {
@@ -214,12 +218,12 @@ impl<F: Files> Log<F> {
             if let Some(batch) = found {
                 return Ok(Some((index, batch.position, batch.end() as u32)));
             }
-            // Compaction may have left nothing of this and the following offsets in the segment.
+            // Compaction may have removed the rest of this segment, so try the next one.
         }
         Ok(None)
     }
 
-    /// Up to which place a segment's batches are below an offset.
+    /// Returns the position up to which a segment's batches are below `upper_bound`.
     fn position_of_bound(&mut self, index: usize, upper_bound: Offset) -> Result<u32, ReadError> {
         let next_base = self.segments.get(index + 1).map_or(self.log_end, |next| next.base());
         if upper_bound >= next_base {
@@ -230,7 +234,7 @@ impl<F: Files> Log<F> {
         Ok(found.map_or(size, |batch| batch.position))
     }
 
-    /// Does something with a segment, and says of which one it is when its batches turn out to be none.
+    /// Runs an operation on a segment, and adds the segment's identity to any corruption error.
     pub(crate) fn in_segment<T>(
         &mut self,
         index: usize,

@@ -1,9 +1,9 @@
-//! Opening a log: after a clean stop what is on disk is believed; after any other, what lies beyond the recovery point
-//! is checked batch by batch, the log ends before the first one that is not sound, and indexes, leader epochs and
-//! producers are made to fit what is left.
+//! Opening a log. After a clean shutdown, the files are trusted. Otherwise every batch after the recovery point is
+//! verified, the log is truncated before the first invalid one, and the indexes, leader epochs and producer state are
+//! rebuilt to match.
 //!
-//! Of the segment in which the recovery point lies the headers are walked up to it and no sums are taken, and of earlier
-//! segments nothing is read: the time is that of checking what was not flushed and of reading one segment at the most.
+//! In the segment that contains the recovery point, the headers before that point are scanned without checksums.
+//! Earlier segments are not read. Recovery therefore costs the unflushed data plus at most one segment.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -24,39 +24,39 @@ use crate::segment::Segment;
 use crate::settings::LogSettings;
 use crate::walk::WalkError;
 
-/// What the checkpoints of a log directory say of a log.
+/// The checkpointed state of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Checkpointed {
-    /// Whether the last stop was a clean one: then all is on disk.
+    /// Whether the last shutdown was clean, so that everything is on disk.
     pub clean_stop: bool,
-    /// Up to where the log was synced.
+    /// The offset up to which the log was synced.
     pub recovery_point: Offset,
-    /// Where it began; the first segment may begin before.
+    /// The log start offset. The first segment may start earlier.
     pub log_start: Offset,
-    /// Up to where all in-sync replicas had it.
+    /// The offset up to which all in-sync replicas had the log.
     pub high_watermark: Offset,
-    /// Up to where compaction has been.
+    /// The offset up to which the log was compacted.
     pub cleaned: Offset,
 }
 
-/// What opening a log took.
+/// Statistics about the recovery of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Recovery {
-    /// Segments that were looked through.
+    /// The number of segments scanned.
     pub segments_scanned: usize,
-    /// Bytes of batches that were read and compared with their sums.
+    /// Bytes of batches whose checksums were verified.
     pub bytes_checked: u64,
-    /// Bytes that were no sound batch, or came after one that was not.
+    /// Bytes truncated, starting at the first invalid batch.
     pub bytes_cut: u64,
-    /// Whether something was cut that had been synced: the disk lost what it had promised to keep.
+    /// Whether synced records were missing or truncated, which means that the disk lost data.
     pub lost_synced: bool,
 }
 
 impl<F: Files> Log<F> {
-    /// Opens the log in a folder that exists; an empty one gets its first segment.
+    /// Opens the log in an existing folder. Creates the first segment if there is none.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn open(
         files: F,
         folder: PathBuf,
@@ -105,12 +105,12 @@ impl<F: Files> Log<F> {
         if had_failed {
             log.forget_cached(Offset::ZERO)?;
         } else if !checkpointed.clean_stop {
-            // The process may have died before it could leave the mark of a sync that failed.
+            // The process may have died after a failed sync, before it could write the marker.
             log.forget_cached(checkpointed.recovery_point)?;
         }
         let recovery = log.load(checkpointed, now)?;
         log.sealed_bytes = log.count_sealed();
-        // A checkpoint beyond the end speaks of records that were lost, so all of the log counts as dirty.
+        // A checkpoint beyond the log end refers to lost records, so the whole log counts as dirty.
         log.cleaned = if checkpointed.cleaned <= log.log_end { checkpointed.cleaned } else { Offset::ZERO };
         log.trusted = log.trusted.max(log.recovery_point);
         if had_failed {
@@ -135,14 +135,14 @@ impl<F: Files> Log<F> {
             None => recovery = self.recover(checkpointed, now)?,
         }
         if self.log_end < self.log_start {
-            // The segments that the checkpoint speaks of are gone. What is left lies before the log's start.
+            // The segments that the checkpoint refers to are gone, and all remaining records precede the log start.
             let start = self.log_start;
             self.try_start_anew(start, now)?;
         }
         self.log_start = self.log_start.max(self.segments[0].base());
         self.high_watermark = checkpointed.high_watermark.clamp(self.log_start, self.log_end);
         self.recovery_point = self.recovery_point.min(self.log_end);
-        // A file that took its name and lost its content is empty.
+        // A crash can leave the file renamed but empty.
         let epochs_are_lost = epochs_are_lost || (self.epochs.entries().is_empty() && self.log_end > self.log_start);
         if epochs_are_lost {
             self.find_epochs()?;
@@ -154,14 +154,14 @@ impl<F: Files> Log<F> {
             self.write_epochs()?;
         }
         if clean_end.is_some() && !had_snapshots {
-            self.producers = ProducerState::starting_at(self.log_end); // as Kafka has it: nobody wrote with an id
+            self.producers = ProducerState::starting_at(self.log_end); // like Kafka, assume that there are no producers
         } else {
             self.reload_producers(now)?;
         }
         Ok(recovery)
     }
 
-    /// Lets the disk say what it has of the files that a failed sync may have been of: those from this offset on.
+    /// Drops the cached pages of the segments from this offset on, which a failed sync may have left unwritten.
     fn forget_cached(&mut self, from: Offset) -> Result<(), FileError> {
         for segment in self.segments.iter().skip(self.segment_of(from)) {
             for path in segment.paths(&self.folder) {
@@ -173,8 +173,8 @@ impl<F: Files> Log<F> {
         Ok(())
     }
 
-    /// After a process was killed, all that it did can be seen and need not be on disk: what the next flush must sync
-    /// besides the records.
+    /// Marks the folder and the auxiliary files for the next flush. The writes of a killed process are visible, but may
+    /// not be on disk.
     fn suppose_nothing_synced(&mut self) {
         self.note_folder_unsynced();
         self.is_parent_unsynced = true;
@@ -186,7 +186,7 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// The log's end when the last segment is whole.
+    /// Returns the log end offset, or `None` if the end of the active segment is corrupt.
     fn clean_end(&mut self) -> Result<Option<Offset>, FileError> {
         let (place, active) = self.active();
         match active.next_offset(place) {
@@ -196,15 +196,15 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Looks through the segments from the recovery point on.
+    /// Scans the segments from the recovery point on, and truncates the log at the first invalid batch.
     fn recover(&mut self, checkpointed: Checkpointed, now: Now) -> Result<Recovery, FileError> {
         let mut recovery = Recovery::default();
-        // After a clean stop with a damaged end, all before the last segment is still believed.
+        // After a clean shutdown with a corrupt tail, the segments before the active one are still trusted.
         let synced = if checkpointed.clean_stop { self.active().1.base() } else { self.recovery_point };
         let first = self.segment_of(synced);
         let first_base = self.segments[first].base();
         self.recovery_point = self.recovery_point.min(synced);
-        // Snapshots and epochs beyond may be those of records that were cut off before the crash.
+        // Later snapshots and epochs may describe records that were truncated before the crash.
         self.forget_snapshots_after(first_base)?;
         self.epochs.truncate_from_end(first_base);
         self.log_end = first_base;
@@ -213,9 +213,9 @@ impl<F: Files> Log<F> {
         while index < self.segments.len() {
             let base = self.segments[index].base();
             if index > first {
-                // A segment begins where the one before it ends. One that begins earlier had been cut off and came back;
-                // before one that begins later, records are missing that were never synced: a file may lose its last
-                // batches whole. Kafka goes on behind any gap; here a log has all up to its end.
+                // A segment must start where the previous one ends. If it starts earlier, its removal was lost in the
+                // crash. If it starts later, the previous file lost whole unsynced batches. Kafka continues after any
+                // gap; we stop, so that the log has no missing records.
                 if base != self.log_end && !is_lawful_gap(self.log_end, base, checkpointed.cleaned) {
                     break;
                 }
@@ -238,7 +238,7 @@ impl<F: Files> Log<F> {
         Ok(recovery)
     }
 
-    /// Checks a segment and makes its indexes again; answers how many bytes at its end were cut off.
+    /// Verifies a segment and rebuilds its indexes. Returns the number of bytes truncated from its end.
     fn recover_segment(&mut self, index: usize, synced: Offset, recovery: &mut Recovery) -> Result<u64, FileError> {
         recovery.segments_scanned += 1;
         let (place, segment) = self.segment(index);
@@ -292,7 +292,7 @@ impl<F: Files> Log<F> {
         Ok(u64::from(size - sound))
     }
 
-    /// The producers as of the log's end: from the last snapshot before it and the batches after that.
+    /// Rebuilds the producer state at the log end from the latest snapshot and the batches after it.
     pub(crate) fn reload_producers(&mut self, now: Now) -> Result<(), FileError> {
         let end = self.log_end;
         let start = self.log_start.max(self.segments[0].base()).min(end);
@@ -324,13 +324,13 @@ impl<F: Files> Log<F> {
                 break;
             }
             let marker = walk.marker(&batch).unwrap_or(None);
-            // Its entry is in the transaction index since the marker was appended.
+            // An aborted transaction was already indexed when its marker was appended.
             let _ = self.producers.replay(&batch.header, marker);
         }
         Ok(())
     }
 
-    /// The last snapshot that can be read and does not go beyond `end`. Those that cannot be read go.
+    /// Loads the latest valid snapshot at or before `end`. Removes invalid snapshots on the way.
     fn load_snapshot(&mut self, end: Offset) -> Result<Option<ProducerState>, FileError> {
         for place in (0..self.snapshots.len()).rev() {
             let offset = self.snapshots[place];
@@ -358,7 +358,7 @@ impl<F: Files> Log<F> {
         Ok(())
     }
 
-    /// Reads the leader epochs, and tells whether they could be.
+    /// Reads the leader epoch file. Returns false if it is malformed.
     fn read_epochs(&mut self) -> Result<bool, FileError> {
         match EpochHistory::read(&self.files, &self.folder.join(LEADER_EPOCHS)) {
             Ok(epochs) => self.epochs = epochs,
@@ -368,15 +368,15 @@ impl<F: Files> Log<F> {
         Ok(true)
     }
 
-    /// Finds the leader epochs in the batches, after their file was lost.
+    /// Rebuilds the leader epochs from the batches after their file was lost.
     fn find_epochs(&mut self) -> Result<(), FileError> {
         let (start, end) = (self.log_start, self.log_end);
         self.epochs = self.epochs_within(start, end)?;
         Ok(())
     }
 
-    /// Finds the epochs before the first known one, and tells whether there were any: when the log's start was moved and
-    /// then the power was lost, the file of epochs may know of it and the checkpoint not.
+    /// Restores the epochs before the first known one, and returns whether there were any. After a power failure, the
+    /// epoch file may reflect a newer log start than the checkpoint does.
     fn find_first_epochs(&mut self) -> Result<bool, FileError> {
         let start = self.log_start;
         let Some(first) = self.epochs.entries().first().copied().filter(|first| first.start > start) else {
@@ -393,7 +393,7 @@ impl<F: Files> Log<F> {
         Ok(true)
     }
 
-    /// The epochs of the batches that lie between these offsets.
+    /// Scans the batches between these offsets for their epochs.
     fn epochs_within(&mut self, start: Offset, end: Offset) -> Result<EpochHistory, FileError> {
         let mut epochs = EpochHistory::default();
         for index in self.segment_of(start)..self.segments.len() {
@@ -414,16 +414,16 @@ impl<F: Files> Log<F> {
     }
 }
 
-/// Whether what is missing before a segment was never to be there. Compaction syncs the segments that it makes before its
-/// checkpoint says how far it was; and offsets can leap by more than a segment may hold, when a leader compacted.
+/// Returns whether a gap before a segment is legitimate. Compaction syncs its segments before it checkpoints its
+/// progress, and the offsets from a compacted leader can jump by more than a segment can hold.
 fn is_lawful_gap(end: Offset, base: Offset, cleaned: Offset) -> bool {
     end < base && (base <= cleaned || OFFSETS_LOST_MAX < base.0 - end.0)
 }
 
-/// More offsets cannot be lost from one segment: its indexes count them in 31 bits.
+/// The most offsets that one segment can lose, because its indexes store relative offsets in 31 bits.
 const OFFSETS_LOST_MAX: i64 = 1 << 31;
 
-/// Whether a batch can come next in a segment.
+/// Returns whether a batch can be the next one in a segment.
 fn follows(header: &BatchHeader, base: Offset, log_end: Offset) -> bool {
     let relative = header.last_offset().0.saturating_sub(base.0);
     header.last_offset_delta >= 0 && log_end <= header.base_offset && relative <= i64::from(i32::MAX)
@@ -449,7 +449,7 @@ fn find_segments<F: Files>(
     Ok(segments)
 }
 
-/// A file whose content does not let an act be done.
+/// Converts corrupt content into a read error.
 pub(crate) fn unreadable(path: &Path, error: &WalkError) -> FileError {
     FileError::new(Act::Read, path, FileFault::Io(error.to_string()))
 }

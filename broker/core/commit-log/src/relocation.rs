@@ -1,5 +1,5 @@
-//! Moving a log to another log directory. A copy grows there in a folder that Kafka would name the same, and in the end takes
-//! the place of the log.
+//! Moving a log to another log directory. A copy is built there in a `-future` folder, as in Kafka, and finally
+//! replaces the log.
 
 use std::sync::Arc;
 
@@ -26,17 +26,17 @@ pub struct LogCopy<F: Files> {
 /// The folder of the former log, after the copy has replaced it.
 #[derive(Debug)]
 pub struct Replaced {
-    /// The name of its folder, which is to be removed.
+    /// The name of the folder, which the caller removes.
     pub folder: String,
-    /// Whether that name survives a loss of power.
+    /// The result of making the rename durable.
     pub synced: Result<(), FileError>,
 }
 
 impl<F: Files> LogDirectory<F> {
-    /// Creates an empty copy of a partition's log that lies in another directory.
+    /// Creates an empty copy of a log that is in another directory.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn begin_copy(
         &self,
         partition: &TopicPartition,
@@ -51,7 +51,7 @@ impl<F: Files> LogDirectory<F> {
 }
 
 impl<F: Files> LogCopy<F> {
-    /// The name of the copy's folder.
+    /// Returns the name of the copy's folder.
     pub fn folder(&self) -> String {
         self.log.folder().file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
@@ -72,18 +72,19 @@ impl<F: Files> LogCopy<F> {
         Ok(())
     }
 
-    /// Puts the copy in the place of the log. It must hold the same records, and the caller keeps the log locked.
+    /// Replaces the log with the copy. Both must hold the same records, and the caller must hold the log's lock.
     ///
-    /// After a crash in between, one or both of the two directories have the partition, and each of them has it whole.
+    /// After a crash during the call, at least one of the two directories has the partition, and every copy is
+    /// complete.
     ///
     /// # Errors
-    /// When one of the disks refuses. The log then stays where it is.
+    /// On an I/O error on either disk. The log then stays where it is.
     pub fn replace(self, log: &mut Log<F>, unique: Uuid, now: Now) -> Result<Replaced, FileError> {
         let LogCopy { log: mut copy, partition, checkpoints } = self;
         let (files, settings) = (copy.files.clone(), Arc::clone(&log.settings));
         let (growing, directory) = (copy.folder.clone(), checkpoints.directory().to_owned());
         let place = directory.join(partition.to_string());
-        // The batches that compaction has left do not tell where each epoch began.
+        // The batches of a compacted log do not show where each epoch started.
         copy.epochs = log.epochs.clone();
         copy.write_epochs()?;
         // The copy may have records that compaction has removed from the log since.
@@ -107,12 +108,13 @@ impl<F: Files> LogCopy<F> {
         let opened = match opened {
             Ok(opened) => opened,
             Err(error) => {
-                // Where even this is refused, the next start takes the replica in the directory that the controller knows.
+                // If this fails too, the next start uses the replica in the directory that the controller has on
+                // record.
                 let _ = files.rename(&place, &growing);
                 return Err(error);
             }
         };
-        // Else a loss of power could bring the former log back, which lacks what is written from now on.
+        // Without this sync, a power failure could restore the old log, which lacks all later writes.
         let synced = files.sync_folder(&above);
         *log = opened;
         Ok(Replaced { folder, synced })

@@ -1,9 +1,9 @@
-//! Retention: which segments have had their time, and removing them. DeleteRecords, which only moves the log's start.
+//! Retention: choosing expired segments and removing them. Also DeleteRecords, which only advances the log start.
 //!
-//! The choice ([`Log::decide_retention`]) is apart from the work ([`Log::retain`]). A removed segment's files first get the
-//! suffix `.deleted`: who is about to send from one still can. After `file.delete.delay.ms` they are removed for good, which
-//! takes as long as the disk does and needs no lock: [`Log::begin_removal`] says which, [`SegmentRemoval::run`] does it, and
-//! [`Log::finish_removal`] hears how it went. Nothing at or above the high watermark ever goes.
+//! [`Log::decide_retention`] chooses, and [`Log::retain`] acts. The files of a removed segment are first renamed to
+//! `.deleted`, so that readers can finish sending from them. After `file.delete.delay.ms` they are unlinked, which can
+//! be slow and needs no lock: [`Log::begin_removal`] prepares the work, [`SegmentRemoval::run`] performs it, and
+//! [`Log::finish_removal`] records the outcome. Records at or above the high watermark are never removed.
 
 use std::path::{Path, PathBuf};
 
@@ -13,35 +13,35 @@ use crate::files::{FileError, Files};
 use crate::layout::{DELETED, TRANSACTION_INDEX, segment_path};
 use crate::log::{Doomed, Log};
 
-/// What retention wants to do.
+/// The segments that retention would remove.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionChoice {
-    /// How many of the oldest segments go.
+    /// The number of segments to remove, oldest first.
     pub segments: usize,
-    /// Why the last of them goes.
+    /// The reason for removing the last of them.
     pub reason: Option<RetentionReason>,
 }
 
-/// Why a segment goes.
+/// Why a segment is removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RetentionReason {
-    /// It lies before the log's start.
+    /// It ends before the log start.
     Start,
     /// Its latest record is older than `retention.ms`.
     Time,
-    /// The log without it has `retention.bytes` still.
+    /// The log still has at least `retention.bytes` without it.
     Size,
 }
 
-/// Why the log's start was not moved.
+/// Why DeleteRecords failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DeleteRecordsError {
     /// OFFSET_OUT_OF_RANGE.
-    #[error("offset {offset} is no offset, or beyond the high watermark {high_watermark}")]
+    #[error("offset {offset} is negative or beyond the high watermark {high_watermark}")]
     OutOfRange {
-        /// What was asked for.
+        /// The requested offset.
         offset: Offset,
-        /// The last that may be asked for.
+        /// The highest valid offset.
         high_watermark: Offset,
     },
     /// KAFKA_STORAGE_ERROR.
@@ -49,23 +49,23 @@ pub enum DeleteRecordsError {
     Storage(#[from] FileError),
 }
 
-/// Files of removed segments whose time has come.
+/// The pending removal of `.deleted` files whose delay has passed.
 #[derive(Debug)]
 pub struct SegmentRemoval<F: Files> {
     files: F,
     doomed: Vec<Doomed>,
 }
 
-/// How a removal went.
+/// The outcome of a [`SegmentRemoval`].
 #[derive(Debug)]
-#[must_use = "the log must hear of it"]
+#[must_use = "pass it to `Log::finish_removal`"]
 pub struct SegmentRemovalOutcome {
     removed: Vec<Doomed>,
     result: Result<(), FileError>,
 }
 
 impl<F: Files> SegmentRemoval<F> {
-    /// Removes the files; may take as long as a disk does.
+    /// Removes the files. Blocks on the disk.
     pub fn run(self) -> SegmentRemovalOutcome {
         let mut removed = Vec::with_capacity(self.doomed.len());
         for doomed in self.doomed {
@@ -79,10 +79,10 @@ impl<F: Files> SegmentRemoval<F> {
 }
 
 impl<F: Files> Log<F> {
-    /// Says which segments have had their time; without the wall clock's, only those that are too many.
+    /// Chooses the segments to remove. If `wall` is `None`, their age is ignored.
     ///
     /// # Errors
-    /// When the disk does not tell a segment's latest timestamp.
+    /// If a segment's latest timestamp cannot be read.
     pub fn decide_retention(&mut self, wall: Option<Timestamp>) -> Result<RetentionChoice, FileError> {
         let mut choice = RetentionChoice::default();
         let settings = self.settings.clone();
@@ -92,10 +92,10 @@ impl<F: Files> Log<F> {
             let is_last = index + 1 == self.segments.len();
             let (place, segment) = self.segment(index);
             if is_last && segment.size() == 0 {
-                break; // the log goes on in it
+                break; // an empty active segment is never removed
             }
             if segment.size() == 0 && log_start < end {
-                continue; // compaction emptied it: it has no age, and goes with the next one
+                continue; // compaction emptied it: it has no age, and is removed with the next one
             }
             let age = match wall.filter(|_| settings.cleanup_deletes && settings.retention_ms >= 0) {
                 Some(wall) => Some(wall.0.saturating_sub(segment.latest_time(place)?.0)),
@@ -120,11 +120,11 @@ impl<F: Files> Log<F> {
         Ok(choice)
     }
 
-    /// Removes expired segments and those beyond the size limit, and returns how many. If `expires` is false, age does not count. When all
-    /// segments go, the log first gets a new one to go on in.
+    /// Removes expired segments and those beyond the size limit, and returns how many. If `expires` is false, age is
+    /// ignored. Rolls a new segment first if all segments are removed.
     ///
     /// # Errors
-    /// When the disk refuses; what was removed by then stays so.
+    /// On an I/O error. Segments that were already removed stay removed.
     pub fn retain(&mut self, expires: bool, now: Now) -> Result<usize, FileError> {
         let choice = self.decide_retention(expires.then_some(now.wall))?;
         if choice.segments == 0 {
@@ -139,17 +139,17 @@ impl<F: Files> Log<F> {
         Ok(choice.segments)
     }
 
-    /// The files that have waited long enough under their names for removal; `None` when there are none. If nobody runs
-    /// the removal, the next one has the same files.
+    /// Prepares the removal of the `.deleted` files whose delay has passed, if there are any. If the removal is dropped
+    /// without running, the next one includes the same files.
     pub fn begin_removal(&self, now: Now) -> Option<SegmentRemoval<F>> {
         let doomed: Vec<Doomed> = self.doomed.iter().take_while(|doomed| doomed.due <= now.instant).cloned().collect();
         (!doomed.is_empty()).then(|| SegmentRemoval { files: self.files.clone(), doomed })
     }
 
-    /// Hears how a removal went.
+    /// Records the outcome of a removal.
     ///
     /// # Errors
-    /// When the disk refused; what it did not remove is tried again next time.
+    /// If the removal failed. The next removal retries the remaining files.
     pub fn finish_removal(&mut self, outcome: SegmentRemovalOutcome) -> Result<(), FileError> {
         for removed in outcome.removed {
             // Another removal may have been faster.
@@ -158,7 +158,7 @@ impl<F: Files> Log<F> {
         outcome.result
     }
 
-    /// Removes all at once what has waited long enough.
+    /// Runs all three steps of a removal.
     ///
     /// # Errors
     /// As [`Log::finish_removal`].
@@ -166,11 +166,11 @@ impl<F: Files> Log<F> {
         self.begin_removal(now).map_or(Ok(()), |work| self.finish_removal(work.run()))
     }
 
-    /// Lets the log begin at this offset: the records before it are not read any more, and their segments go with the
-    /// next retention. Answers the log's start: where it begins later already, nothing is to be done.
+    /// Advances the log start to this offset, unless it is already later, and returns the log start. Earlier records
+    /// can no longer be read, and the next retention run removes their segments.
     ///
     /// # Errors
-    /// When the offset is beyond the high watermark, or the disk refuses.
+    /// If the offset is negative or beyond the high watermark, or on an I/O error.
     pub fn delete_records(&mut self, before: Offset) -> Result<Offset, DeleteRecordsError> {
         let high_watermark = self.high_watermark;
         if !(Offset::ZERO..=high_watermark).contains(&before) {
@@ -181,11 +181,11 @@ impl<F: Files> Log<F> {
         Ok(self.log_start)
     }
 
-    /// Follows a leader whose log begins at this offset. Beyond this log's end nothing is done: that takes
+    /// Advances a follower's log start to that of its leader, but not beyond the log end: that requires
     /// [`Log::truncate_fully_and_start_at`].
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn advance_log_start(&mut self, offset: Offset) -> Result<(), FileError> {
         self.check_writable()?;
         self.start_at(offset.min(self.log_end))
@@ -206,8 +206,9 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Dooms the oldest segments. Their transaction indexes go only when the records cannot come back: nothing would rebuild such an
-    /// index, and consumers would take aborted records for committed ones. The next start removes one that is left over.
+    /// Renames the oldest segments for removal. Their transaction indexes are renamed only after the removal of the
+    /// records is durable: nothing would rebuild such an index, and consumers would see aborted records as committed.
+    /// The next start removes an orphaned index.
     fn doom_segments(&mut self, count: usize, now: Now) -> Result<(), FileError> {
         let mut transaction_indexes = Vec::new();
         for _ in 0..count {
@@ -225,14 +226,14 @@ impl<F: Files> Log<F> {
 
     fn doom_first_segment(&mut self, now: Now) -> Result<(), FileError> {
         let base = self.segments[0].base();
-        // Its snapshot and those before it: no recovery begins there any more.
+        // Recovery no longer needs this segment's snapshot or earlier ones.
         let snapshots = self.snapshots.partition_point(|offset| *offset <= base);
         let snapshots: Vec<Offset> = self.snapshots.drain(..snapshots).collect();
         for offset in snapshots {
             let path = self.snapshot_path(offset);
             self.doom(&path, now)?;
         }
-        // The records last: a log without these two indexes is whole, and the other way round is not.
+        // Rename the `.log` last: a segment is usable without these two indexes, but not the other way round.
         let [log, offset_index, time_index, _] = self.segments[0].paths(&self.folder);
         for path in [offset_index, time_index, log] {
             self.doom(&path, now)?;
@@ -258,7 +259,7 @@ impl<F: Files> Log<F> {
     }
 }
 
-/// Whether a log of so many bytes has what is to be retained without this segment.
+/// Returns whether a log of `left` bytes still has `retention_bytes` without a segment of `bytes`.
 fn exceeds(left: u64, bytes: u64, retention_bytes: i64) -> bool {
     u64::try_from(retention_bytes).is_ok_and(|retained| left.saturating_sub(bytes) >= retained)
 }

@@ -1,9 +1,8 @@
-//! Rolling: closing the last segment and beginning another.
+//! Rolling: sealing the active segment and starting a new one.
 //!
-//! When: [`crate::segment`] says by size, age, full index or an offset too far from the base. Here is what is done: the
-//! indexes of the old segment are written out, the producers' state is kept as of the new segment's beginning, and the
-//! new file is created. Nothing is synced; that is [`crate::flush`]'s work, which the caller begins when it hears that
-//! the log rolled.
+//! [`crate::segment`] decides when: by size, by age, on a full index, or on an offset too far from the base. A roll
+//! writes the old segment's indexes, takes a producer snapshot at the new base offset, and creates the new file. It
+//! normally syncs nothing; the caller starts a flush ([`crate::flush`]) when an append reports a roll.
 
 use std::io::IoSlice;
 
@@ -15,7 +14,7 @@ use crate::log::Log;
 use crate::producer_snapshot;
 use crate::segment::{BatchFacts, INDEXES, Segment};
 
-/// What becomes of the old segment.
+/// Whether the old segment is kept after the roll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum After {
     Kept,
@@ -23,10 +22,10 @@ enum After {
 }
 
 impl<F: Files> Log<F> {
-    /// Begins a new segment now, unless the last one is empty. Answers whether it did.
+    /// Rolls a new segment unless the active one is empty. Returns whether it rolled.
     ///
     /// # Errors
-    /// When the disk refuses; the log is as it was.
+    /// On an I/O error. The log is then unchanged.
     pub fn roll(&mut self, now: Now) -> Result<bool, FileError> {
         self.check_writable()?;
         if self.active().1.size() == 0 {
@@ -37,14 +36,15 @@ impl<F: Files> Log<F> {
         Ok(true)
     }
 
-    /// Begins a new segment because the last one is to be removed.
+    /// Rolls a new segment so that the active one can be removed.
     pub(crate) fn roll_to_remove(&mut self, now: Now) -> Result<(), FileError> {
         let end = self.log_end;
         self.roll_at(end, now, After::Removed).map_err(|error| self.noted(error))
     }
 
-    /// Begins a new segment when batches that begin at this offset ask for one: at the log's end, since recovery takes a
-    /// gap between segments for a loss; only where the offsets leap by more than an index can say, after the leap.
+    /// Rolls a new segment if batches that start at `base` require one. The segment starts at the log end, because
+    /// recovery treats a gap between segments as data loss. It starts at `base` only if the offsets jump further than
+    /// an index can represent.
     pub(crate) fn roll_before(&mut self, batch: &BatchFacts, base: Offset, now: Now) -> Result<bool, FileError> {
         let settings = self.settings.clone();
         let (place, active) = self.active();
@@ -63,12 +63,12 @@ impl<F: Files> Log<F> {
             let last = self.segments.len() - 1;
             self.note_indexes_unsynced(last);
         } else {
-            // All of the old segment is synced, so after a loss of power nobody would look into it and find its indexes
-            // missing. This is a log that is synced with each append: three more syncs a segment are nothing to it.
+            // The old segment is fully synced, so recovery would not check it and notice missing indexes. Such a log is
+            // synced on every append, so three more syncs per segment are negligible.
             let (place, active) = self.active();
             active.sync_cut(place)?;
-            // Should a segment that is removed come back by a loss of power, its other indexes are made again. Nothing
-            // would rebuild that of transactions, and consumers would take aborted records for committed ones.
+            // If a power failure restores a removed segment, its offset and time indexes are rebuilt. Its transaction
+            // index is not, and consumers would see aborted records as committed.
             let suffixes = if old == After::Kept { &INDEXES[..] } else { &[TRANSACTION_INDEX] };
             for descriptor in active.index_descriptors(place, suffixes)? {
                 descriptor.sync()?;
@@ -82,7 +82,8 @@ impl<F: Files> Log<F> {
         Ok(())
     }
 
-    /// Notes that a segment's indexes, which are believed when the recovery point lies beyond it, were written just now.
+    /// Marks a segment's indexes for the next flush, because recovery trusts them once the recovery point is past the
+    /// segment.
     pub(crate) fn note_indexes_unsynced(&mut self, index: usize) {
         let [_, offset_index, time_index, transactions] = self.segments[index].paths(&self.folder);
         for path in [offset_index, time_index, transactions] {
@@ -90,7 +91,7 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Keeps the producers' state as of an offset up to which the log goes, unless that is there already.
+    /// Writes a producer snapshot at an offset at or after the last batch, unless one already exists.
     pub(crate) fn take_snapshot(&mut self, offset: Offset) -> Result<(), FileError> {
         if self.snapshots.last().is_some_and(|last| *last >= offset) {
             return Ok(());

@@ -1,9 +1,9 @@
-//! One segment of a log: a file of batches and its two indexes.
+//! One segment of a log: a file of batches and its indexes.
 //!
-//! A segment knows its base offset and size; all else is found out when it is needed and can be forgotten again
-//! ([`Segment::rest`]), so that what nobody uses costs some hundred bytes and no descriptor. Each call that needs the
-//! disk is given the [`Place`] that the segment lies in. Which segment an offset is in, and when one is rolled or removed,
-//! is the log's matter.
+//! A segment always knows its base offset and size. Everything else is loaded on demand, and open files are released
+//! again ([`Segment::rest`]), so an unused segment costs a few hundred bytes and no descriptor. Methods that need the
+//! disk take the segment's [`Place`]. The log decides which segment holds an offset, and when segments are rolled or
+//! removed.
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ use crate::walk::{FoundBatch, LOOKUP_BYTES, SCAN_BYTES, Walk, WalkError};
 /// The suffixes of a segment's indexes.
 pub(crate) const INDEXES: [&str; 3] = [OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
 
-/// Where a partition's files are.
+/// The location of a partition's files.
 #[derive(Debug)]
 pub(crate) struct Place<'p, F> {
     pub(crate) files: &'p F,
@@ -42,29 +42,31 @@ impl<F> Copy for Place<'_, F> {}
 pub(crate) struct Segment<F: Files> {
     base: Offset,
     size: u32,
-    /// When it was created, or last written before it was opened.
+    /// The creation time, or the file's modification time for a segment found on disk.
     touched: Timestamp,
-    /// The greatest timestamp of its first batch; what `segment.ms` counts from. `None`: not looked up.
+    /// The maximum timestamp of the first batch, from which `segment.ms` counts. `None` until loaded.
     first_timestamp: Option<Timestamp>,
-    /// Its greatest timestamp and that batch's last offset. `None`: not looked up.
+    /// The maximum timestamp and the last offset of its batch. `None` until loaded.
     largest: Option<TimestampOffset>,
     log: Option<F::File>,
     indexes: Option<Box<Indexes<F::File>>>,
-    /// The extent of its transaction index. `None`: not looked up.
+    /// The extent of the transaction index. `None` until loaded.
     aborted: Option<Extent>,
     /// Whether it was used since [`Segment::rest`].
     used: bool,
-    /// Whether its indexes were found to be wrong and made again: once is enough, what is wrong then are the batches.
+    /// Whether a lookup has already rebuilt the indexes. If lookups still fail after that, the batches themselves are
+    /// corrupt.
     was_rebuilt: bool,
-    /// Whether making its indexes again failed half way, so that they lack entries.
+    /// Whether a rebuild of the indexes failed halfway, so that they lack entries.
     is_half_indexed: bool,
-    /// How many writes were cut off again. The disk may still have them: after a loss of power they can be back.
+    /// The number of failed writes that were truncated away. Until the file is synced, a power failure can restore
+    /// them.
     cuts: u32,
-    /// How many of these cuts are synced.
+    /// How many of these truncations are synced.
     synced_cuts: u32,
 }
 
-/// The indexes of a segment, when they are needed.
+/// The loaded indexes of a segment.
 #[derive(Debug)]
 struct Indexes<L> {
     offset: OffsetIndex,
@@ -78,7 +80,7 @@ struct Indexes<L> {
     bytes_since_entry: u32,
 }
 
-/// What the indexes need to know of an appended batch.
+/// The properties of a batch that the indexes need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct BatchFacts {
     pub(crate) bytes: u32,
@@ -87,10 +89,10 @@ pub(crate) struct BatchFacts {
 }
 
 impl<F: Files> Segment<F> {
-    /// Creates an empty segment on disk. Its index files come with their first entries.
+    /// Creates an empty segment on disk. The index files are created when their first entries are written.
     pub(crate) fn create(place: Place<'_, F>, base: Offset, now: Timestamp) -> Result<Segment<F>, FileError> {
         let log = place.files.create(&segment_path(place.folder, base, LOG))?;
-        // Of a segment of that name that was removed just now, by a truncation, nothing may be left.
+        // Remove any indexes left by a segment of the same name that a truncation has just removed.
         for suffix in INDEXES {
             place.files.remove(&segment_path(place.folder, base, suffix))?;
         }
@@ -99,7 +101,7 @@ impl<F: Files> Segment<F> {
         Ok(segment)
     }
 
-    /// A segment that is on disk.
+    /// Creates the state for a segment that exists on disk.
     pub(crate) fn found(base: Offset, size: u32, touched: Timestamp) -> Segment<F> {
         let (first_timestamp, largest, log, indexes) = (None, None, None, None);
         Segment {
@@ -127,21 +129,21 @@ impl<F: Files> Segment<F> {
         self.size
     }
 
-    /// The file of batches.
+    /// Returns the `.log` file.
     pub(crate) fn log(&mut self, place: Place<'_, F>) -> F::File {
         self.used = true;
         self.log.get_or_insert_with(|| place.files.file(&segment_path(place.folder, self.base, LOG))).clone()
     }
 
-    /// Takes batches in at the end. When the disk refuses, the file is cut back to what it was; when that fails too, the
-    /// error is [`AppendFault::Torn`] and nothing may be written to this segment again.
+    /// Appends batches. If the write fails, truncates the file to its previous size. If that fails too, returns
+    /// [`AppendFault::Torn`], and the segment must not be written again.
     pub(crate) fn append(
         &mut self,
         place: Place<'_, F>,
         slices: &[IoSlice<'_>],
         batches: &[BatchFacts],
     ) -> Result<(), AppendFault> {
-        // What could fail of the indexes comes first: once the batches are written they are in the log.
+        // Do the fallible index work first: once the batches are written, they are in the log.
         self.load_indexes(place)?;
         self.largest(place)?;
         self.make_index_room(place)?;
@@ -149,7 +151,7 @@ impl<F: Files> Segment<F> {
         let log = self.log(place);
         if let Err(error) = log.write_at(size.into(), slices) {
             if error.fault == FileFault::Descriptors {
-                return Err(AppendFault::Refused(error)); // it could not be opened, so there is nothing to cut off
+                return Err(AppendFault::Refused(error)); // it could not be opened, so there is nothing to truncate
             }
             return Err(match log.truncate(size.into()) {
                 Ok(()) => {
@@ -165,7 +167,7 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// Whether `bytes` more, up to this offset and timestamp, belong into another segment.
+    /// Returns whether a new segment must be rolled before this batch.
     pub(crate) fn must_roll(
         &mut self,
         place: Place<'_, F>,
@@ -177,7 +179,7 @@ impl<F: Files> Segment<F> {
             return Ok(true);
         }
         if self.size == 0 {
-            return Ok(false); // one batch fits any segment, however small the settings were made
+            return Ok(false); // an empty segment accepts any batch, whatever the settings
         }
         let waited = match self.first_timestamp(place)? {
             first if first > Timestamp::NONE => batch.max_timestamp.0.saturating_sub(first.0),
@@ -190,11 +192,11 @@ impl<F: Files> Segment<F> {
         Ok(too_large || too_old || full)
     }
 
-    /// The first batch that has this or a later offset.
+    /// Finds the first batch that contains this or a later offset.
     pub(crate) fn find(&mut self, place: Place<'_, F>, offset: Offset) -> Result<Option<FoundBatch>, WalkError> {
         let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
         match self.find_from(place, entry, offset) {
-            // The disk returned another index than was written: bits rot. The batches themselves are what counts.
+            // The index may be corrupt. The batches are authoritative, so rebuild it from them.
             Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) if entry.is_some() && !self.was_rebuilt => {
                 self.was_rebuilt = self.rebuild_indexes(place).is_ok();
                 let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
@@ -204,8 +206,8 @@ impl<F: Files> Segment<F> {
         }
     }
 
-    /// What an index says. Where one must be made again and the disk takes no writes, reads go on without: from the
-    /// segment's beginning.
+    /// Looks up an entry in the indexes. Returns `None` on any error, for example if they need a rebuild on a read-only
+    /// disk; the caller then scans from the segment's start.
     fn indexed(
         &mut self,
         place: Place<'_, F>,
@@ -214,7 +216,7 @@ impl<F: Files> Segment<F> {
         self.load_indexes(place).and_then(look).unwrap_or_default()
     }
 
-    /// The batch that begins at this place; `None` at the end.
+    /// Returns the batch that starts at this position, or `None` at the end.
     pub(crate) fn batch_at(&mut self, place: Place<'_, F>, position: u32) -> Result<Option<FoundBatch>, WalkError> {
         Walk::new(self.log(place), position.into(), self.size.into(), LOOKUP_BYTES).next()
     }
@@ -241,8 +243,7 @@ impl<F: Files> Segment<F> {
         if entry.is_some() && is_first { Err(WalkError::Misdirected { position: from }) } else { Ok(None) }
     }
 
-    /// The greatest end of a batch that is not above `limit`, looking from the batch that begins at `from`, whose end is
-    /// not above it either.
+    /// Returns the last batch boundary at or before `limit`. `from` must be a batch boundary at or before `limit`.
     pub(crate) fn boundary(&mut self, place: Place<'_, F>, from: u32, limit: u32) -> Result<u32, WalkError> {
         if limit >= self.size {
             return Ok(self.size);
@@ -262,12 +263,12 @@ impl<F: Files> Segment<F> {
         Ok(end)
     }
 
-    /// The batches from a place on, for someone who looks at many.
+    /// Returns a walk over the batches from a position on, with a buffer sized for long scans.
     pub(crate) fn walk(&mut self, place: Place<'_, F>, from: u32) -> Walk<F::File> {
         Walk::new(self.log(place), from.into(), self.size.into(), SCAN_BYTES)
     }
 
-    /// The offset after the last batch.
+    /// Returns the offset after the last batch.
     pub(crate) fn next_offset(&mut self, place: Place<'_, F>) -> Result<Offset, WalkError> {
         let indexes = self.load_indexes(place)?;
         let last = indexes.offset.last(&indexes.offset_file)?;
@@ -280,7 +281,7 @@ impl<F: Files> Segment<F> {
         Ok(next)
     }
 
-    /// The greatest timestamp of its first batch; `NONE` of an empty segment.
+    /// Returns the maximum timestamp of the first batch, or `NONE` for an empty segment.
     pub(crate) fn first_timestamp(&mut self, place: Place<'_, F>) -> Result<Timestamp, FileError> {
         if let Some(first) = self.first_timestamp {
             return Ok(first);
@@ -291,18 +292,18 @@ impl<F: Files> Segment<F> {
         Ok(first)
     }
 
-    /// Its greatest timestamp with the last offset of the first batch that has it; `NONE` without one.
+    /// Returns the maximum timestamp, or `NONE`, with the last offset of the first batch that has it.
     pub(crate) fn largest(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
         if let Some(largest) = self.largest {
             return Ok(largest);
         }
         let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
-        // A segment that was closed cleanly has it as the last entry; of any other the indexes were made again.
+        // It is the last index entry, both after a clean close and after a rebuild of the indexes.
         let indexed = self.load_indexes(place)?.time.last();
         Ok(*self.largest.get_or_insert(indexed.unwrap_or(none)))
     }
 
-    /// The same when the last entry of the time index may be followed by batches with a greater timestamp.
+    /// Like [`Segment::largest`], when batches after the last time index entry may have a greater timestamp.
     fn largest_by_walking(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
         let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
         let indexes = self.load_indexes(place)?;
@@ -318,13 +319,13 @@ impl<F: Files> Segment<F> {
         Ok(largest)
     }
 
-    /// As old as its latest record; as its file when no record has a time.
+    /// Returns the maximum timestamp, or the file's modification time if no record has a timestamp.
     pub(crate) fn latest_time(&mut self, place: Place<'_, F>) -> Result<Timestamp, FileError> {
         let largest = self.largest(place)?.timestamp;
         Ok(if largest > Timestamp::NONE { largest } else { self.touched })
     }
 
-    /// A place from which on all batches with this or a later timestamp are found.
+    /// Returns a position before which no batch has this or a later timestamp.
     pub(crate) fn position_for_time(&mut self, place: Place<'_, F>, timestamp: Timestamp) -> u32 {
         let base = self.base;
         let entry = self.indexed(place, |indexes| {
@@ -334,11 +335,11 @@ impl<F: Files> Segment<F> {
         entry.map_or(0, |entry| entry.position)
     }
 
-    /// Makes the indexes again from the batches, which are taken as they are.
+    /// Rebuilds the indexes from the batch headers, without verifying checksums.
     pub(crate) fn rebuild_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
         let size = self.size;
         let rebuilt = self.try_rebuild_indexes(place, size);
-        // Whatever became of the indexes, the batches are there: what is appended comes after them.
+        // Restore the size even if the rebuild failed, so that appends go after the existing batches.
         self.size = size;
         self.is_half_indexed = rebuilt.is_err();
         if self.is_half_indexed {
@@ -353,15 +354,15 @@ impl<F: Files> Segment<F> {
         while let Some(batch) = walk.next_sound()? {
             self.note_found(place, &batch)?;
         }
-        self.size = size; // what is no batch at its end stays unreachable: no index and no walk leads there
+        self.size = size; // garbage at the end stays unreachable: no index entry or scan leads there
         self.finish_indexes(place)?;
-        // The log may have promised already that this segment need not be looked at after a loss of power.
+        // The recovery point may already be past this segment, so recovery would not rebuild the indexes.
         let indexes = self.load_indexes(place)?;
         indexes.offset_file.sync()?;
         indexes.time_file.sync()
     }
 
-    /// Empties the indexes; every batch from the first on is then given to [`Segment::note_found`].
+    /// Empties the indexes. The caller then passes every batch, in order, to [`Segment::note_found`].
     pub(crate) fn begin_rebuild(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
         let mut indexes = self.open_indexes(place)?;
         indexes.offset = OffsetIndex::of_length(self.base, 0);
@@ -379,9 +380,9 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// Takes in a batch that is in the file already, at the end of those taken in before.
+    /// Indexes the next batch that is already in the file.
     pub(crate) fn note_found(&mut self, place: Place<'_, F>, batch: &FoundBatch) -> Result<(), FileError> {
-        debug_assert_eq!(batch.position, self.size, "batches are taken in one after the other");
+        debug_assert_eq!(batch.position, self.size, "batches are indexed in order");
         self.make_index_room(place)?;
         let facts = BatchFacts {
             bytes: batch.header.batch_bytes() as u32,
@@ -392,7 +393,7 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// Cuts the file off at a place between two batches; the batch there begins with this offset.
+    /// Truncates the segment at a batch boundary. `offset` is the first offset that is removed.
     pub(crate) fn cut(
         &mut self,
         place: Place<'_, F>,
@@ -412,7 +413,7 @@ impl<F: Files> Segment<F> {
         let indexes = self.load_indexes(place)?;
         indexes.offset.truncate_to(offset, &indexes.offset_file)?;
         indexes.time.truncate_to(offset, &indexes.time_file)?;
-        // Counted anew from the batch with the last entry, the next entry may come late: that only lengthens a walk.
+        // Counting from zero can delay the next entry, which only lengthens a scan.
         indexes.bytes_since_entry = 0;
         if place.files.facts(&transactions)?.is_some() {
             transaction_index::truncate_to(&place.files.file(&transactions), offset)?;
@@ -421,15 +422,15 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// Cuts the file of batches off, for good: when the recovery point lies at this very place, nobody would look at what
-    /// came back behind it after a loss of power.
+    /// Truncates the `.log` file and syncs it. If the recovery point is exactly here, recovery would not check data
+    /// that a power failure restored after it.
     pub(crate) fn cut_log(&mut self, place: Place<'_, F>, position: u32) -> Result<(), FileError> {
         let log = self.log(place);
         log.truncate(position.into())?;
         log.sync()
     }
 
-    /// Stores that a transaction was aborted by a marker in this segment.
+    /// Adds a transaction that a marker in this segment aborted to the transaction index.
     pub(crate) fn note_aborted(&mut self, place: Place<'_, F>, aborted: &AbortedTransaction) -> Result<(), FileError> {
         let (file, length) = self.open_transaction_index(place)?;
         transaction_index::append(&file, length, aborted)
@@ -445,7 +446,7 @@ impl<F: Files> Segment<F> {
         })
     }
 
-    /// Adds the transactions that a marker in this segment aborted and that have records among these offsets.
+    /// Collects the transactions that were aborted by a marker in this segment and overlap these offsets.
     pub(crate) fn collect_aborted(
         &mut self,
         place: Place<'_, F>,
@@ -463,8 +464,8 @@ impl<F: Files> Segment<F> {
         extent.collect(&place.files.file(&path()), offsets, found)
     }
 
-    /// Writes out the indexes as Kafka expects them of a segment that is not written any more: there, trimmed, and with
-    /// the greatest timestamp as the last entry.
+    /// Writes the indexes as Kafka expects them for a sealed segment: present, trimmed, and with the maximum timestamp
+    /// as the last entry.
     pub(crate) fn finish_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
         let largest = self.largest(place)?;
         self.make_index_room(place)?;
@@ -473,22 +474,22 @@ impl<F: Files> Segment<F> {
         self.write_indexes(place)
     }
 
-    /// Supposes that the process before cut something off the file and did not sync that.
+    /// Assumes that the previous process truncated the file without syncing it.
     pub(crate) fn suppose_unsynced_cut(&mut self) {
         self.cuts += 1;
     }
 
-    /// How many writes were cut off so far: what [`Segment::on_cuts_synced`] is told after a sync.
+    /// Returns the number of truncated writes so far. Pass it to [`Segment::on_cuts_synced`] after a sync.
     pub(crate) fn cuts(&self) -> u32 {
         self.cuts
     }
 
-    /// The file was synced after so many cuts.
+    /// Records that the file was synced after this many truncated writes.
     pub(crate) fn on_cuts_synced(&mut self, cuts: u32) {
         self.synced_cuts = self.synced_cuts.max(cuts);
     }
 
-    /// Makes sure that what was cut off the file does not come back: to be called before nobody looks at its end any more.
+    /// Makes all truncations durable. Call it before recovery stops checking the end of this segment.
     pub(crate) fn sync_cut(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
         if self.synced_cuts < self.cuts {
             self.log(place).sync()?;
@@ -497,7 +498,7 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// The files of its indexes with these suffixes, opened to be synced. Those that are not there need not be.
+    /// Opens the index files with these suffixes for syncing. Skips files that do not exist.
     pub(crate) fn index_descriptors(
         &mut self,
         place: Place<'_, F>,
@@ -529,7 +530,7 @@ impl<F: Files> Segment<F> {
         indexes.time.write_out(&indexes.time_file)
     }
 
-    /// Closes what was not used since the last call. Index entries that only memory has keep their place.
+    /// Closes the files if the segment was not used since the last call. Indexes with buffered entries stay loaded.
     pub(crate) fn rest(&mut self) {
         if self.used {
             self.used = false;
@@ -541,7 +542,7 @@ impl<F: Files> Segment<F> {
         }
     }
 
-    /// Its files as they are named now, without a suffix for removal.
+    /// Returns the paths of the `.log` file and of the offset, time and transaction indexes.
     pub(crate) fn paths(&self, folder: &Path) -> [PathBuf; 4] {
         [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX].map(|suffix| segment_path(folder, self.base, suffix))
     }
@@ -557,7 +558,7 @@ impl<F: Files> Segment<F> {
         }
         let largest = *largest;
         let position = self.size;
-        let indexes = self.indexes.as_mut().expect("who takes in batches loads the indexes first");
+        let indexes = self.indexes.as_mut().expect("the caller loads the indexes first");
         if indexes.bytes_since_entry > index_interval_bytes {
             indexes.offset.push(OffsetPosition { offset: batch.last_offset, position });
             indexes.time.push(largest);
@@ -572,7 +573,7 @@ impl<F: Files> Segment<F> {
         if indexes.offset.is_crowded() || indexes.time.is_crowded() { self.write_indexes(place) } else { Ok(()) }
     }
 
-    /// The indexes, which are made again when they are missing or their ends cannot be right.
+    /// Loads the indexes, and rebuilds them if they are missing or their first or last entries are implausible.
     fn load_indexes(&mut self, place: Place<'_, F>) -> Result<&mut Indexes<F::File>, FileError> {
         self.used = true;
         if self.indexes.is_none() {
@@ -583,7 +584,7 @@ impl<F: Files> Segment<F> {
                 self.rebuild_indexes(place)?;
             }
         }
-        Ok(self.indexes.as_mut().expect("it was just put there"))
+        Ok(self.indexes.as_mut().expect("the indexes were just loaded"))
     }
 
     fn is_plausible(&self, indexes: &Indexes<F::File>) -> Result<bool, FileError> {
@@ -621,13 +622,13 @@ impl<F: Files> Segment<F> {
     }
 }
 
-/// Why batches were not taken in.
+/// Why an append to a segment failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum AppendFault {
-    /// The segment is as it was.
+    /// The segment is unchanged.
     #[error(transparent)]
     Refused(#[from] FileError),
-    /// A file has bytes of the failed append at its end that could not be removed.
+    /// A file ends with bytes of the failed append, which could not be removed.
     #[error(transparent)]
     Torn(FileError),
 }

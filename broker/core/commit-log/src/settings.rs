@@ -1,4 +1,4 @@
-//! What a topic's configuration says to its logs, as plain numbers: `node` takes them from `config`.
+//! The topic configuration that affects a log, as plain numbers. `node` fills it in from `config`.
 
 use std::time::Duration;
 
@@ -9,25 +9,25 @@ pub struct LogSettings {
     pub segment_bytes: u32,
     /// `segment.ms`: a segment is rolled when its first batch is older than this, by the records' own timestamps.
     pub segment_ms: i64,
-    /// What this log's share of `segment.jitter.ms` is: it is rolled that much earlier, so that not all are at once.
+    /// This log's share of `segment.jitter.ms`. It rolls that much earlier, so that logs do not all roll at once.
     pub segment_jitter_ms: i64,
     /// `segment.index.bytes`: a segment whose index would become larger is rolled.
     pub index_bytes_max: u32,
-    /// `index.interval.bytes`: after so many bytes a batch gets an index entry.
+    /// `index.interval.bytes`: the number of bytes between index entries.
     pub index_interval_bytes: u32,
     /// Whether `cleanup.policy` contains `delete`: without it the next two have no effect.
     pub cleanup_deletes: bool,
     /// `retention.ms`: a segment is removed when its latest record is older; −1 for never.
     pub retention_ms: i64,
-    /// `retention.bytes`: the oldest segments are removed while the log without them has as many bytes; −1 for never.
+    /// `retention.bytes`: the oldest segments are removed as long as the rest has at least this size; −1 for no limit.
     pub retention_bytes: i64,
-    /// `file.delete.delay.ms`: how long removed files keep their content for readers that are about to send them.
+    /// `file.delete.delay.ms`: how long removed files are kept for readers that are still sending them.
     pub file_delete_delay: Duration,
-    /// `producer.id.expiration.ms`: a producer that was silent as long is forgotten.
+    /// `producer.id.expiration.ms`: a producer is forgotten after being idle this long.
     pub producer_expiration_ms: i64,
     /// `max.decompressed.message.bytes`: the largest record of a compressed batch that compaction and lookups by time accept.
     pub decompressed_record_bytes_max: i32,
-    /// The most memory that compaction takes for the records of one compressed batch.
+    /// The maximum decompressed size of one batch that compaction accepts.
     pub decompressed_batch_bytes_max: u64,
     /// Present if `cleanup.policy` contains `compact`.
     pub compaction: Option<CompactionSettings>,
@@ -44,8 +44,8 @@ pub struct CompactionSettings {
     pub lag_max_ms: i64,
     /// `delete.retention.ms`: how long tombstones and markers outlive the pass that first could have removed them.
     pub delete_retention_ms: i64,
-    /// For a log that is read whole when its leader changes: the active segment is rolled once it is larger than this and than the
-    /// rest of the log.
+    /// For a log that is replayed in full when its leader changes: the active segment is rolled once it is larger than
+    /// both this value and the rest of the log.
     pub early_roll_bytes: Option<u64>,
 }
 

@@ -1,7 +1,7 @@
-//! The time index of a segment (`.timeindex`): entries of 12 bytes, the greatest timestamp so far as big-endian 64 bits
-//! and the last offset of the batch that carries it, relative to the segment's base, as 32.
+//! The time index of a segment (`.timeindex`). An entry has 12 big-endian bytes: the maximum timestamp so far (64
+//! bits), and the last offset of its batch relative to the segment's base (32 bits).
 //!
-//! An entry promises that no batch up to its offset has a later timestamp, so entries rise in both.
+//! An entry guarantees that no batch up to its offset has a later timestamp, so both fields increase.
 
 use ottla_vocabulary::{Offset, Timestamp};
 
@@ -10,56 +10,57 @@ use crate::files::{FileError, LogFile};
 
 const ENTRY_BYTES: usize = 12;
 
-/// A timestamp and where it is.
+/// A timestamp and its offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimestampOffset {
     /// The timestamp.
     pub timestamp: Timestamp,
-    /// In the index the last offset of the batch that carries it; in an answer the offset of the record itself.
+    /// In the index, the last offset of the batch with this timestamp. In the result of a lookup, the offset of the
+    /// record itself.
     pub offset: Offset,
 }
 
-/// The time index of one segment, without its file: each call that needs the file is given it.
+/// The time index of one segment. It does not own its file; methods that need the file take it as an argument.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimeIndex {
     base: Offset,
     entries: EntryFile<ENTRY_BYTES>,
-    /// Spares reading the file at each append.
+    /// Cached so that appends do not read the file.
     last: Option<TimestampOffset>,
 }
 
 impl TimeIndex {
-    /// The index of a segment with this base offset, whose file has this length.
+    /// Creates the index for a segment with this base offset and an index file of this length.
     ///
     /// # Errors
-    /// When the last entry cannot be read.
+    /// If the last entry cannot be read.
     pub fn of_length(base: Offset, length: u64, file: &impl LogFile) -> Result<TimeIndex, FileError> {
         let mut index = TimeIndex { base, entries: EntryFile::of_length(length), last: None };
         index.last = index.entries.last(file)?.map(|entry| index.parse(&entry));
         Ok(index)
     }
 
-    /// How many entries there are.
+    /// Returns the number of entries.
     pub fn count(&self) -> u32 {
         self.entries.count()
     }
 
-    /// Whether there are entries that only memory has.
+    /// Returns whether any entries are only in memory.
     pub fn has_waiting(&self) -> bool {
         self.entries.has_waiting()
     }
 
-    /// Whether only the entry is left that closing the segment needs.
+    /// Returns whether the index is full, apart from the slot reserved for sealing the segment.
     pub fn is_full(&self, bytes_max: u32) -> bool {
         self.count() + 1 >= bytes_max / ENTRY_BYTES as u32
     }
 
-    /// Whether it is time to write out waiting entries.
+    /// Returns whether the buffered entries should be written.
     pub fn is_crowded(&self) -> bool {
         self.entries.is_crowded()
     }
 
-    /// Adds an entry when it says more than the last one.
+    /// Adds an entry if its timestamp is later than that of the last entry.
     pub fn push(&mut self, entry: TimestampOffset) {
         let says_more = match self.last {
             None => entry.timestamp > Timestamp::NONE,
@@ -77,23 +78,23 @@ impl TimeIndex {
         self.last = Some(entry);
     }
 
-    /// Writes waiting entries to the file.
+    /// Writes the buffered entries to the file.
     ///
     /// # Errors
-    /// When the disk refuses; they wait on.
+    /// On an I/O error. The entries then stay buffered.
     pub fn write_out(&mut self, file: &impl LogFile) -> Result<(), FileError> {
         self.entries.write_out(file)
     }
 
-    /// The last entry.
+    /// Returns the last entry.
     pub fn last(&self) -> Option<TimestampOffset> {
         self.last
     }
 
-    /// The first entry.
+    /// Returns the first entry.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn first(&self, file: &impl LogFile) -> Result<Option<TimestampOffset>, FileError> {
         if self.count() == 0 {
             return Ok(None);
@@ -101,19 +102,19 @@ impl TimeIndex {
         Ok(Some(self.parse(&self.entries.get(0, file)?)))
     }
 
-    /// The last entry below this timestamp: what is sought lies after its batch.
+    /// Returns the last entry before this timestamp. Records with this or a later timestamp come after its batch.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn before(&self, timestamp: Timestamp, file: &impl LogFile) -> Result<Option<TimestampOffset>, FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).timestamp < timestamp)?;
         above.checked_sub(1).map(|place| Ok(self.parse(&self.entries.get(place, file)?))).transpose()
     }
 
-    /// Removes the entries of this and later offsets.
+    /// Removes the entries at or after this offset.
     ///
     /// # Errors
-    /// When the disk refuses; the entries count as removed all the same.
+    /// On an I/O error. The entries count as removed even if the file could not be truncated.
     pub fn truncate_to(&mut self, offset: Offset, file: &impl LogFile) -> Result<(), FileError> {
         let keep = self.entries.partition_point(file, |entry| self.parse(entry).offset < offset)?;
         let last = keep.checked_sub(1).map(|place| Ok(self.parse(&self.entries.get(place, file)?))).transpose()?;

@@ -12,10 +12,10 @@ use crate::time_index::TimestampOffset;
 use crate::walk::{FoundBatch, WalkError};
 
 impl<F: Files> Log<F> {
-    /// The first record with this or a later timestamp; `None` when there is none.
+    /// Finds the first record with this or a later timestamp.
     ///
     /// # Errors
-    /// When the disk refuses, or a batch cannot be unpacked.
+    /// On an I/O error, or if a batch cannot be decompressed.
     pub fn offset_for_time(&mut self, timestamp: Timestamp) -> Result<Option<TimestampOffset>, ReadError> {
         for index in 0..self.segments.len() {
             let (place, segment) = self.segment(index);
@@ -42,10 +42,11 @@ impl<F: Files> Log<F> {
         Ok(None)
     }
 
-    /// The first record with the greatest timestamp from the log's start on; `None` when no record has one.
+    /// Finds the first record with the maximum timestamp at or after the log start. Returns `None` if no record has a
+    /// timestamp.
     ///
     /// # Errors
-    /// When the disk refuses, or a batch cannot be unpacked.
+    /// On an I/O error, or if a batch cannot be decompressed.
     pub fn offset_of_max_timestamp(&mut self) -> Result<Option<TimestampOffset>, ReadError> {
         let mut segments = Vec::new();
         for index in self.segment_of(self.log_start)..self.segments.len() {
@@ -65,8 +66,8 @@ impl<F: Files> Log<F> {
         Ok(latest.filter(|latest| Timestamp::NONE < latest.timestamp))
     }
 
-    /// The first record with the greatest timestamp of a segment. The indexes lead to it, unless DeleteRecords or compaction has
-    /// removed the record that they know: then the headers of the segment are walked.
+    /// Finds the first record with the maximum timestamp of a segment. Uses the indexes, unless DeleteRecords or
+    /// compaction has removed the indexed record: then it scans the segment's headers.
     fn latest_in(&mut self, index: usize, largest: TimestampOffset) -> Result<Option<TimestampOffset>, ReadError> {
         let start = self.log_start;
         if let Some(batch) = self.in_segment(index, |place, segment| segment.find(place, largest.offset))?
@@ -85,7 +86,7 @@ impl<F: Files> Log<F> {
                 later = Some(batch);
             }
         }
-        // The header of the first batch may speak of a record before the log's start.
+        // The maximum timestamp of the first batch may belong to a record before the log start.
         let mut latest: Option<TimestampOffset> = None;
         for batch in [first].into_iter().chain(later) {
             self.first_record(index, &batch, |one| {
@@ -96,7 +97,7 @@ impl<F: Files> Log<F> {
         Ok(latest)
     }
 
-    /// The first record of a batch that is wanted.
+    /// Finds the first record of a batch that satisfies `wanted`.
     fn first_record(
         &mut self,
         index: usize,
@@ -109,7 +110,7 @@ impl<F: Files> Log<F> {
         }
         let has_gaps = i64::from(header.records_count) <= i64::from(header.last_offset_delta);
         if header.attributes.timestamp_type() == TimestampType::LogAppendTime && !has_gaps {
-            // All its records have the batch's time, so nothing need be unpacked.
+            // All records have the batch's timestamp, so there is no need to decompress them.
             let offset = header.base_offset.max(self.log_start);
             let found = TimestampOffset { timestamp: batch.header.max_timestamp, offset };
             return Ok(wanted(&found).then_some(found));
@@ -124,11 +125,11 @@ impl<F: Files> Log<F> {
     }
 }
 
-/// So much of a batch is unpacked to find a record's time, piece by piece. No setting bounds it, for the batch may be older
-/// than the setting; without a bound a small batch that unpacks to endless zeroes would hold its log for as long.
+/// The most bytes of a batch that a lookup decompresses, as a stream. It is not a setting, because the batch may be
+/// older than the setting. Without a limit, a decompression bomb could hold the log's lock indefinitely.
 const UNPACKED_BYTES_MAX: u64 = 2 << 30;
 
-/// Orders records by falling timestamp, then by rising offset.
+/// Orders records by descending timestamp, then by ascending offset.
 fn rank(record: &TimestampOffset) -> (Reverse<Timestamp>, Offset) {
     (Reverse(record.timestamp), record.offset)
 }
@@ -145,7 +146,7 @@ fn first_in(
 }
 
 impl<F: Files> Log<F> {
-    /// The epoch that wrote a record, which ListOffsets tells beside its offset.
+    /// Returns the leader epoch of a record, which ListOffsets reports with its offset.
     pub fn epoch_of(&self, offset: Offset) -> Option<ottla_vocabulary::LeaderEpoch> {
         self.epochs.epoch_of(offset)
     }

@@ -1,8 +1,7 @@
-//! The index of aborted transactions of a segment (`.txnindex`): entries of 34 bytes, in the order of their abort markers.
-//! The file is there only when the segment has such a marker.
+//! The index of aborted transactions of a segment (`.txnindex`): entries of 34 bytes, in the order of their abort
+//! markers. The file exists only if the segment has such a marker.
 //!
-//! Given an abort marker by the log, it stores which transaction it ended; a read_committed fetch is told by it which
-//! records to leave out.
+//! A `read_committed` fetch returns these entries, so that the consumer can skip aborted records.
 
 use std::io::IoSlice;
 use std::ops::Range;
@@ -15,17 +14,17 @@ use crate::files::{FileError, Files, LogFile};
 const ENTRY_BYTES: usize = 34;
 const VERSION: i16 = 0;
 
-/// Reading goes in pieces of this many entries.
+/// The number of entries per read.
 const READ_AT_ONCE: usize = 120;
 
 /// A transaction that was aborted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AbortedTransaction {
-    /// Whose it was.
+    /// The producer.
     pub producer: ProducerId,
-    /// Its first record in this partition.
+    /// The offset of its first record in this partition.
     pub first_offset: Offset,
-    /// Its abort marker.
+    /// The offset of its abort marker.
     pub last_offset: Offset,
     /// The last stable offset when the marker was written: no entry after this one has a first offset below it.
     pub last_stable_offset: Offset,
@@ -34,7 +33,7 @@ pub struct AbortedTransaction {
 /// Appends an entry to a file that has this length.
 ///
 /// # Errors
-/// When the disk refuses; then the file may end with a torn entry, which the next append at the same length replaces.
+/// On an I/O error. The file may then end with a torn entry, which the next append overwrites.
 pub fn append(file: &impl LogFile, length: u64, aborted: &AbortedTransaction) -> Result<(), FileError> {
     file.write_at(whole(length), &[IoSlice::new(&render(aborted))])
 }
@@ -48,15 +47,15 @@ pub fn append_all(file: &impl LogFile, length: u64, aborted: &[AbortedTransactio
     file.write_at(whole(length), &[IoSlice::new(&bytes)])
 }
 
-/// The length of a file without a torn entry at its end.
+/// Returns the length of a file, excluding a torn entry at its end.
 pub fn whole(length: u64) -> u64 {
     length - length % ENTRY_BYTES as u64
 }
 
-/// Walks the entries from the first on until `visit` says to stop, and tells whether it did.
+/// Visits the entries in order until `visit` returns [`Walk::Stop`], and returns whether it did.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn walk(file: &impl LogFile, visit: impl FnMut(u64, AbortedTransaction) -> Walk) -> Result<Walk, FileError> {
     walk_from(file, 0, visit)
 }
@@ -71,7 +70,7 @@ fn walk_from(
         let read = file.read_at(position, &mut buffer)?;
         let (entries, _) = buffer[..read].as_chunks::<ENTRY_BYTES>();
         for entry in entries {
-            // An entry of a later version is none that we can read; what follows it neither.
+            // Stop at an entry of a newer version: its size is unknown, so the rest cannot be read either.
             let Some(aborted) = parse(entry) else { return Ok(Walk::On) };
             if visit(position, aborted) == Walk::Stop {
                 return Ok(Walk::Stop);
@@ -84,12 +83,12 @@ fn walk_from(
     }
 }
 
-/// Whether to go on walking.
+/// Whether to continue a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Walk {
-    /// There may be more to see.
+    /// Later entries may be relevant.
     On,
-    /// All was seen that was sought.
+    /// No later entry is relevant.
     Stop,
 }
 
@@ -97,7 +96,7 @@ pub enum Walk {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Extent {
     entries: u64,
-    /// The marker of the last entry.
+    /// The marker offset of the last entry.
     last_marker: Offset,
 }
 
@@ -109,12 +108,12 @@ impl Extent {
         Ok(Extent { entries, last_marker })
     }
 
-    /// Returns whether a marker is at this or a later offset.
+    /// Returns whether the index has a marker at or after this offset.
     pub(crate) fn reaches(self, offset: Offset) -> bool {
         0 < self.entries && offset <= self.last_marker
     }
 
-    /// Adds the aborted transactions that a reader of these offsets must know, and tells by [`Walk::Stop`] when no later segment can
+    /// Collects the aborted transactions that overlap these offsets. Returns [`Walk::Stop`] if no later segment can
     /// have another.
     pub(crate) fn collect(
         self,
@@ -122,7 +121,7 @@ impl Extent {
         offsets: Range<Offset>,
         found: &mut Vec<AbortedTransaction>,
     ) -> Result<Walk, FileError> {
-        // Bisects until one read covers the entries among which the first relevant one is.
+        // Bisect until a single read covers the first relevant entry.
         let (mut low, mut high) = (0, self.entries);
         while (READ_AT_ONCE as u64) < high - low {
             let middle = low + (high - low) / 2;
@@ -144,10 +143,10 @@ fn marker_of(file: &impl LogFile, entry: u64) -> Result<Offset, FileError> {
     Ok(parse(&bytes).filter(|_| read == ENTRY_BYTES).map_or(Offset(i64::MAX), |aborted| aborted.last_offset))
 }
 
-/// Removes the entries whose markers are at this or later offsets.
+/// Removes the entries whose markers are at or after this offset.
 ///
 /// # Errors
-/// When the disk refuses.
+/// On an I/O error.
 pub fn truncate_to(file: &impl LogFile, offset: Offset) -> Result<(), FileError> {
     let mut cut = None;
     walk(file, |position, aborted| {

@@ -1,9 +1,10 @@
-//! Truncating: a follower drops what its leader does not have, or all, to begin elsewhere.
+//! Truncation: a follower drops the records that its leader does not have, or drops everything to restart at another
+//! offset.
 //!
-//! Later files go before earlier ones, so that a crash in between leaves a log that is whole up to some offset. The
-//! recovery point falls with the end. A checkpoint on disk that still names the higher one would have the next start
-//! believe what is written later without looking: so it must be lowered first
-//! ([`crate::LogDirectory::lower_recovery_points`]), and a log that has not heard of it refuses.
+//! Later files are removed first, so that a crash leaves a log that is complete up to some offset. The recovery point
+//! drops with the log end. If the checkpoint on disk still had the higher value, the next start would trust newly
+//! written records without checking them. The checkpoint must therefore be lowered first
+//! ([`crate::LogDirectory::lower_recovery_points`]); until then, the log refuses to truncate.
 
 use std::sync::Arc;
 
@@ -16,24 +17,24 @@ use crate::recover;
 use crate::segment::Segment;
 use crate::walk::{FoundBatch, WalkError};
 
-/// Why a log was not cut.
+/// Why a truncation failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TruncateError {
     /// The recovery-point checkpoint must be lowered first; nothing was done.
     #[error("the recovery-point checkpoint trusts the log up to {trusted}, which is beyond {offset}")]
     Trusted {
-        /// Where the log was to end.
+        /// The requested log end.
         offset: Offset,
-        /// What the checkpoint says.
+        /// The checkpointed recovery point.
         trusted: Offset,
     },
-    /// The disk refused; the log has failed, and the next start finds out how far it goes.
+    /// An I/O error occurred. If files were already changed, the log has failed and the next start recovers it.
     #[error(transparent)]
     Storage(#[from] FileError),
 }
 
 impl TruncateError {
-    /// The disk's refusal, once the recovery point was lowered: nothing else can go wrong then.
+    /// Returns the I/O error, which is the only possible error once the recovery point is lowered.
     pub(crate) fn of_disk(self) -> FileError {
         match self {
             TruncateError::Storage(error) => error,
@@ -42,22 +43,23 @@ impl TruncateError {
     }
 }
 
-/// Where a log is cut.
+/// The point at which a log is truncated.
 struct Cut {
-    /// The last segment that stays.
+    /// The last segment to keep.
     segment: usize,
-    /// The first batch that goes.
+    /// The first batch to remove.
     batch: Option<FoundBatch>,
-    /// The log's end.
+    /// The new log end.
     end: Offset,
 }
 
 impl<F: Files> Log<F> {
-    /// Drops this and all later offsets; when a batch goes beyond it, that whole batch. Answers the log's end, which is
-    /// that of the last batch that stays. Before the log's start, where nothing is left to keep, it is begun anew.
+    /// Removes this and all later offsets, including the whole batch that contains the offset. Returns the new log end,
+    /// which is the end of the last remaining batch. An offset before the log start empties the log and restarts it
+    /// there.
     ///
     /// # Errors
-    /// When the recovery-point checkpoint was not lowered, or the disk refuses.
+    /// If the recovery-point checkpoint was not lowered, or on an I/O error.
     pub fn truncate_to(&mut self, offset: Offset, now: Now) -> Result<Offset, TruncateError> {
         self.check_writable()?;
         if offset >= self.log_end {
@@ -72,7 +74,7 @@ impl<F: Files> Log<F> {
         Ok(self.log_end)
     }
 
-    /// Drops everything; the log goes on at this offset. Answers it.
+    /// Empties the log and restarts it at this offset. Returns the new log end.
     ///
     /// # Errors
     /// As [`Log::truncate_to`].
@@ -83,11 +85,11 @@ impl<F: Files> Log<F> {
         Ok(self.log_end)
     }
 
-    /// Gives up the recovery point beyond the place at which the log would be cut for this offset, in preparation of
-    /// that: the directory then writes its checkpoint and says so.
+    /// Prepares a truncation to this offset by lowering the recovery point in memory. The directory must then write its
+    /// checkpoint and inform the log.
     ///
     /// # Errors
-    /// When the disk refuses to tell where that is.
+    /// If the truncation point cannot be read.
     pub fn lower_recovery_point(&mut self, offset: Offset) -> Result<(), FileError> {
         let is_within = (self.log_start..self.log_end).contains(&offset);
         let end = if is_within { self.decide_cut(offset)?.end } else { offset };
@@ -96,14 +98,14 @@ impl<F: Files> Log<F> {
             self.lineage = Arc::default();
         }
         self.cleaned = self.cleaned.min(end);
-        self.truncations += 1; // a flush that is under way must not raise it again
+        self.truncations += 1; // a running flush must not raise it again
         Ok(())
     }
 
     /// Truncates a log that has no entry in the checkpoints, so no recovery point has to be lowered on disk first.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn truncate_unchecked(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
         if self.log_end <= offset {
             return Ok(());
@@ -113,10 +115,10 @@ impl<F: Files> Log<F> {
         self.truncate_to(offset, now).map(drop).map_err(TruncateError::of_disk)
     }
 
-    /// Empties a log that has no entry in the checkpoints, and continues it at an offset.
+    /// Empties a log that has no entry in the checkpoints, and restarts it at an offset.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn start_anew_unchecked(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
         self.recovery_point = self.recovery_point.min(offset);
         self.on_recovery_point_lowered();
@@ -131,12 +133,13 @@ impl<F: Files> Log<F> {
     fn decide_cut(&mut self, offset: Offset) -> Result<Cut, FileError> {
         self.find_cut(offset).map_err(|error| match error {
             WalkError::File(error) => error,
-            // What cannot be walked cannot be cut at a batch: it takes the walk of a recovery.
+            // Without readable headers there is no batch boundary to truncate at. Only recovery can repair this.
             WalkError::Batch { .. } | WalkError::Misdirected { .. } => recover::unreadable(&self.folder, &error),
         })
     }
 
-    /// A log never ends in a gap that compaction left: readers and followers get to its end only by a batch that ends there.
+    /// Finds the truncation point. A log never ends in a gap left by compaction, because readers and followers can only
+    /// reach the log end through a batch that ends there.
     fn find_cut(&mut self, offset: Offset) -> Result<Cut, WalkError> {
         let end = self.end_of_batches_before(offset)?.max(self.log_start);
         let index = self.segment_of(end);
@@ -144,7 +147,7 @@ impl<F: Files> Log<F> {
         Ok(Cut { segment: index, batch: segment.find(place, end)?, end })
     }
 
-    /// Returns the end of the last batch that lies wholly before an offset, or the log's start without one.
+    /// Returns the end of the last batch that is entirely before an offset, or the log start if there is none.
     fn end_of_batches_before(&mut self, offset: Offset) -> Result<Offset, WalkError> {
         for index in (self.segment_of(self.log_start)..=self.segment_of(offset)).rev() {
             let (place, segment) = self.segment(index);
@@ -194,26 +197,26 @@ impl<F: Files> Log<F> {
 
     pub(crate) fn drop_segments_after(&mut self, keep: usize) -> Result<(), FileError> {
         if self.segments.len() <= keep + 1 {
-            return Ok(()); // a sync of the folder would be all that is done, and every start asks this of every log
+            return Ok(()); // skip the folder sync: every start calls this for every log
         }
         self.lineage = Arc::default();
         while self.segments.len() > keep + 1 {
             let last = self.segments.len() - 1;
             let [log, offset_index, time_index, transactions] = self.segments[last].paths(&self.folder);
-            // The records first: what is left of the rest is worthless without them, and is removed on the next start.
+            // Remove the `.log` first: the next start removes orphaned indexes.
             for path in [log, offset_index, time_index, transactions] {
                 self.files.remove(&path)?;
             }
             self.segments.pop();
         }
         self.sealed_bytes = self.count_sealed();
-        // A later segment must not come back after the one before it was cut and written again.
+        // A crash must not restore a later segment after the previous one was truncated and rewritten.
         self.files.sync_folder(&self.folder)?;
         Ok(())
     }
 
     fn after_cut(&mut self) {
-        // Even a cut in the active segment can take a marker by which a pass of compaction has judged earlier records.
+        // Even a truncation of the active segment can remove a marker that a compaction pass has relied on.
         self.lineage = Arc::default();
         self.truncations += 1;
         self.forget_reached();

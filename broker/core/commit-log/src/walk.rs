@@ -1,7 +1,7 @@
-//! Walking the batch headers of a segment's file without reading what lies between them, and checking whole batches.
+//! Scans the batch headers of a segment's file without parsing the records, and verifies whole batches.
 //!
-//! Lookups walk a few headers from where an index points; recovery walks a file. Memory is one buffer, whatever the file
-//! claims of itself.
+//! A lookup scans a few headers from an index entry; recovery scans a whole file. Either uses one bounded buffer,
+//! regardless of the lengths that the file claims.
 
 use crc_fast::{CrcAlgorithm, Digest};
 use ottla_records::{
@@ -11,18 +11,18 @@ use ottla_records::{
 use crate::files::{FileError, LogFile};
 use crate::producer_state::Marker;
 
-/// For a few headers near each other: one page.
+/// The buffer size for a few adjacent headers: one page.
 pub(crate) const LOOKUP_BYTES: usize = 4 << 10;
-/// For a whole file: small batches come many at a time.
+/// The buffer size for scanning a whole file, so that one read covers many small batches.
 pub(crate) const SCAN_BYTES: usize = 256 << 10;
 
-/// A control batch holds one record of some 20 bytes; what is longer is none that we know.
+/// A control batch holds one record of about 20 bytes. Anything larger than this is not a transaction marker.
 const MARKER_BYTES_MAX: usize = 1 << 10;
 
-/// The sum of a batch leaves out what comes before its attributes.
+/// The CRC of a batch covers the bytes from its attributes on.
 const SUMMED_FROM: u64 = 21;
 
-/// The headers of a file, from one batch to another.
+/// A cursor over the batch headers of a file.
 pub(crate) struct Walk<L> {
     file: L,
     /// Where the next batch begins.
@@ -40,33 +40,33 @@ pub(crate) struct FoundBatch {
     pub(crate) header: BatchHeader,
 }
 
-/// Why walking ended before the end.
+/// Why a scan stopped early.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum WalkError {
     #[error(transparent)]
     File(#[from] FileError),
-    /// What is at this place is not a whole, sound batch.
+    /// The bytes at this position are not a complete, valid batch.
     #[error("at position {position}: {error}")]
     Batch { position: u64, error: BatchError },
-    /// An index says that a batch begins here, but the one it means does not.
+    /// The batch at this position is not the one that the index entry describes.
     #[error("the index points to position {position}, where another batch begins")]
     Misdirected { position: u32 },
 }
 
 impl FoundBatch {
-    /// Where the next batch begins.
+    /// Returns the position of the next batch.
     pub(crate) fn end(&self) -> u64 {
         u64::from(self.position) + self.header.batch_bytes() as u64
     }
 }
 
 impl<L: LogFile> Walk<L> {
-    /// Begins at a batch's place; `end` is where the last batch ends, or is cut off.
+    /// Starts at a batch boundary. `end` is the end of the file, which may be in the middle of a batch.
     pub(crate) fn new(file: L, position: u64, end: u64, chunk_bytes: usize) -> Walk<L> {
         Walk { file, position, end, buffer: Vec::new(), buffer_at: 0, chunk_bytes }
     }
 
-    /// The next batch, whose bytes are all there but not checked.
+    /// Returns the next batch. It is complete, but its checksum is not verified.
     pub(crate) fn next(&mut self) -> Result<Option<FoundBatch>, WalkError> {
         let position = self.position;
         let left = self.end.saturating_sub(position);
@@ -84,7 +84,7 @@ impl<L: LogFile> Walk<L> {
         Ok(Some(FoundBatch { position, header }))
     }
 
-    /// The next batch; `None` also before what is no batch.
+    /// Like [`Walk::next`], but returns `None` at an invalid batch.
     pub(crate) fn next_sound(&mut self) -> Result<Option<FoundBatch>, FileError> {
         match self.next() {
             Ok(batch) => Ok(batch),
@@ -93,7 +93,7 @@ impl<L: LogFile> Walk<L> {
         }
     }
 
-    /// Compares the sum of a batch with that of its bytes, which are read piece by piece.
+    /// Verifies the checksum of a batch, reading it in chunks.
     pub(crate) fn check_crc(&mut self, batch: &FoundBatch) -> Result<(), WalkError> {
         let mut position = u64::from(batch.position) + SUMMED_FROM;
         let mut digest = Digest::new(CrcAlgorithm::Crc32Iscsi);
@@ -101,7 +101,7 @@ impl<L: LogFile> Walk<L> {
             let left = usize::try_from(batch.end() - position).unwrap_or(usize::MAX);
             let piece = self.at(position, left.min(self.chunk_bytes))?;
             if piece.is_empty() {
-                break; // the file is shorter than it was a moment ago, so the sum will not fit
+                break; // the file has shrunk, so the checksum will not match
             }
             digest.update(piece);
             position += piece.len() as u64;
@@ -115,7 +115,8 @@ impl<L: LogFile> Walk<L> {
         Err(WalkError::Batch { position: batch.position.into(), error })
     }
 
-    /// The marker in a control batch: `None` when it is not the end of a transaction, or compaction emptied it.
+    /// Reads the marker of a control batch. Returns `None` if the batch does not end a transaction or compaction has
+    /// emptied it.
     pub(crate) fn marker(&mut self, batch: &FoundBatch) -> Result<Option<Marker>, WalkError> {
         let bytes = batch.header.batch_bytes();
         if !batch.header.attributes.is_control() || bytes > MARKER_BYTES_MAX {
@@ -125,18 +126,18 @@ impl<L: LogFile> Walk<L> {
         Ok(BatchView::parse(bytes).ok().and_then(|view| marker_of(&view)))
     }
 
-    /// Bytes of the file, through the buffer; fewer than asked for where `end` comes before.
+    /// Reads bytes through the buffer. Returns fewer than requested at the end of the file.
     fn at(&mut self, position: u64, length: usize) -> Result<&[u8], FileError> {
         let length = length.min(usize::try_from(self.end.saturating_sub(position)).unwrap_or(usize::MAX));
         let buffered = self.buffer_at..self.buffer_at + self.buffer.len() as u64;
         if !(buffered.contains(&position) && position + length as u64 <= buffered.end) {
             let ahead = (self.end - position).min(self.chunk_bytes.max(length) as u64) as usize;
-            self.buffer.clear(); // a failed read leaves nothing that could be taken for the file's
+            self.buffer.clear(); // a failed read must not leave stale bytes in the buffer
             let mut buffer = std::mem::take(&mut self.buffer);
             buffer.resize(ahead, 0);
             let mut read = self.file.read_at(position, &mut buffer);
             if read.is_err() && length < ahead {
-                // The unreadable part may lie in the read-ahead, so read only what was asked for.
+                // The unreadable part may be in the read-ahead, so retry with only the requested bytes.
                 buffer.truncate(length);
                 read = self.file.read_at(position, &mut buffer);
             }
@@ -149,7 +150,7 @@ impl<L: LogFile> Walk<L> {
     }
 }
 
-/// The marker in a control batch that is in memory.
+/// Parses the marker of a control batch that is in memory.
 pub(crate) fn marker_of(batch: &BatchView<'_>) -> Option<Marker> {
     if !batch.header().attributes.is_control() || batch.bytes().len() > MARKER_BYTES_MAX {
         return None;

@@ -21,7 +21,7 @@ pub struct CompactionBacklog {
     pub clean_bytes: u64,
     /// Bytes of the segments from there to `end`.
     pub dirty_bytes: u64,
-    /// By how much the oldest dirty record is older than `max.compaction.lag.ms`.
+    /// How long the oldest dirty record has exceeded `max.compaction.lag.ms`.
     pub delay_ms: i64,
     /// Whether the log is dirty enough for a pass, or a record is overdue.
     pub is_due: bool,
@@ -35,20 +35,20 @@ impl CompactionBacklog {
 }
 
 impl<F: Files> Log<F> {
-    /// Returns the backlog, which is empty unless the log is compacted. Without the wall clock's time, no record is overdue and
+    /// Returns the backlog, which is empty unless the log is compacted. If `wall` is `None`, no record is overdue and
     /// none has passed `min.compaction.lag.ms`.
     ///
     /// # Errors
-    /// When the disk does not tell a segment's timestamps.
+    /// If a segment's timestamps cannot be read.
     pub fn compaction_backlog(&mut self, wall: Option<Timestamp>) -> Result<CompactionBacklog, FileError> {
         self.backlog_before(self.recovery_point, wall)
     }
 
-    /// Returns whether the active segment should be rolled so that it can be compacted. Appends roll a segment that has reached
-    /// `max.compaction.lag.ms`, but a partition that has fallen silent would keep it forever.
+    /// Returns whether the active segment should be rolled so that it can be compacted. Appends roll a segment that has
+    /// reached `max.compaction.lag.ms`, but an idle partition would keep it forever.
     ///
     /// # Errors
-    /// When the disk does not tell the segment's first timestamp.
+    /// If the segment's first timestamp cannot be read.
     pub fn decide_compaction_roll(&mut self, wall: Option<Timestamp>) -> Result<bool, FileError> {
         let Some(settings) = self.settings.compaction.filter(|_| self.failure().is_none()) else { return Ok(false) };
         let active_bytes = u64::from(self.active().1.size());
@@ -100,7 +100,7 @@ impl<F: Files> Log<F> {
         Ok(segment.latest_time(place)?.0 <= wall.0.saturating_sub(lag_ms))
     }
 
-    /// Returns by how much the first batch of a segment is older than `lag_ms`, or 0.
+    /// Returns how far the age of a segment's first batch exceeds `lag_ms`, or 0.
     fn delay_ms(&mut self, index: usize, lag_ms: i64, wall: Option<Timestamp>) -> Result<i64, FileError> {
         // With the default lag nothing is ever overdue, and no file is opened to find that out.
         let Some(deadline) = wall.map(|wall| wall.0.saturating_sub(lag_ms)).filter(|deadline| 0 < *deadline) else {

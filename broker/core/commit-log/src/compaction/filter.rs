@@ -1,9 +1,13 @@
-//! The rules of compaction: what becomes of each batch.
+//! The rules of compaction: whether each batch is kept, rewritten or dropped.
 //!
-//! - A record stays if it is the last committed one of its key. Records without a key and aborted records go.
-//! - The first pass that keeps a tombstone stores a delete horizon in its batch (KIP-534). The first pass after the horizon removes it.
-//! - A transaction's marker goes the same way, beginning with the first pass that meets no batch of the transaction.
-//! - A batch keeps its first and last offset. One without records goes, unless it is the last of a live producer, which holds that
+//! - A record is kept if it is the last committed one of its key. Records without a key and aborted records are
+//!   removed.
+//! - The first pass that keeps a tombstone stores a delete horizon in its batch (KIP-534). The first pass after the
+//!   horizon removes it.
+//! - A transaction marker expires in the same way, starting with the first pass that finds no batch of the transaction.
+//! - A batch keeps its first and last offset. An empty batch is dropped, with two exceptions: the last batch of a live
+//!   producer holds that producer's sequence and epoch, and the last batch before the uncompacted part lets readers and
+//!   followers reach the log end.
 //!   producer's sequence and epoch, or the last before the uncompacted part, by which readers and followers get to the log's end.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,15 +29,15 @@ use crate::walk::marker_of;
 /// Keys are looked up in chunks of this size. A compressed batch can have millions, and each takes 32 bytes here.
 const KEYS_AT_ONCE: usize = 1024;
 
-/// What becomes of a batch.
+/// The decision about a batch.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// It is copied as it is.
+    /// The batch is copied unchanged.
     Keep,
-    /// It is a marker that is copied with its entry in the transaction index.
+    /// The batch is a marker, and is copied together with its entry in the transaction index.
     KeepIndexed,
     Drop,
-    /// This batch takes its place.
+    /// The batch is replaced by these bytes.
     Replace(Vec<u8>),
 }
 
@@ -42,7 +46,7 @@ pub(super) enum Fate {
 pub(super) struct LastBatches {
     /// The last offsets of batches with records.
     data: BTreeSet<Offset>,
-    /// Producers without records in their epoch, which only markers tell.
+    /// Producers that have only markers, and no records, in their current epoch.
     markers: BTreeSet<(ProducerId, ProducerEpoch)>,
 }
 
@@ -52,20 +56,20 @@ pub(super) struct Filter {
     unpacker: Unpacker,
     /// The offsets whose records are in the map.
     mapped: Range<Offset>,
-    /// Where the part of the log ends that may be compacted.
+    /// The end of the compactable part of the log.
     limit: Offset,
-    /// The place in the map of each segment's first mapped batch.
+    /// The position in the map of each segment's first mapped batch.
     places: BTreeMap<Offset, u32>,
-    /// The place in the map of the next mapped batch that is filtered.
+    /// The position in the map of the next mapped batch to filter.
     pub(super) place: u32,
     wall: Option<Timestamp>,
     delete_retention_ms: i64,
     /// Producers with a batch since their last marker.
     in_transaction: BTreeSet<ProducerId>,
     last_batches: LastBatches,
-    /// Keys on their way to the map, at most [`KEYS_AT_ONCE`].
+    /// Keys waiting for a bulk insert or lookup, at most [`KEYS_AT_ONCE`].
     keys: Vec<Option<Fingerprint>>,
-    /// For each record of the batch at hand. Kept for their memory.
+    /// One flag per record of the current batch. Both vectors are fields so that their allocations are reused.
     stays: Vec<bool>,
     is_tombstone: Vec<bool>,
 }
@@ -136,7 +140,7 @@ impl Filter {
         self.places.insert(segment, self.map.next_place());
     }
 
-    /// Adds the batches of a buffer to the map until that is full. Returns their bytes.
+    /// Adds the batches of a buffer to the map until the map is full. Returns the number of bytes consumed.
     pub(super) fn map<F: Files>(&mut self, source: &mut Source<F>, mut bytes: &[u8]) -> Result<u64, CompactionError> {
         let from = source.position;
         while !self.map.is_full()
@@ -179,7 +183,8 @@ impl Filter {
         self.last_batches = last_batches;
     }
 
-    /// Decides about the next batch. A batch that changes may be given again, once [`Filter::place`] is restored.
+    /// Decides the fate of the next batch. A batch that changes may be passed again after [`Filter::place`] is
+    /// restored.
     pub(super) fn decide(&mut self, batch: &BatchView<'_>, is_aborted: bool) -> Result<Fate, CompactionError> {
         let header = batch.header();
         if self.mapped.end <= header.base_offset {
@@ -268,7 +273,7 @@ impl Filter {
         Some(Timestamp(wall.0.saturating_add(self.delete_retention_ms)))
     }
 
-    /// Decides about a batch of which no record stays.
+    /// Decides the fate of a batch that has no records left.
     fn emptied(&self, header: &BatchHeader) -> Fate {
         if header.next_offset() != self.limit && !self.last_batches.contain(header) {
             return Fate::Drop;
@@ -288,7 +293,8 @@ impl Filter {
     }
 }
 
-/// Builds a batch of the records that stay, which were checked before. Like Kafka, it uses the batch's codec at the default level.
+/// Builds a batch of the retained records, which were already validated. Like Kafka, uses the batch's codec at the
+/// default level.
 fn rebuild(
     header: &BatchHeader,
     records: Records<'_>,

@@ -16,7 +16,7 @@ use crate::files::{FileError, Files};
 use crate::log::Log;
 use crate::transaction_index::AbortedTransaction;
 
-/// The files of a group's segments are renamed while the log is locked. The next pass merges what this leaves apart.
+/// Bounds the renames that a swap does under the log's lock. The next pass merges any segments left over.
 const SEGMENTS_MAX: usize = 128;
 
 /// The size of an entry of the time index, the larger of the two indexes.
@@ -30,7 +30,8 @@ pub(super) struct Group<F: Files> {
     pub(super) unread: VecDeque<Offset>,
     /// Whether the result differs from what is on disk.
     is_changed: bool,
-    /// The batches before this position of the segment at hand were found to stay before there was an output.
+    /// The batches before this position in the current segment were already found unchanged, before the output was
+    /// created.
     unchanged_to: u32,
     /// The entries of the new transaction index.
     aborted: Vec<AbortedTransaction>,
@@ -40,7 +41,8 @@ pub(super) struct Group<F: Files> {
 }
 
 impl<F: Files> Log<F> {
-    /// Chooses the segments from `from` on that fit one segment even if nothing is removed. Returns `None` at `end`.
+    /// Chooses the segments starting at `from` that fit into one segment even if nothing is removed. Returns `None` at
+    /// `end`.
     pub(super) fn next_group(&self, from: Offset, end: Offset) -> Option<Group<F>> {
         let first = self.segment_of(from.max(self.log_start));
         let start = self.segments[first].base();
@@ -76,7 +78,8 @@ impl<F: Files> Group<F> {
         self.is_changed && self.output.is_none()
     }
 
-    /// Filters the batches of a buffer. At the first change without an output, it rewinds the source and waits for one.
+    /// Filters the batches of a buffer. If a batch changes and there is no output yet, rewinds the source and returns,
+    /// so that the log can create one.
     pub(super) fn take(
         &mut self,
         source: &mut Source<F>,

@@ -1,19 +1,19 @@
-//! The map of one pass: which keys the dirty part of a log has, and which of its records is the last of its key.
+//! The key map of one pass: the keys in the dirty part of a log, and the last record of each.
 //!
-//! Records are numbered as they are added. A hash table leads from a key's fingerprint to the number of its last record, in 16 bytes,
-//! and one bit for each record says whether it is that one. So dirty records are hashed once, and a batch that stays or goes as a
-//! whole is not decompressed again.
+//! Records are numbered as they are added. A hash table maps a key's fingerprint to the number of its last record, in
+//! 16 bytes, and one bit per record marks whether it is the last of its key. Dirty records are therefore hashed once,
+//! and a batch that is kept or dropped as a whole is not decompressed again.
 //!
-//! Two keys with one fingerprint would lose a record. A fingerprint has 100 bits of SipHash under a secret that is drawn for each pass,
-//! so producers cannot construct a collision, and chance makes one in 10¹⁶ passes over ten million keys.
+//! A fingerprint collision would lose a record. A fingerprint is 100 bits of SipHash with a new secret for each pass,
+//! so producers cannot construct a collision, and a random one occurs once in 10¹⁶ passes over ten million keys.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 
-/// The table grows one shard at a time, so growing takes little memory beyond the result.
+/// The table grows one shard at a time, so growing needs little temporary memory.
 const SHARDS: usize = 32;
 /// The slots of a new shard: a pass over a few keys takes 8 KiB.
 const SLOTS_MIN: usize = 16;
-/// The part of the memory that is set aside for the bits of the records: with 128 MiB, enough for 67 million.
+/// The per-record bits get one part in this many of the memory: with 128 MiB, enough for 67 million records.
 const BITS_SHARE: u64 = 16;
 /// Sorts after every entry, so a search stops at it.
 const EMPTY: u128 = u128::MAX;
@@ -30,16 +30,16 @@ pub(super) struct OffsetMap {
     shard_slots_max: usize,
     keys: usize,
     keys_max: usize,
-    /// For each batch one bit that says whether it has tombstones, then one for each record.
+    /// For each batch, one bit for whether it has tombstones, followed by one bit per record.
     bits: Vec<u64>,
     bit_count: u32,
     bit_count_max: u32,
 }
 
-/// A table with linear probing whose entries are kept sorted, which makes a miss as quick as a hit when it is nearly full. An entry is
-/// a fingerprint with the number of a record in its lowest 32 bits.
+/// A table with linear probing and sorted entries, which makes a miss as fast as a hit even when it is nearly full. An
+/// entry is a fingerprint with a record number in its lowest 32 bits.
 struct Shard {
-    /// Entries that are pushed past the last home slot lengthen it.
+    /// Grows beyond `homes` when entries are pushed past the last home slot.
     slots: Vec<u128>,
     homes: usize,
     entries: usize,
@@ -90,23 +90,23 @@ impl OffsetMap {
         (self.keys as f64 / self.keys_max as f64).min(1.0)
     }
 
-    /// Returns the place of the next batch that is added.
+    /// Returns the position that the next batch will have.
     pub(super) fn next_place(&self) -> u32 {
         self.bit_count
     }
 
-    /// Begins a batch without tombstones, and returns its place.
+    /// Begins a batch without tombstones, and returns its position.
     pub(super) fn begin_batch(&mut self) -> u32 {
         self.push_bit(false);
         self.bit_count - 1
     }
 
-    /// Notes that the batch at `place` has tombstones.
+    /// Marks the batch at `place` as having tombstones.
     pub(super) fn mark_tombstones(&mut self, place: u32) {
         self.bits[place as usize / 64] |= 1 << (place % 64);
     }
 
-    /// Adds records to the batch that was begun last. A record without a key is never the last of one.
+    /// Adds records to the current batch. A record without a key is never marked as last.
     pub(super) fn add_records(&mut self, keys: &[Option<Fingerprint>]) {
         self.prefetch(keys);
         for key in keys {
@@ -120,8 +120,8 @@ impl OffsetMap {
         }
     }
 
-    /// Tells for each of the `count` records of the batch at `place` whether it is the last of its key, and moves `place` to the next
-    /// batch. Returns whether the batch has tombstones.
+    /// Appends to `is_last`, for each of the `count` records of the batch at `place`, whether it is the last of its
+    /// key. Advances `place` to the next batch. Returns whether the batch has tombstones.
     pub(super) fn read_batch(&self, place: &mut u32, count: u32, is_last: &mut Vec<bool>) -> bool {
         let bit = |number: u32| self.bits[number as usize / 64] & 1 << (number % 64) != 0;
         let first = std::mem::replace(place, *place + 1 + count);
@@ -129,7 +129,7 @@ impl OffsetMap {
         bit(first)
     }
 
-    /// Tells for each record of a batch before the dirty part whether it is still the last of its key.
+    /// Appends to `is_last`, for each record of a batch before the dirty part, whether it is still the last of its key.
     pub(super) fn look_up(&self, keys: &[Option<Fingerprint>], is_last: &mut Vec<bool>) {
         self.prefetch(keys);
         let is_absent = |key: Fingerprint| self.shards[key.shard()].find(key.entry(0)).is_err();
@@ -162,7 +162,7 @@ impl Shard {
         Shard { slots, homes, entries: 0 }
     }
 
-    /// Returns the first slot in which an entry may lie. It rises with the fingerprint.
+    /// Returns the first slot that may hold an entry. It increases with the fingerprint.
     fn home(&self, entry: u128) -> usize {
         (((entry >> 64) * self.homes as u128) >> 64) as usize
     }
@@ -174,7 +174,7 @@ impl Shard {
         if self.slots.get(slot).is_some_and(|other| other >> 32 == entry >> 32) { Ok(slot) } else { Err(slot) }
     }
 
-    /// Returns the number that the fingerprint had before.
+    /// Inserts an entry, and returns the previous record number of its fingerprint.
     fn insert(&mut self, entry: u128, slots_max: usize) -> Option<u32> {
         let slot = match self.find(entry) {
             Ok(slot) => return Some(std::mem::replace(&mut self.slots[slot], entry) as u32),
@@ -204,7 +204,7 @@ impl Shard {
         }
     }
 
-    /// Adds a slot at the end if this one is just past it, without doubling the allocation.
+    /// Appends a slot if `slot` is just past the end, without doubling the allocation.
     fn reach(&mut self, slot: usize) {
         if slot == self.slots.len() {
             if slot == self.slots.capacity() {

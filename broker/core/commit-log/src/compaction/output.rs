@@ -78,7 +78,7 @@ impl<F: Files> Output<F> {
         Ok(())
     }
 
-    /// Writes what is left, and syncs all files.
+    /// Writes the remaining data and syncs all files.
     pub(super) fn seal(&mut self, aborted: &[AbortedTransaction]) -> Result<(), FileError> {
         self.write_out()?;
         self.time_index.0.push(self.largest);
@@ -100,7 +100,7 @@ impl<F: Files> Output<F> {
         if self.offset_index.0.is_crowded() {
             self.write_indexes()?;
         }
-        // A gigabyte of unwritten pages would make the kernel delay the producers of other partitions.
+        // A gigabyte of dirty pages would make the kernel throttle the producers of other partitions.
         if WRITE_BACK_BYTES <= u64::from(self.size - self.synced_size) {
             self.log.sync()?;
             self.synced_size = self.size;

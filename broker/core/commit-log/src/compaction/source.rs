@@ -1,4 +1,5 @@
-//! The input of a pass: a sealed segment that is read sequentially without the log, and the records of its batches.
+//! The input of a pass: a sealed segment that is read sequentially without the log's lock, and the records of its
+//! batches.
 
 use std::collections::BTreeMap;
 
@@ -52,7 +53,7 @@ impl<F: Files> Source<F> {
         (self.position, self.next) = (0, self.base);
     }
 
-    /// Reads about `bytes` from the position on: at least one whole batch, unless the segment ends.
+    /// Reads about `bytes` from the current position: at least one whole batch, unless the segment ends.
     pub(super) fn read<'b>(&self, buffer: &'b mut Vec<u8>, bytes: usize) -> Result<&'b [u8], CompactionError> {
         let left = self.bytes_left();
         let mut length = bytes.max(HEADER_BYTES).min(left);
@@ -70,9 +71,10 @@ impl<F: Files> Source<F> {
         Ok(&[])
     }
 
-    /// Takes the next whole batch from the front of what [`Source::read`] returned, and verifies it: a new checksum must not hide damage.
+    /// Takes the next whole batch from the result of [`Source::read`] and verifies it, so that a new checksum cannot
+    /// hide corruption.
     pub(super) fn take<'b>(&mut self, bytes: &mut &'b [u8]) -> Result<Option<BatchView<'b>>, CompactionError> {
-        // A batch that is cut off is read again, and one that is malformed is reported then.
+        // The next read fetches a partial batch again, and reports a malformed one.
         let Ok(batch) = BatchView::parse(bytes) else { return Ok(None) };
         let header = batch.header();
         batch.check_crc().map_err(|error| CompactionError::batch(self.next, error))?;
@@ -113,7 +115,7 @@ impl Unpacker {
         }
     }
 
-    /// Checks and visits each record of a batch. Returns the records, to be walked again.
+    /// Validates and visits each record of a batch. Returns the records for a second iteration.
     pub(super) fn visit<'s>(
         &'s mut self,
         batch: &BatchView<'s>,

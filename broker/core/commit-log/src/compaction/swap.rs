@@ -1,7 +1,8 @@
-//! Replacing a group of segments by the one that compaction made of them, in Kafka's three steps:
+//! Replaces a group of segments with their compacted segment, in Kafka's three steps:
 //!
-//! 1. The new files, which are synced, are renamed from `.cleaned` to `.swap`. While one `.cleaned` is left, a start discards them all.
-//! 2. The old files are renamed to `.deleted`. From here on, a start completes the swap ([`crate::leftovers`]).
+//! 1. The new files, already synced, are renamed from `.cleaned` to `.swap`. As long as one `.cleaned` file remains,
+//!    recovery discards them all.
+//! 2. The old files are renamed to `.deleted`. From this point, recovery completes the swap ([`crate::leftovers`]).
 //! 3. The new files lose their suffix.
 //!
 //! Like Kafka, this relies on the file system to keep the order of renames within a folder.
@@ -21,11 +22,13 @@ use crate::layout::{
 use crate::log::Log;
 use crate::segment::Segment;
 
-/// The files of a segment. The records come first: a start that finds `.log.swap` removes every file of its offsets that has no suffix.
+/// The files of a segment. The `.log` comes first: when recovery finds `.log.swap`, it removes every unsuffixed file in
+/// that offset range.
 const FILES: [&str; 4] = [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
 
 impl<F: Files> Log<F> {
-    /// Puts a sealed output in the place of the segments with these offsets. Returns the old files, which are to be removed.
+    /// Replaces the segments in this offset range with a sealed output. Returns the old files, which the caller
+    /// removes.
     pub(super) fn swap_in(
         &mut self,
         output: &Output<F>,
@@ -39,7 +42,7 @@ impl<F: Files> Log<F> {
         self.unfinished_output = None;
         self.note_folder_unsynced();
         let obsolete = self.exchange_files(replaced.clone(), suffixes).inspect_err(|error| {
-            // Some records are without their transaction index now, so a read could show aborted ones.
+            // Some records may now lack their transaction index, so a read could return aborted records.
             self.fail(error);
             self.torn_swap = Some(error.clone());
         })?;
@@ -50,7 +53,8 @@ impl<F: Files> Log<F> {
         Ok(obsolete)
     }
 
-    /// Removes the files of an output that was not swapped in. A `.cleaned` file that stayed would make a start discard a later swap.
+    /// Removes the files of an output that was not swapped in. A leftover `.cleaned` file would make recovery discard a
+    /// later swap.
     pub(super) fn discard_output(&mut self) -> Result<(), FileError> {
         let Some(base) = self.unfinished_output else { return Ok(()) };
         self.check_writable()?;

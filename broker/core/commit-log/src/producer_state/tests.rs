@@ -59,7 +59,7 @@ fn one_of_the_last_five_batches_is_recognised_when_it_comes_again() {
 }
 
 #[test]
-fn sequences_have_no_gap_and_turn_over() {
+fn sequences_have_no_gaps_and_wrap_around() {
     let state = state_after(&[batch(0, 1, 0, 0, 2)]);
     assert_eq!(
         decide(&state, &batch(2, 1, 0, 3, 1)),
@@ -148,7 +148,7 @@ fn within_a_transaction_all_is_transactional() {
 }
 
 #[test]
-fn the_silent_are_forgotten_unless_a_transaction_is_open() {
+fn idle_producers_expire_unless_a_transaction_is_open() {
     let mut state = state_after(&[batch(10, 1, 0, 0, 1), transactional(batch(11, 2, 0, 0, 1)), batch(99, 3, 0, 0, 1)]);
     assert_eq!(state.expire(Timestamp(100), 50), 1);
     let left: Vec<i64> = state.producers().map(|(producer, _)| producer.0).collect();
