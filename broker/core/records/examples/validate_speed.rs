@@ -1,8 +1,8 @@
-//! How fast a produce is validated: MB/s of records, uncompressed size, for batches of 16 KiB and 256 KiB in each codec.
+//! Measures produce validation in MB/s of uncompressed records, for batches of 16 KiB and 256 KiB in each codec.
 //!
 //! `cargo run --release -p ottla-records --example validate_speed`
 
-// An example is a shell of its own: it prints, and it asks the time.
+// An example is a shell: it may print and read the clock.
 #![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::hint::black_box;
@@ -16,7 +16,7 @@ use ottla_vocabulary::Timestamp;
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
-/// Records of about 200 bytes, as text that compresses about as well as logs do.
+/// Builds a batch of records of about 200 bytes, with text that compresses about as well as typical logs.
 fn batch(codec: Codec, bytes: usize) -> (Vec<u8>, usize) {
     let options = BatchOptions { compression: Compression::new(codec), ..BatchOptions::default() };
     let mut builder = BatchBuilder::new(options);
@@ -39,7 +39,8 @@ fn batch(codec: Codec, bytes: usize) -> (Vec<u8>, usize) {
     (builder.finish().expect("a batch"), plain)
 }
 
-/// Calls a second, the best of several rounds: other work on the machine only ever slows.
+/// Returns the calls per second in the best of several rounds, because other load on the machine can only slow a round
+/// down.
 fn best_rate(mut run: impl FnMut()) -> f64 {
     let round = Duration::from_millis(200);
     let mut best = 0.0_f64;

@@ -1,8 +1,7 @@
-//! The header of a record batch, format version 2: 61 bytes, of which the first 12 say where the batch lies and how
-//! long it is.
+//! The header of a record batch, format version 2: 61 bytes, of which the first 12 are the base offset and the length.
 //!
-//! Given bytes, it gives the fields in Kafka's names and back. It does not look at the records behind the header
-//! (`view`, `record`) and judges nothing but what makes a header unreadable: that is `validate`'s work.
+//! This module parses and serializes the header, using Kafka's field names. It rejects only headers that cannot be read
+//! at all. The records are parsed in `view` and `record`, and the produce checks are in `validate`.
 
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use thiserror::Error;
@@ -10,17 +9,17 @@ use thiserror::Error;
 use crate::compression::{Codec, DecompressError};
 use crate::record::RecordError;
 
-/// Bytes of a whole header; the records come after.
+/// The size of a header. The records follow it.
 pub const HEADER_BYTES: usize = 61;
-/// Bytes of base offset and batch length, which the batch length does not count.
+/// The size of the base offset and batch length fields, which the batch length does not include.
 pub const PREFIX_BYTES: usize = 12;
 /// The only format that Kafka 4 writes.
 pub const MAGIC: i8 = 2;
 
-/// The least length of any format: a message of version 0 without key and value. Below it, bytes are no batch at all.
+/// The smallest length in any format: a version 0 message without key and value.
 const LENGTH_MIN: i32 = 14;
 
-// Where the fields lie. The sum covers the bytes from ATTRIBUTES on.
+// Field positions. The CRC covers the bytes from ATTRIBUTES on.
 pub(crate) const PARTITION_LEADER_EPOCH: usize = 12;
 const MAGIC_AT: usize = 16;
 pub(crate) const CRC: usize = 17;
@@ -33,44 +32,43 @@ const PRODUCER_EPOCH: usize = 51;
 const BASE_SEQUENCE: usize = 53;
 const RECORDS_COUNT: usize = 57;
 
-/// Why bytes are not a batch, or a batch not readable.
+/// Why a batch cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum BatchError {
-    /// The bytes end before the batch does: the tail of a file or of a fetch that was cut by its size. `need` is what
-    /// must be there to go on, as far as the bytes tell.
+    /// The batch is incomplete, as at the end of a file or of a fetch response that was cut at its size limit.
     #[error("batch is cut off: {have} bytes of at least {need}")]
     Partial {
-        /// Bytes that are there.
+        /// The number of bytes available.
         have: usize,
-        /// Bytes that are needed.
+        /// The number of bytes needed to continue, as far as is known.
         need: usize,
     },
-    /// The batch length is less than a header, or negative.
-    #[error("batch length {batch_length} is less than a header takes")]
+    /// The batch length is negative or smaller than a header.
+    #[error("batch length {batch_length} is smaller than a header")]
     Length {
         /// The claimed length.
         batch_length: i32,
     },
-    /// A message set of before Kafka 0.11 (magic 0 or 1), which Kafka 4 neither writes nor converts.
+    /// A message set from before Kafka 0.11 (magic 0 or 1), which Kafka 4 neither writes nor converts.
     #[error("message format version {magic} is not supported since Kafka 4.0")]
     Legacy {
         /// 0 or 1.
         magic: i8,
     },
-    /// A format that nobody knows.
+    /// An unknown format version.
     #[error("unknown message format version {magic}")]
     Magic {
-        /// What stands there.
+        /// The magic byte.
         magic: i8,
     },
-    /// The bytes are not those that were summed.
+    /// The checksum does not match.
     #[error("batch at offset {base_offset} is corrupt: stored crc {stored:#010x}, computed crc {computed:#010x}")]
     Crc {
-        /// Which batch.
+        /// The base offset of the batch.
         base_offset: i64,
-        /// What the header says.
+        /// The checksum in the header.
         stored: u32,
-        /// What the bytes say.
+        /// The checksum of the bytes.
         computed: u32,
     },
     /// The attributes name a codec that does not exist.
@@ -79,18 +77,18 @@ pub enum BatchError {
         /// 5, 6 or 7.
         id: u8,
     },
-    /// The records cannot be decompressed, or would take more than the caller allows.
+    /// The records cannot be decompressed, or exceed the caller's limit.
     #[error(transparent)]
     Decompress(#[from] DecompressError),
     /// A record is malformed.
     #[error("record {index} of the batch: {error}")]
     Record {
-        /// Its number within the batch.
+        /// Its index in the batch.
         index: i32,
-        /// What is wrong.
+        /// The problem with the record.
         error: RecordError,
     },
-    /// The bytes go on after the last record that the header counts.
+    /// Bytes remain after the number of records that the header announces.
     #[error("bytes remain after the {count} records that the header counts")]
     Trailing {
         /// The header's count.
@@ -98,17 +96,17 @@ pub enum BatchError {
     },
 }
 
-/// Who set the timestamps of a batch.
+/// The source of a batch's timestamps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TimestampType {
     /// The producer, for each record.
     #[default]
     CreateTime,
-    /// The broker, one for all: it is the header's max timestamp.
+    /// The broker, once for the whole batch, in the header's max timestamp.
     LogAppendTime,
 }
 
-/// The attribute bits of a batch, with those that have no meaning yet kept as they came.
+/// The attribute bits of a batch. Unassigned bits are preserved.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Attributes(pub i16);
 
@@ -119,57 +117,58 @@ impl Attributes {
     const CONTROL: i16 = 1 << 5;
     const DELETE_HORIZON: i16 = 1 << 6;
 
-    /// The codec of the records, if the three bits name one.
+    /// Returns the codec of the records, or an error if it is unknown.
     pub fn codec(self) -> Result<Codec, BatchError> {
         let id = (self.0 & Attributes::CODEC) as u8;
         Codec::from_id(id).ok_or(BatchError::Codec { id })
     }
 
-    /// Who set the timestamps.
+    /// Returns the source of the timestamps.
     pub fn timestamp_type(self) -> TimestampType {
         if self.0 & Attributes::TIMESTAMP_TYPE == 0 { TimestampType::CreateTime } else { TimestampType::LogAppendTime }
     }
 
-    /// Part of a transaction.
+    /// Returns whether the batch is part of a transaction.
     pub fn is_transactional(self) -> bool {
         self.0 & Attributes::TRANSACTIONAL != 0
     }
 
-    /// Written by brokers for brokers, never handed to applications.
+    /// Returns whether this is a control batch, which brokers write and applications never see.
     pub fn is_control(self) -> bool {
         self.0 & Attributes::CONTROL != 0
     }
 
-    /// The base timestamp is the time at which a cleaner may drop tombstones and markers of this batch.
+    /// Returns whether the base timestamp is the time from which compaction may remove the batch's tombstones and
+    /// markers.
     pub fn has_delete_horizon(self) -> bool {
         self.0 & Attributes::DELETE_HORIZON != 0
     }
 
-    /// With this codec.
+    /// Returns a copy with this codec.
     #[must_use]
     pub fn with_codec(self, codec: Codec) -> Attributes {
         Attributes(self.0 & !Attributes::CODEC | i16::from(codec.id()))
     }
 
-    /// With this timestamp type.
+    /// Returns a copy with this timestamp type.
     #[must_use]
     pub fn with_timestamp_type(self, timestamp_type: TimestampType) -> Attributes {
         self.with(Attributes::TIMESTAMP_TYPE, timestamp_type == TimestampType::LogAppendTime)
     }
 
-    /// With or without the transactional bit.
+    /// Returns a copy with the transactional bit set or cleared.
     #[must_use]
     pub fn with_transactional(self, set: bool) -> Attributes {
         self.with(Attributes::TRANSACTIONAL, set)
     }
 
-    /// With or without the control bit.
+    /// Returns a copy with the control bit set or cleared.
     #[must_use]
     pub fn with_control(self, set: bool) -> Attributes {
         self.with(Attributes::CONTROL, set)
     }
 
-    /// With or without the delete-horizon bit.
+    /// Returns a copy with the delete-horizon bit set or cleared.
     #[must_use]
     pub fn with_delete_horizon(self, set: bool) -> Attributes {
         self.with(Attributes::DELETE_HORIZON, set)
@@ -180,22 +179,22 @@ impl Attributes {
     }
 }
 
-/// Every field of a header.
+/// The fields of a batch header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
-    /// Offset of the first record; stays when the cleaner has dropped that record.
+    /// The offset of the first record. It is preserved when compaction removes that record.
     pub base_offset: Offset,
-    /// Bytes after the first [`PREFIX_BYTES`]; at least what a header takes, so never negative.
+    /// The number of bytes after the first [`PREFIX_BYTES`]. Includes the rest of the header, so it is never negative.
     pub batch_length: i32,
-    /// The leader that appended it.
+    /// The epoch of the leader that appended the batch.
     pub partition_leader_epoch: LeaderEpoch,
     /// CRC-32C from the attributes to the end.
     pub crc: u32,
     /// Codec, timestamp type and flags.
     pub attributes: Attributes,
-    /// Offset of the last record less the base offset; stays when the cleaner has dropped that record.
+    /// The offset of the last record minus the base offset. It is preserved when compaction removes that record.
     pub last_offset_delta: i32,
-    /// What the records' timestamp deltas are added to, or the delete horizon.
+    /// The base of the records' timestamp deltas. It may also be the delete horizon.
     pub base_timestamp: Timestamp,
     /// The largest timestamp, or the append time.
     pub max_timestamp: Timestamp,
@@ -205,12 +204,12 @@ pub struct BatchHeader {
     pub producer_epoch: ProducerEpoch,
     /// Sequence of the first record, or none.
     pub base_sequence: Sequence,
-    /// How many records follow. A cleaner may leave fewer than the offsets would hold.
+    /// The number of records. After compaction there may be fewer records than offsets.
     pub records_count: i32,
 }
 
 impl BatchHeader {
-    /// Reads the header at the front. The whole header must be there; the records need not be.
+    /// Parses the header at the start of `bytes`. The records need not be present.
     pub fn parse(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
         let Some(header) = bytes.first_chunk::<HEADER_BYTES>() else {
             return Err(cut_header(bytes));
@@ -236,7 +235,7 @@ impl BatchHeader {
         })
     }
 
-    /// The header as bytes, with the sum as it stands in the field.
+    /// Serializes the header with its current `crc`.
     pub fn to_bytes(&self) -> [u8; HEADER_BYTES] {
         let mut out = [0; HEADER_BYTES];
         out[..8].copy_from_slice(&self.base_offset.0.to_be_bytes());
@@ -255,44 +254,45 @@ impl BatchHeader {
         out
     }
 
-    /// Sums this header and these records, and keeps the sum.
+    /// Computes and stores the checksum of this header and these records.
     pub fn seal(&mut self, records: &[u8]) {
         self.crc = crate::crc::crc32c_of_two(&self.to_bytes()[ATTRIBUTES..], records);
     }
 
-    /// Bytes of the whole batch, header included.
+    /// Returns the size of the whole batch, including the header.
     pub fn batch_bytes(&self) -> usize {
         PREFIX_BYTES + self.batch_length as usize
     }
 
-    /// Offset of the last record that was in the batch when it was written.
+    /// Returns the offset of the last record that the batch originally contained.
     pub fn last_offset(&self) -> Offset {
         Offset(self.base_offset.0.saturating_add(i64::from(self.last_offset_delta)))
     }
 
-    /// The first offset after the batch.
+    /// Returns the first offset after the batch.
     pub fn next_offset(&self) -> Offset {
         Offset(self.last_offset().0.saturating_add(1))
     }
 
-    /// Sequence of the last record, or none.
+    /// Returns the sequence of the last record, or [`Sequence::NONE`].
     pub fn last_sequence(&self) -> Sequence {
         let inside = self.base_sequence != Sequence::NONE && self.last_offset_delta >= 0;
         if inside { self.base_sequence.plus(self.last_offset_delta) } else { Sequence::NONE }
     }
 
-    /// Written by an idempotent or transactional producer.
+    /// Returns whether an idempotent or transactional producer wrote the batch.
     pub fn has_producer_id(&self) -> bool {
         self.producer_id.0 > ProducerId::NONE.0
     }
 
-    /// When a cleaner may drop the tombstones and markers of this batch, once one has said so.
+    /// Returns the time from which compaction may remove the batch's tombstones and markers, if one is set.
     pub fn delete_horizon(&self) -> Option<Timestamp> {
         self.attributes.has_delete_horizon().then_some(self.base_timestamp)
     }
 }
 
-/// What a slice too short for a header is: nonsense and old batches show themselves earlier than a header ends.
+/// Returns the error for a slice shorter than a header. Garbage and legacy batches can be recognized from the first 17
+/// bytes.
 fn cut_header(bytes: &[u8]) -> BatchError {
     let partial = BatchError::Partial { have: bytes.len(), need: HEADER_BYTES };
     match bytes.get(MAGIC_AT) {
@@ -301,7 +301,7 @@ fn cut_header(bytes: &[u8]) -> BatchError {
     }
 }
 
-/// Checks the length that every format has, then which format it is.
+/// Checks the length, which all formats have, and then the format version.
 fn check_start(batch_length: i32, magic: u8) -> Result<(), BatchError> {
     if batch_length < LENGTH_MIN {
         return Err(BatchError::Length { batch_length });

@@ -1,8 +1,7 @@
-//! Building a batch: records in, bytes out.
+//! Builds a batch from records.
 //!
-//! The result is byte for byte what Java's builder makes of the same records, apart from what a codec chooses. Where the
-//! batch will lie is not known while it is built: the log sets base offset and leader epoch (`patch`). Time is the
-//! caller's.
+//! The result is identical to that of Java's builder, except for the output of the codec. The caller supplies all
+//! timestamps. The base offset and the leader epoch are usually unknown at this point; the log sets them on append.
 
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use thiserror::Error;
@@ -11,16 +10,16 @@ use crate::batch::{Attributes, BatchHeader, HEADER_BYTES, PREFIX_BYTES, Timestam
 use crate::compression::{CompressError, Compression};
 use crate::record::{Header, Record, write_record};
 
-/// What a batch says about all its records.
+/// The properties that apply to all records of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchOptions {
-    /// Offset of the first record, as far as it is known.
+    /// The offset of the first record, if known.
     pub base_offset: Offset,
-    /// The leader that appends it, as far as it is known.
+    /// The epoch of the leader that appends the batch, if known.
     pub partition_leader_epoch: LeaderEpoch,
     /// Codec and level.
     pub compression: Compression,
-    /// The broker's time for the whole batch; none leaves each record its own.
+    /// The broker's timestamp for the whole batch. With `None`, each record keeps its own.
     pub append_time: Option<Timestamp>,
     /// The idempotent producer, or none.
     pub producer_id: ProducerId,
@@ -28,16 +27,16 @@ pub struct BatchOptions {
     pub producer_epoch: ProducerEpoch,
     /// Sequence of the first record, or none.
     pub base_sequence: Sequence,
-    /// Part of a transaction.
+    /// Whether the batch is part of a transaction.
     pub is_transactional: bool,
-    /// Written by brokers for brokers.
+    /// Whether it is a control batch.
     pub is_control: bool,
-    /// From when on a cleaner may drop the tombstones and markers in it; takes the place of the base timestamp.
+    /// The time from which compaction may remove the batch's tombstones and markers. It replaces the base timestamp.
     pub delete_horizon: Option<Timestamp>,
 }
 
 impl Default for BatchOptions {
-    /// Uncompressed, with each record's own time and without a producer, at offset 0.
+    /// Returns the options for an uncompressed batch at offset 0, with create times and without a producer.
     fn default() -> BatchOptions {
         BatchOptions {
             base_offset: Offset::ZERO,
@@ -54,23 +53,23 @@ impl Default for BatchOptions {
     }
 }
 
-/// A batch that could not be made.
+/// Why a batch could not be built.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum BuildError {
     /// Its length does not fit the format's 31 bits.
-    #[error("a batch of {bytes} bytes is longer than the format can say")]
+    #[error("a batch of {bytes} bytes exceeds the format's limit of 2 GiB")]
     TooLarge {
         /// Bytes of the records.
         bytes: usize,
     },
-    /// A record's offset does not lie after that of the record before it, or too far from the base offset.
+    /// A record's offset is not above that of the previous record, or is too far from the base offset.
     #[error("offset {offset} cannot follow offset delta {last_offset_delta} in a batch at {base_offset}")]
     Offset {
-        /// The record's.
+        /// The offset of the record.
         offset: Offset,
-        /// The batch's.
+        /// The base offset of the batch.
         base_offset: Offset,
-        /// That of the record before it; −1 before the first.
+        /// The offset delta of the previous record, or −1.
         last_offset_delta: i32,
     },
     /// The codec failed.
@@ -90,7 +89,7 @@ pub struct BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// An empty batch.
+    /// Creates an empty batch.
     pub fn new(options: BatchOptions) -> BatchBuilder {
         BatchBuilder {
             options,
@@ -102,7 +101,7 @@ impl BatchBuilder {
         }
     }
 
-    /// Adds a record after the last one; gives its offset, counted from the base offset of the options.
+    /// Adds a record at the next offset, and returns that offset.
     pub fn push(
         &mut self,
         timestamp: Timestamp,
@@ -113,7 +112,7 @@ impl BatchBuilder {
         self.write(self.last_offset_delta + 1, timestamp, key, value, headers.iter().copied())
     }
 
-    /// Adds a record at its own offset, which must rise: what the cleaner leaves of a batch has gaps.
+    /// Adds a record at a given offset. Offsets must increase but may have gaps, as they do after compaction.
     pub fn push_at(
         &mut self,
         offset: Offset,
@@ -125,7 +124,7 @@ impl BatchBuilder {
         Ok(self.write(self.delta_of(offset)?, timestamp, key, value, headers.iter().copied()))
     }
 
-    /// Adds a record of another batch as it is, at its own offset, which must rise.
+    /// Copies a record from another batch, keeping its offset. Offsets must increase.
     pub fn push_record(&mut self, record: &Record<'_>) -> Result<Offset, BuildError> {
         let delta = self.delta_of(record.offset)?;
         Ok(self.write(delta, record.timestamp, record.key, record.value, record.headers.iter()))
@@ -155,31 +154,31 @@ impl BatchBuilder {
         Offset(self.options.base_offset.0 + i64::from(offset_delta))
     }
 
-    /// No record yet.
+    /// Returns whether the batch has no records.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// Records so far.
+    /// Returns the number of records.
     pub fn count(&self) -> i32 {
         self.count
     }
 
-    /// Bytes of the batch if it ended now and were not compressed.
+    /// Returns the current uncompressed size of the batch.
     pub fn bytes(&self) -> usize {
         HEADER_BYTES + self.records.len()
     }
 
-    /// The batch.
+    /// Compresses the records and returns the finished batch.
     pub fn finish(self) -> Result<Vec<u8>, BuildError> {
         let last = self.last_offset_delta.max(0);
         self.finish_at(last)
     }
 
-    /// The batch with this last offset delta, which the cleaner keeps though the records are gone: the next offset
-    /// follows from it, and so does the producer's next sequence.
+    /// Finishes the batch with this last offset delta. Compaction preserves the delta when it removes records, because
+    /// the next offset and the producer's next sequence are derived from it.
     pub fn finish_at(self, last_offset_delta: i32) -> Result<Vec<u8>, BuildError> {
-        // Before compression too: the length of every field has 31 bits.
+        // Check the uncompressed size too: every length field has 31 bits.
         let bytes = self.records.len();
         i32::try_from(bytes).map_err(|_| BuildError::TooLarge { bytes })?;
         let mut out = vec![0; HEADER_BYTES];

@@ -1,11 +1,11 @@
-//! The four codecs of Kafka, both ways.
+//! Compression and decompression with Kafka's four codecs.
 //!
-//! Decompression is streaming: a codec gives the next piece of its output, at most a block, and the caller goes on or
-//! stops. It is bounded: output beyond what the caller allows ends it, and no claim in the bytes sizes an allocation
-//! beyond what those bytes could honestly become. A [`Decompressor`] keeps contexts and buffers from batch to batch, so
-//! that a busy thread allocates once.
+//! Decompression is streaming: a codec produces the next piece of output, at most one block, and the caller continues
+//! or stops. It is also bounded: it fails when the output exceeds the caller's limit, and a length in the input never
+//! causes a larger allocation than that input could really expand to. A [`Decompressor`] reuses contexts and buffers
+//! between batches, so that a busy thread allocates only once.
 //!
-//! Which codec a batch has is in its header (`batch`); which a topic wants is its configuration's matter.
+//! The codec of a batch is in its header (`batch`).
 
 mod encoder;
 pub mod gzip;
@@ -19,17 +19,17 @@ use thiserror::Error;
 
 pub(crate) use encoder::Encoder;
 
-/// Bytes of output that a streaming codec makes at once: large enough to amortize the call, small enough to stay in
-/// the cache until it is walked.
+/// The size of one piece of a streaming codec's output: large enough to amortize the call, and small enough to stay in
+/// the CPU cache until it is parsed.
 const PIECE_BYTES: usize = 64 * 1024;
-/// Buffers larger than this are given back before the next batch: one batch of an odd client should not cost memory
-/// for ever. Blocks of the usual writers are 32 and 64 KiB.
+/// Larger buffers are shrunk before the next batch, so that one unusual batch does not pin memory forever. Common
+/// clients write blocks of 32 or 64 KiB.
 const KEPT_BYTES_MAX: usize = 1024 * 1024;
 
-/// How the records of a batch are compressed. The numbers are those of the attributes.
+/// The compression codec of a batch. The discriminants are the ids in the attributes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Codec {
-    /// Not at all.
+    /// No compression.
     #[default]
     None,
     /// Gzip.
@@ -43,20 +43,20 @@ pub enum Codec {
 }
 
 impl Codec {
-    /// All of them, in order of their numbers.
+    /// All codecs, in the order of their ids.
     pub const ALL: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 
-    /// The number in the attributes.
+    /// Returns the id used in the attributes.
     pub const fn id(self) -> u8 {
         self as u8
     }
 
-    /// The codec of a number in the attributes.
+    /// Returns the codec with this id.
     pub fn from_id(id: u8) -> Option<Codec> {
         Codec::ALL.get(usize::from(id)).copied()
     }
 
-    /// Kafka's name, as `compression.type` takes it; not compressing is called `uncompressed` there.
+    /// Returns Kafka's name of the codec. `compression.type` uses the same names, except that `none` is `uncompressed`.
     pub const fn name(self) -> &'static str {
         match self {
             Codec::None => "none",
@@ -68,14 +68,14 @@ impl Codec {
     }
 }
 
-/// A codec and how hard it tries.
+/// A codec and its compression level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Compression {
     /// The codec.
     pub codec: Codec,
-    /// The level in the codec's own scale. Gzip: 1 to 9, and −1 for its default. Zstandard: −131072 to 22. LZ4: 1 to 17,
-    /// of which 9 selects the fast compressor and every other one LZ4 HC, as in Kafka. Snappy has none. What lies
-    /// outside is clamped: the configuration has refused it already.
+    /// The level on the codec's own scale. Gzip: 1 to 9, or −1 for its default. Zstandard: −131072 to 22. LZ4: 1 to 17,
+    /// where 9 selects the fast compressor and every other level LZ4 HC, as in Kafka. Snappy has no levels. Values out
+    /// of range are clamped; the configuration already rejects them.
     pub level: i32,
 }
 
@@ -86,7 +86,7 @@ impl Default for Compression {
 }
 
 impl Compression {
-    /// The codec with Kafka's default level.
+    /// Returns the codec with Kafka's default level.
     pub const fn new(codec: Codec) -> Compression {
         let level = match codec {
             Codec::None | Codec::Snappy => 0,
@@ -97,12 +97,12 @@ impl Compression {
         Compression { codec, level }
     }
 
-    /// The codec with this level.
+    /// Returns the codec with this level.
     pub const fn with_level(codec: Codec, level: i32) -> Compression {
         Compression { codec, level }
     }
 
-    /// Appends `bytes`, compressed, to `out`.
+    /// Compresses `bytes` and appends the result to `out`.
     pub fn compress(&self, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), CompressError> {
         if self.codec == Codec::Zstd {
             // In one call the library needs no buffers of its own.
@@ -114,38 +114,38 @@ impl Compression {
     }
 }
 
-/// A codec refused to compress, which is a fault of ours or of memory, never of the bytes.
+/// A codec failed to compress. The cause is a bug or a lack of memory, never the input.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("compress with {}: {what}", codec.name())]
 pub struct CompressError {
-    /// Which codec.
+    /// The codec.
     pub codec: Codec,
-    /// What it said.
+    /// The codec's error message.
     pub what: String,
 }
 
 /// Why compressed records cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum DecompressError {
-    /// The bytes are not what the codec writes, or end too early, or go on after their end.
+    /// The input is malformed or truncated, or has trailing bytes.
     #[error("{} data is corrupt: {what}", codec.name())]
     Corrupt {
-        /// Which codec.
+        /// The codec.
         codec: Codec,
-        /// What is wrong.
+        /// A description of the problem.
         what: &'static str,
     },
-    /// There is more output than the caller allows. It was not made.
+    /// The output exceeds the caller's limit, so decompression was stopped.
     #[error("{} data decompresses to more than {bytes_max} bytes", codec.name())]
     TooLarge {
-        /// Which codec.
+        /// The codec.
         codec: Codec,
-        /// What the caller allows.
+        /// The limit.
         bytes_max: u64,
     },
 }
 
-/// Contexts and buffers for decompressing, kept from batch to batch. Making one costs nothing until it is used.
+/// Contexts and buffers for decompression, reused between batches. Nothing is allocated before the first use.
 #[derive(Default)]
 pub struct Decompressor {
     gzip: gzip::Context,
@@ -163,12 +163,12 @@ impl core::fmt::Debug for Decompressor {
 }
 
 impl Decompressor {
-    /// With nothing allocated yet.
+    /// Creates a decompressor without allocating.
     pub fn new() -> Decompressor {
         Decompressor::default()
     }
 
-    /// Bytes of buffers held for the next batch, apart from the codecs' own contexts.
+    /// Returns the size of the buffers kept for the next batch, excluding the codecs' own contexts.
     pub fn kept_bytes(&self) -> usize {
         self.piece.capacity() + self.whole.capacity()
     }
@@ -178,9 +178,9 @@ impl Decompressor {
         self.output_bytes
     }
 
-    /// All of `bytes` at once, into a buffer that the next call reuses; at most `bytes_max` of output.
+    /// Decompresses all of `bytes` into a buffer that the next call reuses. The output is limited to `bytes_max`.
     pub fn decompress(&mut self, codec: Codec, bytes: &[u8], bytes_max: usize) -> Result<&[u8], DecompressError> {
-        // Taken out for the time, since the pieces borrow the rest; an error leaves a new one behind.
+        // Move the buffer out, because `pieces` borrows `self`. On an error it is dropped.
         let mut whole = core::mem::take(&mut self.whole);
         whole.clear();
         whole.shrink_to(KEPT_BYTES_MAX);
@@ -194,7 +194,7 @@ impl Decompressor {
         Ok(&self.whole)
     }
 
-    /// The output of `bytes` piece by piece; at most `bytes_max` in all.
+    /// Decompresses `bytes` piece by piece. The total output is limited to `bytes_max`.
     pub fn pieces<'d>(&'d mut self, codec: Codec, bytes: &'d [u8], bytes_max: u64) -> Pieces<'d> {
         self.piece.truncate(KEPT_BYTES_MAX);
         self.piece.shrink_to(KEPT_BYTES_MAX);
@@ -210,7 +210,7 @@ impl Decompressor {
     }
 }
 
-/// A decompression under way; see [`Decompressor::pieces`].
+/// A running decompression; see [`Decompressor::pieces`].
 pub struct Pieces<'d> {
     codec: Codec,
     source: Source<'d>,
@@ -230,13 +230,14 @@ enum Source<'d> {
 }
 
 impl Pieces<'_> {
-    /// The piece that the last [`advance`](Pieces::advance) made; empty before the first and after the last.
+    /// Returns the piece from the last [`advance`](Pieces::advance). It is empty before the first piece and after the
+    /// last.
     #[inline]
     pub fn piece(&self) -> &[u8] {
         &self.buffer[self.piece.clone()]
     }
 
-    /// Makes the next piece, which is never empty; `false` at the end.
+    /// Decompresses the next piece, which is never empty. Returns `false` at the end.
     pub fn advance(&mut self) -> Result<bool, DecompressError> {
         self.piece = 0..0;
         let piece = match &mut self.source {
@@ -255,13 +256,13 @@ impl Pieces<'_> {
         Ok(!self.piece.is_empty())
     }
 
-    /// The bytes so far can be read by every client. Those of LZ4 with linked blocks cannot: Java's refuse them.
+    /// Returns whether every client can read the input so far. The Java client rejects LZ4 frames with linked blocks.
     pub fn readable_by_all(&self) -> bool {
         !matches!(&self.source, Source::Lz4(frame) if frame.is_linked())
     }
 }
 
-/// Bytes that were never compressed: in pieces like the others, for callers that do not want to tell the difference.
+/// Copies the next piece of uncompressed input, so that callers can treat it like any other codec.
 fn copy_piece(bytes: &mut &[u8], buffer: &mut Vec<u8>) -> Range<usize> {
     let (piece, rest) = bytes.split_at(bytes.len().min(PIECE_BYTES));
     *bytes = rest;
@@ -270,7 +271,7 @@ fn copy_piece(bytes: &mut &[u8], buffer: &mut Vec<u8>) -> Range<usize> {
     0..piece.len()
 }
 
-/// Makes `buffer` at least this long, without touching what is there.
+/// Grows `buffer` to at least this length, keeping its content.
 fn grow(buffer: &mut Vec<u8>, bytes: usize) {
     if buffer.len() < bytes {
         buffer.resize(bytes, 0);

@@ -1,40 +1,39 @@
-//! Control records: what brokers write for brokers into a partition. They take an offset and are never handed to
-//! applications.
+//! Control records, which brokers write into a partition. They occupy an offset but are never returned to applications.
 //!
-//! The key tells which it is. The value of a transaction's end is read and written here; those of the quorum's records
-//! are messages of the schema, which `wire` reads.
+//! The key holds the type. The values of transaction markers are parsed and serialized here; the values of the quorum's
+//! records are schema messages, which `wire` handles.
 
 use crate::builder::{BatchBuilder, BatchOptions, BuildError};
 use crate::record::Record;
 
 use ottla_vocabulary::Timestamp;
 
-/// Version of a control record's key, and of a transaction end's value.
+/// The version of a control record's key and of a transaction marker's value.
 const VERSION: i16 = 0;
 
-/// Which control record.
+/// The type of a control record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ControlRecordType {
-    /// A transaction ended without effect.
+    /// A transaction was aborted.
     Abort,
-    /// A transaction took effect.
+    /// A transaction was committed.
     Commit,
     /// A new leader of the quorum: `LeaderChangeMessage`.
     LeaderChange,
-    /// Begin of a snapshot: `SnapshotHeaderRecord`.
+    /// The start of a snapshot: `SnapshotHeaderRecord`.
     SnapshotHeader,
-    /// End of a snapshot: `SnapshotFooterRecord`.
+    /// The end of a snapshot: `SnapshotFooterRecord`.
     SnapshotFooter,
     /// The quorum's feature level: `KRaftVersionRecord`.
     KraftVersion,
     /// The quorum's members: `VotersRecord`.
     KraftVoters,
-    /// One that later versions know. To be skipped.
+    /// A type from a newer version, which readers skip.
     Unknown(i16),
 }
 
 impl ControlRecordType {
-    /// Its number in the key.
+    /// Returns the id used in the key.
     pub fn id(self) -> i16 {
         match self {
             ControlRecordType::Abort => 0,
@@ -48,7 +47,7 @@ impl ControlRecordType {
         }
     }
 
-    /// The record of a number.
+    /// Returns the type with this id.
     pub fn from_id(id: i16) -> ControlRecordType {
         match id {
             0 => ControlRecordType::Abort,
@@ -62,19 +61,19 @@ impl ControlRecordType {
         }
     }
 
-    /// Reads a key; `None` when it is not one of a control record. Later versions may add fields at the end.
+    /// Parses a key. Returns `None` if it is not a control record's key. Newer versions may append fields.
     pub fn of_key(key: &[u8]) -> Option<ControlRecordType> {
         let [v0, v1, t0, t1, ..] = *key else { return None };
         let version = i16::from_be_bytes([v0, v1]);
         (version >= 0).then(|| ControlRecordType::from_id(i16::from_be_bytes([t0, t1])))
     }
 
-    /// Reads the key of a record of a control batch.
+    /// Parses the key of a record from a control batch.
     pub fn of(record: &Record<'_>) -> Option<ControlRecordType> {
         ControlRecordType::of_key(record.key?)
     }
 
-    /// The key.
+    /// Serializes the key.
     pub fn key(self) -> [u8; 4] {
         let ([v0, v1], [t0, t1]) = (VERSION.to_be_bytes(), self.id().to_be_bytes());
         [v0, v1, t0, t1]
@@ -84,12 +83,12 @@ impl ControlRecordType {
 /// The value of an abort or commit record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EndTransactionMarker {
-    /// The transaction coordinator's epoch; an older one is refused.
+    /// The transaction coordinator's epoch. Markers with an outdated epoch are rejected.
     pub coordinator_epoch: i32,
 }
 
 impl EndTransactionMarker {
-    /// Reads a value; `None` when it is not one. Later versions may add fields at the end.
+    /// Parses a value. Returns `None` if it is malformed. Newer versions may append fields.
     pub fn parse(value: &[u8]) -> Option<EndTransactionMarker> {
         let [v0, v1, epoch @ ..] = value else { return None };
         if i16::from_be_bytes([*v0, *v1]) < 0 {
@@ -99,7 +98,7 @@ impl EndTransactionMarker {
         Some(EndTransactionMarker { coordinator_epoch })
     }
 
-    /// The value.
+    /// Serializes the value.
     pub fn to_bytes(self) -> [u8; 6] {
         let mut out = [0; 6];
         out[..2].copy_from_slice(&VERSION.to_be_bytes());
@@ -108,7 +107,7 @@ impl EndTransactionMarker {
     }
 }
 
-/// A batch of one control record. `is_control` is set whatever the options say.
+/// Builds a batch of one control record. Sets `is_control` regardless of the options.
 pub fn control_batch(
     options: BatchOptions,
     record_type: ControlRecordType,

@@ -1,15 +1,15 @@
-//! The check sum of a batch: CRC-32C (Castagnoli), over everything from the attributes to the end.
+//! The checksum of a batch: CRC-32C (Castagnoli) of everything from the attributes to the end.
 //!
-//! The base offset and the leader epoch lie before the attributes, so a broker may set them without a new sum.
+//! The base offset and the leader epoch come before the attributes, so a broker can set them without recomputing it.
 
 use crc_fast::{CrcAlgorithm, Digest};
 
-/// The sum of one slice.
+/// Returns the checksum of one slice.
 pub fn crc32c(bytes: &[u8]) -> u32 {
     crc_fast::crc32_iscsi(bytes)
 }
 
-/// The sum of two slices as if they were one: a header just written and the records that lie elsewhere.
+/// Returns the checksum of two concatenated slices, such as a new header and the records in another buffer.
 pub fn crc32c_of_two(first: &[u8], second: &[u8]) -> u32 {
     let mut digest = Digest::new(CrcAlgorithm::Crc32Iscsi);
     digest.update(first);
@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sum_is_castagnolis() {
+    fn the_checksum_is_crc32c() {
         assert_eq!(crc32c(b"123456789"), 0xe306_9283);
         assert_eq!(crc32c_of_two(b"1234", b"56789"), 0xe306_9283);
         assert_eq!(crc32c_of_two(b"", b""), 0);

@@ -1,14 +1,13 @@
-//! Record batches, Kafka's unit of writing, storing and reading: reading them, checking what a producer sent, building
-//! and compressing them.
+//! Record batches, Kafka's unit of writing, storing and reading. This crate parses, validates, builds and compresses
+//! them.
 //!
-//! Bytes in, bytes out, and every bound is an argument: nothing here opens a file, knows a topic or asks the time.
-//! Deliberately elsewhere: where batches are kept (`commit-log`), what a metadata or group record means (`metadata`,
-//! `groups`), how a request frames them (`wire`). The old formats, magic 0 and 1, are recognised and refused by name:
-//! Kafka 4 neither writes nor converts them.
+//! It works on bytes only, and takes every limit as an argument. Batches are stored by `commit-log`, framed in requests
+//! by `wire`, and interpreted by `metadata` and `groups`. The legacy formats, magic 0 and 1, are recognized and
+//! rejected with a specific error, because Kafka 4 neither writes nor converts them.
 //!
-//! Reading order: [`batch`] the 61-byte header, [`record`] one record, [`view`] walking, [`builder`] and [`control`]
-//! writing, [`patch`] the few bytes that a broker changes, [`validate`] what a broker checks on produce,
-//! [`compression`] the four codecs, [`varint`] and [`crc`] underneath.
+//! Reading order: [`batch`] (the 61-byte header), [`record`] (one record), [`view`] (iteration), [`builder`] and
+//! [`control`] (writing), [`patch`] (the fields that a broker changes), [`validate`] (the produce checks) and
+//! [`compression`] (the four codecs). [`varint`] and [`crc`] are underneath.
 //!
 //! ```
 //! use ottla_records::{BatchBuilder, BatchOptions, Decompressor, batches};

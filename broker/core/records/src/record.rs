@@ -1,7 +1,7 @@
-//! One record as it lies in a batch, format version 2, borrowing from the batch's (decompressed) bytes.
+//! One record of a batch, format version 2. It borrows from the batch's (decompressed) bytes.
 //!
-//! Length, attributes, timestamp delta, offset delta, key, value and headers, lengths as varints, −1 for null. A record
-//! is checked as a whole when it is read, so walking its headers afterwards cannot fail. Writing is `builder`'s.
+//! The fields are length, attributes, timestamp delta, offset delta, key, value and headers. Lengths are varints, with
+//! −1 for null. A record is fully validated when it is parsed, so iterating over its headers cannot fail.
 
 use ottla_vocabulary::{Offset, Timestamp};
 use thiserror::Error;
@@ -9,36 +9,36 @@ use thiserror::Error;
 use crate::batch::{BatchHeader, TimestampType};
 use crate::varint::{read_varint, read_varlong, varint_bytes, varlong_bytes, write_varint, write_varlong};
 
-/// What is wrong with a record.
+/// Why a record is malformed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RecordError {
-    /// The bytes end within it.
+    /// The record is truncated.
     #[error("the bytes end within it")]
     Cut,
-    /// Its length is negative or less than its fields take.
+    /// Its length is negative or too small for its fields.
     #[error("invalid record size {size}")]
     Size {
         /// The claimed size.
         size: i32,
     },
-    /// Its length is more than the caller allows.
+    /// Its length exceeds the caller's limit.
     #[error("record size {size} exceeds the configured maximum record size of {size_max}")]
     TooLarge {
         /// The claimed size.
         size: i32,
-        /// The bound.
+        /// The limit.
         size_max: i32,
     },
-    /// A varint that does not end, or ends outside the record.
+    /// A varint is too long, or extends beyond the record.
     #[error("invalid record structure")]
     Varint,
-    /// A field that is longer than what is left of the record.
+    /// A field extends beyond the record.
     #[error("a field of {length} bytes is longer than its record")]
     Field {
         /// The claimed length.
         length: i32,
     },
-    /// A negative number of headers, or more than the record has bytes for.
+    /// The number of headers is negative or too large for the record.
     #[error("invalid number of record headers {count}")]
     HeaderCount {
         /// The claimed number.
@@ -55,7 +55,7 @@ pub enum RecordError {
     Trailing {
         /// The claimed size.
         size: i32,
-        /// What is left over.
+        /// The number of trailing bytes.
         left: usize,
     },
 }
@@ -63,21 +63,21 @@ pub enum RecordError {
 /// One record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record<'a> {
-    /// Its place in the partition.
+    /// Its offset in the partition.
     pub offset: Offset,
-    /// The producer's time for it, or the append time of its batch.
+    /// The producer's timestamp, or the append time of its batch.
     pub timestamp: Timestamp,
     /// The key, or null.
     pub key: Option<&'a [u8]>,
     /// The value, or null: a tombstone on a compacted topic.
     pub value: Option<&'a [u8]>,
-    /// Its headers, in order, duplicates kept.
+    /// Its headers in order, including duplicates.
     pub headers: Headers<'a>,
-    /// Its bytes within the batch, length included: the cleaner and the budget count them.
+    /// Its uncompressed size, including the length prefix.
     pub bytes: usize,
 }
 
-/// The headers of a record: already walked once, so iterating cannot fail.
+/// The headers of a record. They are already validated, so iterating cannot fail.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Headers<'a> {
     count: i32,
@@ -87,35 +87,35 @@ pub struct Headers<'a> {
 /// One header of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header<'a> {
-    /// Text by agreement, but nobody checks.
+    /// The key. It is text by convention, but this is not checked.
     pub key: &'a [u8],
     /// The value, or null.
     pub value: Option<&'a [u8]>,
 }
 
 impl<'a> Headers<'a> {
-    /// How many.
+    /// Returns the number of headers.
     pub fn len(&self) -> usize {
         self.count as usize
     }
 
-    /// None at all.
+    /// Returns whether there are no headers.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// All of them, in order.
+    /// Iterates over the headers in order.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = Header<'a>> + Clone + use<'a> {
         HeadersIter { left: self.count, rest: self.bytes }
     }
 
-    /// The value of the last header of this key, as Kafka's `lastHeader` gives it.
+    /// Returns the last header with this key, like Kafka's `lastHeader`.
     pub fn last(&self, key: &[u8]) -> Option<Header<'a>> {
         self.iter().filter(|header| header.key == key).last()
     }
 }
 
-/// The headers that are left to walk.
+/// An iterator over the remaining headers.
 #[derive(Clone)]
 struct HeadersIter<'a> {
     left: i32,
@@ -140,7 +140,7 @@ impl<'a> Iterator for HeadersIter<'a> {
 
 impl ExactSizeIterator for HeadersIter<'_> {}
 
-/// A record's fields, with its deltas as they stand.
+/// A record's raw fields, with deltas instead of absolute values.
 pub(crate) struct Fields<'a> {
     pub(crate) timestamp_delta: i64,
     pub(crate) offset_delta: i32,
@@ -149,7 +149,7 @@ pub(crate) struct Fields<'a> {
     pub(crate) headers: Headers<'a>,
 }
 
-/// Reads the record at the front of `rest` and moves `rest` behind it.
+/// Parses the record at the start of `rest`, and advances `rest` past it.
 pub(crate) fn read_record<'a>(rest: &mut &'a [u8], batch: &BatchHeader) -> Result<Record<'a>, RecordError> {
     let before = rest.len();
     let size = take_varint(rest).map_err(|_| RecordError::Cut)?;
@@ -167,7 +167,7 @@ pub(crate) fn read_record<'a>(rest: &mut &'a [u8], batch: &BatchHeader) -> Resul
     })
 }
 
-/// Reads the record that `body` is, to its end; `size` is its length as it was claimed.
+/// Parses `body` as exactly one record. `size` is its claimed length.
 #[inline]
 pub(crate) fn read_fields(size: i32, body: &[u8]) -> Result<Fields<'_>, RecordError> {
     let (_attributes, mut rest) = body.split_first().ok_or(RecordError::Size { size })?;
@@ -184,7 +184,7 @@ pub(crate) fn read_fields(size: i32, body: &[u8]) -> Result<Fields<'_>, RecordEr
     Ok(fields)
 }
 
-/// A record's time: its batch's base plus its delta, unless the broker stamped the whole batch.
+/// Returns a record's timestamp: the batch's base plus the delta, or the batch's append time.
 pub(crate) fn record_timestamp(batch: &BatchHeader, delta: i64) -> Timestamp {
     match batch.attributes.timestamp_type() {
         TimestampType::CreateTime => Timestamp(batch.base_timestamp.0.wrapping_add(delta)),
@@ -242,7 +242,7 @@ fn write_nullable(out: &mut Vec<u8>, field: Option<&[u8]>) {
 
 fn take_headers<'a>(body: &mut &'a [u8]) -> Result<Headers<'a>, RecordError> {
     let count = take_varint(body)?;
-    // A header takes two bytes at least; Java's bound is the bytes that are left, and ours is no looser.
+    // Java's bound is the number of remaining bytes. It is generous, since a header takes at least two.
     if count < 0 || count as usize > body.len() {
         return Err(RecordError::HeaderCount { count });
     }
@@ -263,7 +263,7 @@ fn read_header<'a>(rest: &mut &'a [u8]) -> Result<Header<'a>, RecordError> {
 }
 
 fn take_nullable<'a>(rest: &mut &'a [u8]) -> Result<Option<&'a [u8]>, RecordError> {
-    // Java takes every negative length for null.
+    // Java treats every negative length as null.
     let length = take_varint(rest)?;
     if length < 0 { Ok(None) } else { take_bytes(rest, length).map(Some) }
 }

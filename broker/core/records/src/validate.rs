@@ -1,12 +1,11 @@
-//! What a broker checks of the bytes that a producer sends for one partition, before they are appended.
+//! Validation of the bytes that a producer sends for one partition, before they are appended.
 //!
-//! Given those bytes, the topic's rules and the time, it gives either the batch as it is to be written or a refusal
-//! with Kafka's error. The checks, their order and their codes are those of Apache Kafka 4.4 (a test asks Kafka's own
-//! classes); where this differs, a comment says why. A compressed batch is walked once, in pieces, without keeping any;
-//! the bytes are kept as they came unless the topic wants another codec.
+//! Given those bytes, the topic's rules and the time, it returns either the batch to write or a refusal with Kafka's
+//! error. The checks, their order and their error codes match Apache Kafka 4.4, and a test compares them with Kafka's
+//! own classes; comments explain the differences. A compressed batch is scanned once as a stream. The bytes are stored
+//! unchanged unless the topic requires another codec.
 //!
-//! Deliberately elsewhere: what needs the log or the producer's past (sequences that follow each other, segment size,
-//! where the batch lies) is `commit-log`'s.
+//! Checks that need the log or the producer state, such as sequences and the segment size, are in `commit-log`.
 
 pub mod refusal;
 
@@ -23,24 +22,26 @@ use crate::record::record_timestamp;
 use crate::view::BatchView;
 use crate::walk::{Plain, RecordShape, Walk};
 
-/// The first version of Produce whose consumers can be expected to know Zstandard.
+/// The first version of Produce that allows Zstandard.
 const ZSTD_PRODUCE_VERSION_MIN: i16 = 7;
-/// How much more a batch may decompress to than it may hold compressed. Logs and zeros honestly reach some dozens;
-/// bombs of these codecs reach a thousand (deflate) and more. Kafka has no such bound, so it is generous.
+/// The limit on a batch's decompressed size, as a multiple of `max.message.bytes`. Real data compresses by a few dozen
+/// times, bombs by a thousand (deflate) or more. Kafka has no such limit, so ours is generous.
 const DECOMPRESSED_FACTOR: u64 = 100;
 
-/// What a topic, and the request's version, demand of a batch. The names are those of the topic's configuration.
+/// The requirements of a topic and a request version for a batch. Fields are named after the topic's configuration
+/// keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProduceRules {
     /// Version of the Produce request.
     pub produce_version: i16,
-    /// `max.message.bytes`: of the whole batch, as sent and as rebuilt.
+    /// `max.message.bytes`: the limit for the whole batch, both as sent and after recompression.
     pub max_message_bytes: i32,
-    /// `max.decompressed.message.bytes`: of one record of a compressed batch.
+    /// `max.decompressed.message.bytes`: the limit for one record of a compressed batch.
     pub max_decompressed_message_bytes: i32,
-    /// Of all records of a compressed batch together: ours, against decompression bombs.
+    /// The limit for all records of a compressed batch. It protects against decompression bombs and has no equivalent
+    /// in Kafka.
     pub decompressed_batch_bytes_max: u64,
-    /// `compression.type` with its level; none is `producer`, which keeps what came.
+    /// `compression.type` with its level. `None` is `producer`, which keeps the producer's codec.
     pub compression: Option<Compression>,
     /// `message.timestamp.type`.
     pub timestamp_type: TimestampType,
@@ -48,12 +49,12 @@ pub struct ProduceRules {
     pub timestamp_before_max_ms: i64,
     /// `message.timestamp.after.max.ms`.
     pub timestamp_after_max_ms: i64,
-    /// `cleanup.policy` holds `compact`: every record needs a key.
+    /// Whether `cleanup.policy` contains `compact`, so that every record needs a key.
     pub is_compacted: bool,
 }
 
 impl Default for ProduceRules {
-    /// Kafka's defaults, for the newest Produce.
+    /// Returns Kafka's defaults, for the latest version of Produce.
     fn default() -> ProduceRules {
         ProduceRules {
             produce_version: 13,
@@ -70,28 +71,28 @@ impl Default for ProduceRules {
 }
 
 impl ProduceRules {
-    /// The bound on a batch's decompressed bytes that goes with a `max.message.bytes`.
+    /// Returns the limit on a batch's decompressed size for a given `max.message.bytes`.
     pub fn decompressed_bytes_for(max_message_bytes: i32) -> u64 {
         u64::from(max_message_bytes.unsigned_abs()) * DECOMPRESSED_FACTOR
     }
 }
 
-/// A batch that may be appended. Base offset and leader epoch are still the producer's: set them in `header` (or with
-/// [`patch::place`](crate::patch::place)) and write `header.to_bytes()`, then `records`. The sum is right already.
+/// A validated batch with a correct checksum. Its base offset and leader epoch are still the producer's: set them in
+/// `header` (or with [`patch::place`](crate::patch::place)), then write `header.to_bytes()` followed by `records`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ValidBatch<'a> {
-    /// The header as it is to be written.
+    /// The header to write.
     pub header: BatchHeader,
-    /// What follows it: the producer's bytes where they lie, or rebuilt ones.
+    /// The records: borrowed from the request, or recompressed.
     pub records: Cow<'a, [u8]>,
     /// The largest timestamp, or the append time.
     pub max_timestamp: Timestamp,
-    /// Which record has it first; with the append time, the last.
+    /// The offset delta of the first record with that timestamp. With the append time, that of the last record.
     pub offset_delta_of_max_timestamp: i32,
 }
 
 impl ValidBatch<'_> {
-    /// The producer's records are written as they came.
+    /// Returns whether the producer's records are written unchanged.
     pub fn is_unchanged(&self) -> bool {
         matches!(self.records, Cow::Borrowed(_))
     }
@@ -129,8 +130,8 @@ pub fn validate_produce<'a>(
     Ok(valid)
 }
 
-/// The one batch that the request may hold for a partition. What is cut off after it is dropped, as Kafka drops it: an
-/// old client may send the buffer it had.
+/// Returns the single batch that a request may hold for a partition. Like Kafka, ignores a partial batch after it,
+/// because an old client may send its whole buffer.
 fn only_batch(bytes: &[u8], produce_version: i16) -> Result<BatchView<'_>, Refusal> {
     let batch = match BatchView::parse(bytes) {
         Ok(batch) => batch,
@@ -148,7 +149,7 @@ fn only_batch(bytes: &[u8], produce_version: i16) -> Result<BatchView<'_>, Refus
 fn check_codec(batch: &BatchView<'_>, rules: &ProduceRules) -> Result<Codec, Refusal> {
     let codec = match batch.header().attributes.codec() {
         Ok(codec) => codec,
-        // A flipped bit is more likely than a client that knows more codecs than we do.
+        // Corruption is more likely than a client with a newer codec.
         Err(error) => {
             batch.check_crc().map_err(Problem::Unreadable)?;
             return Err(Problem::Unreadable(error).into());
@@ -160,7 +161,7 @@ fn check_codec(batch: &BatchView<'_>, rules: &ProduceRules) -> Result<Codec, Ref
     Ok(codec)
 }
 
-/// What can be judged without understanding the batch.
+/// Checks the base offset, the size and the checksum, which does not require parsing the records.
 fn check_outside(batch: &BatchView<'_>, rules: &ProduceRules) -> Result<(), Refusal> {
     let base_offset = batch.header().base_offset;
     if base_offset != Offset::ZERO {
@@ -198,13 +199,13 @@ fn check_header(header: &BatchHeader) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// What one walk over the records finds.
+/// The result of one scan over the records.
 struct Survey {
-    /// The size of the records when they are not compressed.
+    /// The uncompressed size of the records.
     plain_bytes: u64,
     max_timestamp: Timestamp,
     offset_delta_of_max_timestamp: i32,
-    /// The first record whose offset does not follow the one before.
+    /// The index of the first record whose offset is not consecutive.
     gap: Option<i32>,
     refusals: Vec<RecordRefusal>,
     refusals_count: usize,
@@ -245,8 +246,8 @@ fn survey(
     if survey.refusals_count > 0 {
         return Err(Refusal::of_records(survey.refusals, survey.refusals_count));
     }
-    // Kafka stores such a batch uncompressed, though its records then contradict its header, and trips over it
-    // compressed. No client sends it.
+    // Kafka stores such a batch if it is uncompressed, although its records contradict its header, and fails on it if
+    // it is compressed. No client sends it.
     if let Some(index) = survey.gap {
         return Err(Problem::OffsetGap { index }.into());
     }
@@ -303,7 +304,8 @@ fn check_record(
     stamped.then_some(RecordProblem::TimestampType)
 }
 
-/// The batch in another codec. Its records are taken over byte for byte, in pieces, and only while the result fits the topic.
+/// Recompresses the batch with another codec. Streams the records unchanged, and stops as soon as the result exceeds
+/// the size limit.
 fn rebuild<'a>(
     batch: &BatchView<'_>,
     codec: Codec,

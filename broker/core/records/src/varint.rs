@@ -1,10 +1,11 @@
-//! Kafka's variable-length integers: seven bits a byte, least first, signed numbers zigzagged so that −1 is short.
+//! Kafka's variable-length integers: seven bits per byte, least significant first, with zigzag encoding so that −1 is
+//! short.
 //!
-//! A reader takes at most five bytes for 32 bits and ten for 64; a longer one is refused, as Java's is.
+//! Like Java's reader, ours rejects more than five bytes for 32 bits and more than ten for 64.
 
-/// Most bytes of a 32-bit number.
+/// The maximum encoded size of a 32-bit number.
 pub const VARINT_BYTES_MAX: usize = 5;
-/// Most bytes of a 64-bit number.
+/// The maximum encoded size of a 64-bit number.
 pub const VARLONG_BYTES_MAX: usize = 10;
 
 /// Appends a signed 32-bit number.
@@ -17,21 +18,21 @@ pub fn write_varlong(out: &mut Vec<u8>, value: i64) {
     write_unsigned(out, zigzag64(value));
 }
 
-/// How many bytes [`write_varint`] takes.
+/// Returns the number of bytes that [`write_varint`] writes.
 pub const fn varint_bytes(value: i32) -> usize {
     unsigned_bytes(zigzag32(value) as u64)
 }
 
-/// How many bytes [`write_varlong`] takes.
+/// Returns the number of bytes that [`write_varlong`] writes.
 pub const fn varlong_bytes(value: i64) -> usize {
     unsigned_bytes(zigzag64(value))
 }
 
-/// Reads a signed 32-bit number from the front: the value and how many bytes it took. `None` when the bytes end
-/// within it or it is longer than five bytes.
+/// Reads a signed 32-bit number, and returns it with its encoded size. Returns `None` if it is truncated or longer than
+/// five bytes.
 #[inline]
 pub fn read_varint(bytes: &[u8]) -> Option<(i32, usize)> {
-    // Lengths and deltas of one byte are by far the most.
+    // Most lengths and deltas fit in one byte.
     let first = *bytes.first()?;
     if first < 0x80 {
         return Some((unzigzag32(u32::from(first)), 1));
@@ -40,8 +41,8 @@ pub fn read_varint(bytes: &[u8]) -> Option<(i32, usize)> {
     Some((unzigzag32(raw as u32), taken))
 }
 
-/// Reads a signed 64-bit number from the front: the value and how many bytes it took. `None` when the bytes end
-/// within it or it is longer than ten bytes.
+/// Reads a signed 64-bit number, and returns it with its encoded size. Returns `None` if it is truncated or longer than
+/// ten bytes.
 #[inline]
 pub fn read_varlong(bytes: &[u8]) -> Option<(i64, usize)> {
     let first = *bytes.first()?;
@@ -131,7 +132,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(value: i64, small: i32) {
+        fn numbers_round_trip(value: i64, small: i32) {
             let mut out = Vec::new();
             write_varlong(&mut out, value);
             write_varint(&mut out, small);

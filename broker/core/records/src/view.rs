@@ -1,9 +1,8 @@
-//! Walking batches and records without copying: a slice of a file or a frame goes in, views into it come out.
+//! Zero-copy iteration over the batches and records in a slice of a file or frame.
 //!
-//! Nothing is checked that was not asked for: `check_crc` is a call of its own, since a log read at its own offsets was
-//! checked when it was written. A compressed batch is decompressed as a whole into the caller's [`Decompressor`], up to
-//! a limit that the caller gives; who needs no keys and values walks it in
-//! pieces, as `find_record` and `validate` do.
+//! Checksums are only verified by an explicit `check_crc`, because batches in the log were verified when they were
+//! written. A compressed batch is decompressed in full into the caller's [`Decompressor`], up to the caller's limit.
+//! Callers that need no keys or values stream it instead, as `find_record` and `validate` do.
 
 use ottla_vocabulary::{Offset, Timestamp};
 
@@ -13,15 +12,15 @@ use crate::crc::crc32c;
 use crate::record::{Record, read_record, record_timestamp};
 use crate::walk::{Plain, RecordShape, Walk};
 
-/// A batch within a slice: its header, parsed, and all its bytes.
+/// A batch within a slice: its parsed header and all its bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchView<'a> {
     header: BatchHeader,
     bytes: &'a [u8],
 }
 
-/// The batches of `bytes`, one after the other. The last item is an error when the bytes do not end with a batch:
-/// [`BatchError::Partial`] when the last one is only cut off. Nothing comes after an error.
+/// Iterates over the batches in `bytes`. If the bytes do not end at a batch boundary, the last item is an error:
+/// [`BatchError::Partial`] for a truncated batch. Iteration ends after any error.
 pub fn batches(bytes: &[u8]) -> Batches<'_> {
     Batches { rest: bytes }
 }
@@ -49,7 +48,7 @@ impl<'a> Iterator for Batches<'a> {
 }
 
 impl<'a> BatchView<'a> {
-    /// The batch at the front of `bytes`, which may go on after it.
+    /// Parses the batch at the start of `bytes`, ignoring anything after it.
     pub fn parse(bytes: &'a [u8]) -> Result<BatchView<'a>, BatchError> {
         let header = BatchHeader::parse(bytes)?;
         let need = header.batch_bytes();
@@ -57,22 +56,22 @@ impl<'a> BatchView<'a> {
         Ok(BatchView { header, bytes: bytes.get(..need).ok_or(partial)? })
     }
 
-    /// The header's fields.
+    /// Returns the header.
     pub fn header(&self) -> &BatchHeader {
         &self.header
     }
 
-    /// The whole batch.
+    /// Returns the bytes of the whole batch.
     pub fn bytes(&self) -> &'a [u8] {
         self.bytes
     }
 
-    /// What follows the header, compressed as the header says.
+    /// Returns the bytes after the header, which may be compressed.
     pub fn records_bytes(&self) -> &'a [u8] {
         &self.bytes[HEADER_BYTES..]
     }
 
-    /// Compares the sum in the header with that of the bytes.
+    /// Verifies the checksum.
     pub fn check_crc(&self) -> Result<(), BatchError> {
         let computed = crc32c(&self.bytes[ATTRIBUTES..]);
         let stored = self.header.crc;
@@ -82,8 +81,8 @@ impl<'a> BatchView<'a> {
         Err(BatchError::Crc { base_offset: self.header.base_offset.0, stored, computed })
     }
 
-    /// The records, walked lazily. Those of a compressed batch are first decompressed into `decompressor`, which takes
-    /// at most `bytes_max` for it and keeps the memory for the next batch.
+    /// Iterates lazily over the records. A compressed batch is first decompressed into `decompressor`, which uses at
+    /// most `bytes_max` for it and keeps the buffer for the next batch.
     pub fn records<'s>(&self, decompressor: &'s mut Decompressor, bytes_max: usize) -> Result<Records<'s>, BatchError>
     where
         'a: 's,
@@ -95,9 +94,9 @@ impl<'a> BatchView<'a> {
         Ok(Records { header: self.header, rest, index: 0 })
     }
 
-    /// The first record whose offset and time `wanted` accepts. Unlike [`records`](BatchView::records) this keeps no key
-    /// and no value, so it takes little memory however large the records are: a look-up by time needs no more.
-    /// `record_bytes_max` is `max.decompressed.message.bytes`; `bytes_max` bounds all that is decompressed.
+    /// Finds the first record whose offset and timestamp satisfy `wanted`. Unlike [`records`](BatchView::records), it
+    /// skips keys and values, so it needs little memory however large they are. `record_bytes_max` is
+    /// `max.decompressed.message.bytes`; `bytes_max` limits the total decompressed size.
     pub fn find_record(
         &self,
         decompressor: &mut Decompressor,
@@ -124,8 +123,8 @@ impl<'a> BatchView<'a> {
     }
 }
 
-/// The records of a batch; see [`BatchView::records`]. Nothing comes after an error. When the header's count is
-/// reached and bytes remain, the last item is [`BatchError::Trailing`].
+/// An iterator over the records of a batch; see [`BatchView::records`]. It ends after any error. If bytes remain after
+/// the header's record count, the last item is [`BatchError::Trailing`].
 #[derive(Clone, Debug)]
 pub struct Records<'s> {
     header: BatchHeader,
@@ -161,7 +160,7 @@ mod tests {
     use crate::builder::{BatchBuilder, BatchOptions};
     use crate::record::RecordError;
 
-    /// Two records, and the header changed after they were written.
+    /// Builds a batch of two records, changes its header, cuts its end, and returns the items of its iterator.
     fn items(change: impl FnOnce(&mut BatchHeader), cut: usize) -> Vec<Result<Offset, BatchError>> {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.push(Timestamp(0), Some(b"key"), None, &[]);

@@ -1,23 +1,23 @@
-//! Walking records that come in pieces, without keeping their keys and values.
+//! Scans records that arrive in pieces, without keeping their keys and values.
 //!
-//! Given a source of pieces, it gives for each record what validation needs: its deltas and whether it has a key. A
-//! record that lies whole in a piece is read by `record`, one that crosses pieces is stepped over byte range by byte
-//! range, so a record of gigabytes takes no memory. Both ways accept the same records (a property below).
+//! For each record it yields what validation needs: the deltas, and whether there is a key. A record within one piece
+//! is parsed by `record`. A record that spans pieces is skipped field by field, so even a huge one needs no memory. A
+//! property test below checks that both paths accept the same records.
 
 use crate::batch::{BatchError, BatchHeader};
 use crate::compression::{DecompressError, Pieces};
 use crate::record::{RecordError, read_fields};
 use crate::varint::{VARINT_BYTES_MAX, VARLONG_BYTES_MAX, read_varint};
 
-/// Where the bytes come from.
+/// A source of pieces.
 pub(crate) trait Source {
-    /// The piece at hand.
+    /// Returns the current piece.
     fn piece(&self) -> &[u8];
-    /// Goes on to the next one; `false` at the end.
+    /// Advances to the next piece. Returns `false` at the end.
     fn advance(&mut self) -> Result<bool, DecompressError>;
 }
 
-/// Bytes that lie in memory as they are: one piece.
+/// Uncompressed bytes, as a single piece.
 pub(crate) struct Plain<'a> {
     pub(crate) bytes: &'a [u8],
 }
@@ -45,7 +45,7 @@ impl Source for Pieces<'_> {
     }
 }
 
-/// What a record is, apart from its key, value and headers.
+/// A record without its key, value and headers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RecordShape {
     pub(crate) timestamp_delta: i64,
@@ -53,7 +53,7 @@ pub(crate) struct RecordShape {
     pub(crate) has_key: bool,
 }
 
-/// A walk under way.
+/// A running scan.
 pub(crate) struct Walk<S> {
     source: S,
     at: usize,
@@ -61,12 +61,12 @@ pub(crate) struct Walk<S> {
 }
 
 impl<S: Source> Walk<S> {
-    /// Begins a walk over records of at most `size_max` bytes each.
+    /// Starts a scan over records of at most `size_max` bytes each.
     pub(crate) fn new(source: S, size_max: i32) -> Walk<S> {
         Walk { source, at: 0, size_max }
     }
 
-    /// The first record that `wanted` accepts, of those that the header counts. What lies behind it is not read.
+    /// Finds the first record that satisfies `wanted`, without reading the records after it.
     pub(crate) fn find(
         &mut self,
         header: &BatchHeader,
@@ -81,7 +81,7 @@ impl<S: Source> Walk<S> {
         Ok(None)
     }
 
-    /// Calls `visit` for each of the records that the header counts; afterwards nothing may be left.
+    /// Calls `visit` for each record that the header counts, and fails if bytes remain.
     pub(crate) fn records(
         &mut self,
         header: &BatchHeader,
@@ -99,7 +99,7 @@ impl<S: Source> Walk<S> {
         }
     }
 
-    /// The source, to ask it what it saw.
+    /// Returns the source.
     pub(crate) fn source(&self) -> &S {
         &self.source
     }
@@ -161,7 +161,7 @@ impl<S: Source> Walk<S> {
         Ok(())
     }
 
-    /// Makes sure that a byte is at hand; `false` at the end.
+    /// Ensures that at least one byte is available. Returns `false` at the end.
     fn fill(&mut self) -> Result<bool, DecompressError> {
         while self.at == self.source.piece().len() {
             self.at = 0;
@@ -173,7 +173,7 @@ impl<S: Source> Walk<S> {
     }
 }
 
-/// A record that crosses pieces, with the bytes that are left of it.
+/// A record that spans pieces, and the number of its remaining bytes.
 struct Crossing<'w, S> {
     walk: &'w mut Walk<S>,
     left: usize,
@@ -244,7 +244,7 @@ impl<S: Source> Crossing<'_, S> {
     }
 }
 
-/// Why a record could not be read: for itself, or because no more bytes came.
+/// Why a record could not be read: it is malformed, or decompression failed.
 enum Failure {
     Record(RecordError),
     Source(DecompressError),
@@ -281,7 +281,7 @@ mod tests {
     use crate::view::BatchView;
     use ottla_vocabulary::Timestamp;
 
-    /// Bytes that come a few at a time.
+    /// A source that yields a few bytes at a time.
     struct Dribble<'a> {
         piece: &'a [u8],
         rest: &'a [u8],

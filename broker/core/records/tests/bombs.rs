@@ -1,9 +1,9 @@
-//! Decompression bombs of each codec: refused, quickly, and without taking memory for what they claim.
+//! Decompression bombs for each codec must be rejected quickly, without allocating the memory that they claim.
 //!
-//! Peak memory is the kernel's figure for this process (VmHWM, reset before each case), so the cases run in one test,
-//! one after the other.
+//! Peak memory is the kernel's figure for the whole process (VmHWM, reset before each case), so all cases run
+//! sequentially in one test.
 
-// This test is a shell of its own: it measures time.
+// This test is a shell: it measures time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::time::Instant as Clock;
@@ -17,11 +17,11 @@ use ottla_records::{
 use ottla_vocabulary::Timestamp;
 
 const MIB: usize = 1 << 20;
-/// What one validation may take beyond the batch itself. The largest honest need is a window of Zstandard at level 19
-/// (8 MiB) or a bare snappy block (22 times its bytes).
+/// The memory that one validation may use in addition to the batch. The largest legitimate need is a Zstandard window
+/// at level 19 (8 MiB) or an unframed snappy block (22 times its size).
 const GROWTH_BYTES_MAX: usize = 24 * MIB;
 
-/// A batch of one record whose compressed bytes are these.
+/// Builds a one-record batch with this compressed payload.
 fn batch_of(codec: Codec, records: &[u8]) -> Vec<u8> {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp(0), None, None, &[]);
@@ -32,7 +32,7 @@ fn batch_of(codec: Codec, records: &[u8]) -> Vec<u8> {
     [&header.to_bytes(), records].concat()
 }
 
-/// The beginning of a record with a value of 2^31 − 100 bytes, and then zeros without end.
+/// Returns the start of a record with a value of 2^31 − 100 bytes, for the caller to fill with zeros.
 fn endless_record() -> Vec<u8> {
     let mut record = Vec::new();
     write_varint(&mut record, i32::MAX - 50);
@@ -46,7 +46,7 @@ fn zstd_raw_block(bytes: &[u8], is_last: bool) -> Vec<u8> {
     [&header.to_le_bytes()[..3], bytes].concat()
 }
 
-/// A frame that asks for this window and repeats zeros in blocks of 128 KiB, four bytes each: 1 : 32,768.
+/// Builds a frame with this window that repeats zeros in blocks of 128 KiB, four bytes each: a ratio of 32,768.
 fn zstd_bomb(window_log: u8, bytes: usize) -> Vec<u8> {
     let run_block = ((128 * 1024) << 3 | 1_u32 << 1).to_le_bytes();
     let mut out = vec![0x28, 0xb5, 0x2f, 0xfd, 0, (window_log - 10) << 3];
@@ -58,7 +58,7 @@ fn zstd_bomb(window_log: u8, bytes: usize) -> Vec<u8> {
     out
 }
 
-/// So many zeros behind the endless record.
+/// Compresses the endless record, padded with zeros to `plain_bytes`.
 fn bomb(codec: Codec, plain_bytes: usize) -> Vec<u8> {
     let mut plain = endless_record();
     plain.resize(plain_bytes, 0);
@@ -67,7 +67,7 @@ fn bomb(codec: Codec, plain_bytes: usize) -> Vec<u8> {
     out
 }
 
-/// Peak and present resident memory of this process, in bytes.
+/// Returns the peak and current resident memory of this process, in bytes.
 fn memory() -> (usize, usize) {
     let status = std::fs::read_to_string("/proc/self/status").expect("Linux");
     let line = |name: &str| {
@@ -97,7 +97,7 @@ fn bombs_are_refused_within_bounds() {
         ("snappy, claims 4 GiB", Codec::Snappy, vec![0xff, 0xff, 0xff, 0xff, 0x0f, 0]),
         ("lz4, claims 2^64 bytes in blocks of 4 MiB", Codec::Lz4, lz4_claim()),
     ];
-    // The usual bound, which all but snappy can pass, and one below what every bomb reaches.
+    // The default limit, which all bombs but snappy's exceed, and a limit that every bomb exceeds.
     let small = ProduceRules { decompressed_batch_bytes_max: 4 * MIB as u64, ..ProduceRules::default() };
     for (case, codec, records) in cases {
         let bytes = batch_of(codec, &records);
@@ -138,8 +138,8 @@ fn a_large_record_changes_its_codec_without_being_held() {
     }
 }
 
-/// The largest window that Java's writers ask for is allowed. What it takes is bounded by what may come out, and given
-/// back.
+/// The largest window of Java's writers is allowed. Its memory is bounded by the output limit, and is released
+/// afterwards.
 fn a_window_of_128_mib_is_given_back() {
     let bytes = batch_of(Codec::Zstd, &zstd_bomb(27, MIB / 2));
     let rules = ProduceRules::default();

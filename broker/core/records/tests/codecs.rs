@@ -1,4 +1,4 @@
-//! What each codec takes from writers that are not ours, and what it refuses.
+//! Which input from other writers each codec accepts, and which it rejects.
 
 use std::io::Write as _;
 
@@ -10,7 +10,7 @@ use ottla_records::{
 };
 use ottla_vocabulary::Timestamp;
 
-/// Text whose repetitions lie farther apart than a block.
+/// Returns text whose repetitions are further apart than a block.
 fn text() -> Vec<u8> {
     (0..60_000_u32).flat_map(|line| format!("{},flight,{}\n", line % 9000, line % 7).into_bytes()).collect()
 }
@@ -39,7 +39,7 @@ fn check_corrupt(codec: Codec, case: &str, bytes: &[u8]) {
 }
 
 #[test]
-fn every_codec_gives_back_what_it_took() {
+fn every_codec_round_trips() {
     for codec in Codec::ALL {
         for plain in [&b""[..], b"x", &[7; 65_536], &[7; 65_537], &text()] {
             check(codec, &format!("{codec:?} of {} bytes", plain.len()), &ours(codec, plain), plain);
@@ -70,7 +70,7 @@ fn a_decompressor_starts_every_batch_afresh() {
         for codec in Codec::ALL {
             let whole = ours(codec, &plain);
             assert!(decompressor.decompress(codec, &whole, plain.len()).unwrap() == plain, "{codec:?}");
-            // Cut off, dropped half way, over the limit: nothing of it is seen by the next batch.
+            // A truncated, abandoned or oversized stream must not affect the next batch.
             let _ = decompressor.decompress(codec, &whole[..whole.len() / 2], plain.len());
             let mut pieces = decompressor.pieces(codec, &whole, u64::MAX);
             assert!(pieces.advance().unwrap());
@@ -89,7 +89,7 @@ fn every_cut_is_noticed() {
             check_corrupt(codec, &format!("{codec:?} cut at {end}"), &bytes[..end]);
         }
     }
-    // Snappy's framing has no end of its own: a cut between two blocks is found by the record that is missing.
+    // Snappy's framing has no end mark: a truncation between blocks only shows as a missing record.
     let bytes = ours(Codec::Snappy, b"some text, some text, some text");
     for end in (9..bytes.len()).filter(|end| *end != 16) {
         check_corrupt(Codec::Snappy, &format!("snappy cut at {end}"), &bytes[..end]);
@@ -97,7 +97,7 @@ fn every_cut_is_noticed() {
 }
 
 #[test]
-fn what_follows_the_end_is_noticed() {
+fn trailing_bytes_are_detected() {
     for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         let bytes = [&ours(codec, b"text")[..], b"and more"].concat();
         check_corrupt(codec, &format!("{codec:?}"), &bytes);
@@ -146,7 +146,7 @@ fn snappy_without_framing_is_read() {
 
 #[test]
 fn a_snappy_block_cannot_claim_more_than_it_holds() {
-    // Length 2^32 − 1 as a varint, then nothing that could become so much.
+    // A length of 2^32 − 1 as a varint, followed by far too few bytes.
     let claim = [0xff, 0xff, 0xff, 0xff, 0x0f, 0, 0, 0];
     check_corrupt(Codec::Snappy, "bare", &claim);
     let framed = [&ours(Codec::Snappy, b"")[..], &8_i32.to_be_bytes(), &claim].concat();
@@ -187,7 +187,7 @@ fn lz4_frames_of_every_shape_are_read() {
 }
 
 #[test]
-fn others_read_our_lz4_and_snappy() {
+fn the_library_reads_our_lz4_frames() {
     let plain = text();
     let mut read = Vec::new();
     std::io::Read::read_to_end(&mut lz4_flex::frame::FrameDecoder::new(&ours(Codec::Lz4, &plain)[..]), &mut read)

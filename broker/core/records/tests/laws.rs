@@ -1,4 +1,4 @@
-//! Laws of batches, and input that is cut, flipped or random: an error or a right answer, never a panic.
+//! Properties of batches. Truncated, corrupted or random input must give an error or a correct result, never a panic.
 
 mod specimens;
 
@@ -15,7 +15,7 @@ use specimens::{codecs, produced, stored};
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const BYTES_MAX: usize = 64 << 20;
 
-/// Everything that reads, over anything.
+/// Runs every parser on arbitrary bytes.
 fn read_all(bytes: &[u8]) {
     let mut decompressor = Decompressor::new();
     for batch in batches(bytes).flatten() {
@@ -27,7 +27,7 @@ fn read_all(bytes: &[u8]) {
     let _ = validate_produce(bytes, &ProduceRules::default(), NOW, &mut decompressor);
 }
 
-/// Rules under which a batch of any size is taken: uncompressed, some specimens are larger than the default allows.
+/// Returns rules without a size limit, because some uncompressed specimens exceed the default.
 fn any_size() -> ProduceRules {
     ProduceRules { max_message_bytes: i32::MAX, ..ProduceRules::default() }
 }
@@ -42,7 +42,7 @@ fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn what_is_built_is_walked(specimen in stored()) {
+    fn built_records_are_parsed_back(specimen in stored()) {
         let bytes = specimen.build();
         let batch = BatchView::parse(&bytes).unwrap();
         prop_assert_eq!(batch.bytes(), &bytes[..]);
@@ -83,7 +83,7 @@ proptest! {
     }
 
     #[test]
-    fn a_record_taken_over_is_the_same(specimen in stored()) {
+    fn a_copied_record_is_identical(specimen in stored()) {
         let bytes = specimen.build();
         let batch = BatchView::parse(&bytes).unwrap();
         let mut decompressor = Decompressor::new();
@@ -103,7 +103,7 @@ proptest! {
     }
 
     #[test]
-    fn what_a_producer_builds_is_accepted_as_it_is(specimen in produced(NOW), stamps: bool) {
+    fn a_produced_batch_is_accepted_unchanged(specimen in produced(NOW), stamps: bool) {
         let bytes = specimen.build();
         let timestamp_type = if stamps { TimestampType::LogAppendTime } else { TimestampType::CreateTime };
         let rules = ProduceRules { timestamp_type, ..any_size() };
@@ -119,7 +119,7 @@ proptest! {
             batch.records(&mut decompressor, BYTES_MAX).unwrap().map(|record| record.unwrap().timestamp).collect();
         prop_assert_eq!(Some(valid.max_timestamp), times.iter().max().copied());
         let first = times.iter().position(|time| *time == valid.max_timestamp);
-        // Stamped, all have the same, and the last one counts; without any time, none does.
+        // With the append time, the last record counts. If no record has a timestamp, none does.
         let which = if stamps { Some(times.len() - 1) } else { first.filter(|_| valid.max_timestamp.0 >= 0) };
         prop_assert_eq!(valid.offset_delta_of_max_timestamp, which.map_or(-1, |index| index as i32));
         prop_assert_eq!(valid.header.max_timestamp, valid.max_timestamp);
@@ -194,7 +194,7 @@ proptest! {
         read_all(&noise);
         let mut decompressor = Decompressor::new();
         let _ = decompressor.decompress(codec, &noise, BYTES_MAX);
-        // The same as the body of a batch whose sum is right.
+        // The same noise as the body of a batch with a valid checksum.
         let mut header = BatchHeader::parse(&BatchBuilder::new(BatchOptions::default()).finish().unwrap()).unwrap();
         header.attributes = header.attributes.with_codec(codec);
         header.batch_length += noise.len() as i32;
@@ -205,7 +205,7 @@ proptest! {
 }
 
 #[test]
-fn a_refusal_names_only_so_many_records() {
+fn a_refusal_lists_a_bounded_number_of_records() {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for _ in 0..5000 {
         builder.push(NOW, None, None, &[]);

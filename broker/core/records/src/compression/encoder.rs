@@ -1,10 +1,10 @@
-//! Compression of bytes that come in pieces, so that nobody has to hold all of them.
+//! Streaming compression, so that the whole input never has to be in memory.
 
 use std::io::{self, Write};
 
 use super::{Codec, CompressError, Compression, gzip, lz4, snappy, zstd};
 
-/// A compression under way. It appends to a buffer.
+/// A running compression that appends to a buffer.
 pub(crate) struct Encoder<'o> {
     compression: Compression,
     sink: Sink<'o>,
@@ -19,7 +19,7 @@ enum Sink<'o> {
 }
 
 impl<'o> Encoder<'o> {
-    /// Begins to compress exactly `plain_bytes` into `out`.
+    /// Starts compressing exactly `plain_bytes` of input into `out`.
     pub(crate) fn new(compression: Compression, plain_bytes: u64, out: &'o mut Vec<u8>) -> Result<Self, CompressError> {
         let Compression { codec, level } = compression;
         let sink = match codec {
@@ -53,7 +53,7 @@ impl<'o> Encoder<'o> {
         length.map_err(|error| failed(codec, &error))
     }
 
-    /// Writes what was held back, and the end.
+    /// Writes any buffered output and the end of the stream.
     pub(crate) fn finish(self) -> Result<(), CompressError> {
         let finished = match self.sink {
             Sink::None(_) | Sink::Snappy(_) => Ok(()),

@@ -1,7 +1,7 @@
-//! Gzip: one or more members, one after the other (RFC 1952), as Java's reader takes them.
+//! Gzip: one or more concatenated members (RFC 1952), as Java's reader accepts them.
 //!
-//! The library inflates; the few bytes around the deflate stream are read here, because its own gzip reader cannot be
-//! reused for the next batch. The sum and the length behind each member are checked.
+//! The library only inflates. Headers and trailers are parsed here, because the library's gzip reader cannot be reused
+//! for the next batch. The checksum and length of each member are verified.
 
 use core::ops::Range;
 
@@ -9,7 +9,7 @@ use flate2::{Crc, Decompress, FlushDecompress, Status};
 
 use super::{Codec, DecompressError, PIECE_BYTES, grow};
 
-/// The library's own choice, which is 6.
+/// Selects the library's default, which is 6.
 pub const LEVEL_DEFAULT: i32 = -1;
 
 pub(super) type Writer<'o> = flate2::write::GzEncoder<&'o mut Vec<u8>>;
@@ -20,7 +20,7 @@ pub(super) fn writer(level: i32, out: &mut Vec<u8>) -> Writer<'_> {
     Writer::new(out, flate2::Compression::new(level as u32))
 }
 
-/// The inflater's state of 48 KiB, made when first needed.
+/// The inflater's state of 48 KiB, allocated on first use.
 #[derive(Default)]
 pub(super) struct Context {
     inflate: Option<Box<Decompress>>,
@@ -37,12 +37,12 @@ impl Context {
 pub(super) struct Members<'d> {
     inflate: &'d mut Decompress,
     input: &'d [u8],
-    /// The sum of the member under way; none between two.
+    /// The running checksum of the current member; `None` between members.
     member: Option<Crc>,
 }
 
 impl Members<'_> {
-    /// The next piece of output; empty at the end.
+    /// Decompresses the next piece. It is empty at the end.
     pub(super) fn next(&mut self, buffer: &mut Vec<u8>) -> Result<Range<usize>, DecompressError> {
         grow(buffer, PIECE_BYTES);
         let mut filled = 0;
@@ -94,7 +94,7 @@ impl Members<'_> {
     }
 }
 
-/// Skips a member's header; `None` when it is not one.
+/// Skips a member's header. Returns `None` if it is invalid.
 fn read_header(input: &mut &[u8]) -> Option<()> {
     const HAS_SUM: u8 = 1 << 1;
     const HAS_EXTRA: u8 = 1 << 2;

@@ -1,9 +1,9 @@
-//! The LZ4 frame format over the library's blocks.
+//! The LZ4 frame format, on top of the library's block functions.
 //!
-//! The frame is read here, and not by the library's own frame reader, for three things that one cannot do: keep its
-//! buffers for the next batch, take memory by what the bytes can become rather than by the frame's claim, and tell
-//! whether blocks are linked. Java's reader refuses linked blocks, so a broker must not store them; reading them does
-//! no harm. Written are independent blocks of 64 KiB without sums, as Java writes them.
+//! Frames are parsed here because the library's frame reader cannot reuse its buffers for the next batch, allocates
+//! whatever the frame claims, and does not report whether blocks are linked. Java's reader rejects linked blocks, so a
+//! broker must not store them, although reading them is harmless. Like Java, we write independent blocks of 64 KiB
+//! without checksums.
 
 use core::hash::Hasher;
 use core::ops::Range;
@@ -27,14 +27,14 @@ const INDEPENDENT: u8 = 1 << 5;
 const BLOCK_SUM: u8 = 1 << 4;
 const CONTENT_SIZE: u8 = 1 << 3;
 const CONTENT_SUM: u8 = 1 << 2;
-const FLAGS_UNKNOWN: u8 = 0b11; // reserved, and a dictionary, which nobody could have
+const FLAGS_UNKNOWN: u8 = 0b11; // a reserved bit, and the dictionary id, which Kafka does not support
 const BLOCK_64_KIB: u8 = 4;
 const BLOCK_BYTES: usize = 64 * 1024;
 const STORED: u32 = 1 << 31;
 const END_MARK: [u8; 4] = [0; 4];
 /// How far back a linked block may reach.
 const HISTORY_BYTES: usize = 64 * 1024;
-/// One byte of a length extends a match by 255: a block cannot become more.
+/// The maximum expansion of a block: one length byte extends a match by at most 255.
 const EXPANSION_MAX: usize = 256;
 
 /// Appends the header of a frame.
@@ -91,14 +91,14 @@ enum State {
     Ended,
 }
 
-/// What the frame's header says of its blocks, and what they need of each other.
+/// The block parameters from the frame header, and the state carried between blocks.
 struct Blocks {
     flags: u8,
     block_bytes_max: usize,
     content_bytes: Option<u64>,
     content_sum: XxHash32,
     written: u64,
-    /// The output that lies at the front of the buffer for the next linked block.
+    /// The output at the front of the buffer that the next linked block may refer to.
     previous: Range<usize>,
 }
 
@@ -107,7 +107,7 @@ impl Frame<'_> {
         Frame { input: bytes, state: State::Header, is_linked: false }
     }
 
-    /// The next block's output; empty at the end.
+    /// Decompresses the next block. The result is empty at the end.
     pub(super) fn next(&mut self, buffer: &mut Vec<u8>) -> Result<Range<usize>, DecompressError> {
         let mut follows_empty_block = false;
         loop {
@@ -130,14 +130,14 @@ impl Frame<'_> {
         }
     }
 
-    /// Whether blocks reach back into the ones before them.
+    /// Returns whether blocks may refer to earlier blocks.
     pub(super) fn is_linked(&self) -> bool {
         self.is_linked
     }
 }
 
 impl Blocks {
-    /// The next block's output, or none after the end mark.
+    /// Decompresses the next block. Returns `None` at the end mark.
     fn next(&mut self, input: &mut &[u8], buffer: &mut Vec<u8>) -> Result<Option<Range<usize>>, DecompressError> {
         let length = u32::from_le_bytes(take(input)?);
         if length == 0 {
@@ -184,7 +184,7 @@ impl Blocks {
         Ok(history..history + written)
     }
 
-    /// Brings what a linked block may reach back to, to the front of the buffer; its length.
+    /// Moves the history that a linked block may refer to to the front of the buffer, and returns its length.
     fn move_history(&self, buffer: &mut [u8]) -> usize {
         if self.flags & INDEPENDENT != 0 {
             return 0;

@@ -1,8 +1,8 @@
-//! Snappy as Kafka has it: blocks in the framing of xerial's Java library (magic, two version words, then blocks behind
-//! their lengths). Other clients send one bare block without the framing, and Java's reader takes that too.
+//! Snappy as Kafka uses it: blocks in the framing of xerial's Java library (magic, two version words, then
+//! length-prefixed blocks). Some clients send a single unframed block, which Java's reader also accepts.
 //!
-//! A block says its own decompressed length up front, so that claim is checked, against what so many bytes can become
-//! and against the caller's limit, before memory is taken for it.
+//! A block starts with its decompressed length. Before any memory is allocated, that length is checked against the
+//! maximum expansion of the block and against the caller's limit.
 
 use core::ops::Range;
 
@@ -10,11 +10,11 @@ use super::{Codec, DecompressError, grow};
 
 const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
 const HEADER_BYTES: usize = MAGIC.len() + 8;
-/// The version that is written, and the oldest that its reader must know.
+/// The framing version that we write, both as the version and as the oldest compatible version.
 const VERSION: i32 = 1;
-/// What Java's writer puts in a block.
+/// The block size of Java's writer.
 const BLOCK_BYTES: usize = 32 * 1024;
-/// A copy of 64 bytes takes three, and nothing in the format gives more: a block that claims more lies.
+/// The maximum expansion of a block: at best, three bytes encode a copy of 64.
 const EXPANSION_MAX: usize = 22;
 
 /// Appends the header of the framing, which has no end mark.
@@ -38,7 +38,7 @@ pub(super) fn append(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), snap::Error>
     Ok(())
 }
 
-/// The library's decoder, which holds nothing between two blocks.
+/// The library's decoder, which keeps no state between blocks.
 #[derive(Default)]
 pub(super) struct Context {
     decoder: snap::raw::Decoder,
@@ -59,7 +59,7 @@ pub(super) struct Blocks<'d> {
 }
 
 impl<'d> Blocks<'d> {
-    /// The next block's output; empty at the end.
+    /// Decompresses the next block. The result is empty at the end.
     pub(super) fn next(
         &mut self,
         buffer: &mut Vec<u8>,
@@ -86,7 +86,8 @@ impl<'d> Blocks<'d> {
         Ok(0..0)
     }
 
-    /// The compressed bytes of the next block; none where a header stands, since streams may be joined.
+    /// Returns the compressed bytes of the next block. They are empty at a header, which can recur in concatenated
+    /// streams.
     fn framed_block(&mut self) -> Result<&'d [u8], DecompressError> {
         if self.input.starts_with(&MAGIC) {
             let (header, rest) = self.input.split_at_checked(HEADER_BYTES).ok_or(corrupt("the stream ends early"))?;

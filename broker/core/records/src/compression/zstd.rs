@@ -1,9 +1,9 @@
-//! Zstandard: one or more frames, one after the other.
+//! Zstandard: one or more concatenated frames.
 //!
-//! A frame names the window it wants, and the library takes that much memory (untouched until output fills it). Java's
-//! writers ask for up to 128 MiB at level 22, so this is the limit. Frames with more than the usual 8 MiB are read one at a
-//! time, and the context that grew for one is dropped afterwards: odd producers cost the memory of one window, and not for
-//! ever.
+//! A frame declares its window size, and the library allocates that much memory (untouched until output fills it).
+//! Java's writers use up to 128 MiB at level 22, so that is our limit. Frames that need more than the usual 8 MiB are
+//! read one at a time in the whole process, and their context is dropped afterwards. Unusual producers therefore cost
+//! one large window at most, and only temporarily.
 
 use core::ops::Range;
 use std::io;
@@ -13,18 +13,19 @@ use zstd::zstd_safe::{self, DCtx, DParameter, InBuffer, OutBuffer, ResetDirectiv
 
 use super::{Codec, DecompressError, PIECE_BYTES, grow};
 
-/// Zstandard's own, and Kafka's.
+/// The default of both Zstandard and Kafka.
 pub const LEVEL_DEFAULT: i32 = 3;
 const LEVEL_MIN: i32 = -131_072;
 const LEVEL_MAX: i32 = 22;
-/// 2^27 bytes, the most that Java's reader takes.
+/// 2^27 bytes, the largest window that Java's reader accepts.
 const WINDOW_LOG_MAX: u32 = 27;
-/// 2^23 bytes, the most that writers up to level 19 ask for.
+/// 2^23 bytes, the largest window that writers use up to level 19.
 const WINDOW_LOG_USUAL: u32 = 23;
-/// How the library calls a window that is larger than allowed.
+/// The library's error text for a window above the limit.
 const WINDOW_TOO_LARGE: &str = "Frame requires too much memory for decoding";
 
-/// Held by who reads a frame with a larger window than usual. Whoever waits for it may keep others waiting, as for a slow disk.
+/// Held while reading a frame with an unusually large window. A thread that waits for it can delay other work, like a
+/// slow disk.
 static LARGE_WINDOW: Mutex<()> = Mutex::new(());
 
 /// Appends `bytes` as one frame.
@@ -38,14 +39,15 @@ pub(super) fn compress(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Resul
 
 pub(super) type Writer<'o> = zstd::stream::write::Encoder<'static, &'o mut Vec<u8>>;
 
-/// Returns a writer that appends one frame of exactly `plain_bytes`. Knowing them, the library takes no larger window than they need.
+/// Returns a writer that appends one frame for exactly `plain_bytes` of input. The known size lets the library use a
+/// smaller window.
 pub(super) fn writer(level: i32, plain_bytes: u64, out: &mut Vec<u8>) -> io::Result<Writer<'_>> {
     let mut writer = Writer::new(out, level.clamp(LEVEL_MIN, LEVEL_MAX))?;
     writer.set_pledged_src_size(Some(plain_bytes))?;
     Ok(writer)
 }
 
-/// The library's context, made when first needed.
+/// The library's context, allocated on first use.
 #[derive(Default)]
 pub(super) struct Context {
     decoder: Option<DCtx<'static>>,
@@ -56,7 +58,7 @@ impl Context {
         Frames { context: self, input: bytes, at: 0, started: false, frame_ended: true, large_window: None }
     }
 
-    /// The context with nothing left in it of the stream before.
+    /// Creates the context, or resets it for a new stream.
     fn restart(&mut self) -> Result<(), zstd_safe::ErrorCode> {
         if let Some(decoder) = &mut self.decoder {
             return decoder.reset(ResetDirective::SessionOnly).map(|_| ());
@@ -80,7 +82,7 @@ pub(super) struct Frames<'d> {
 }
 
 impl Frames<'_> {
-    /// The next piece of output; empty at the end.
+    /// Decompresses the next piece. It is empty at the end.
     pub(super) fn next(&mut self, buffer: &mut Vec<u8>) -> Result<Range<usize>, DecompressError> {
         if !self.started {
             self.context.restart().map_err(|_| corrupt("no context"))?;
@@ -89,7 +91,8 @@ impl Frames<'_> {
         let decoder = self.context.decoder.as_mut().ok_or(corrupt("no context"))?;
         grow(buffer, PIECE_BYTES);
         let mut output = OutBuffer::around(&mut buffer[..PIECE_BYTES]);
-        // At the end of the input, a frame may still hold output back: it is asked until it says that it has ended.
+        // The decoder may still buffer output at the end of the input, so continue until it reports the end of the
+        // frame.
         while output.pos() < PIECE_BYTES && !(self.frame_ended && self.at == self.input.len()) {
             let before = (self.at, output.pos());
             let mut input = InBuffer { src: self.input, pos: self.at };
@@ -97,7 +100,7 @@ impl Frames<'_> {
                 Ok(hint) => hint,
                 Err(error) if self.large_window.is_none() && zstd_safe::get_error_name(error) == WINDOW_TOO_LARGE => {
                     self.large_window = Some(LARGE_WINDOW.lock().unwrap_or_else(PoisonError::into_inner));
-                    // The frame has only begun: it is read again from its start.
+                    // Only the frame header was read so far, so start the frame again.
                     let again = decoder.reset(ResetDirective::SessionOnly);
                     again
                         .and_then(|_| decoder.set_parameter(DParameter::WindowLogMax(WINDOW_LOG_MAX)))
@@ -119,7 +122,7 @@ impl Frames<'_> {
 impl Drop for Frames<'_> {
     fn drop(&mut self) {
         if self.large_window.is_some() {
-            self.context.decoder = None; // before the next one gets as much
+            self.context.decoder = None; // free the window before the lock is released
         }
     }
 }

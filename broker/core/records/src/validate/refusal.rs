@@ -1,4 +1,4 @@
-//! Why a produce is refused: Kafka's error, which record it was, and the words that the client logs.
+//! Why a produced batch is rejected: Kafka's error, the offending records, and the message for the client.
 
 use core::fmt::{self, Display, Write as _};
 
@@ -6,16 +6,16 @@ use ottla_vocabulary::{Offset, ProducerId, Sequence, Timestamp};
 
 use crate::batch::BatchError;
 
-/// Records named in one refusal. A batch of a million bad records must not answer with a million messages; the count
-/// of all is in the message.
+/// The most records that one refusal lists, so that a million bad records do not cause a million messages. The message
+/// still has the total count.
 pub const RECORD_REFUSALS_MAX: usize = 1000;
-/// Records told in the message itself, as Kafka does.
-const RECORDS_TOLD_MAX: usize = 3;
+/// The most records that the error message itself lists, as in Kafka.
+const RECORDS_IN_MESSAGE_MAX: usize = 3;
 
-/// Which of Kafka's errors a refusal becomes.
+/// The Kafka error for a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rejection {
-    /// CORRUPT_MESSAGE (2): the bytes are not those that were sent; clients send them again.
+    /// CORRUPT_MESSAGE (2): the bytes were corrupted in transit; clients retry.
     CorruptMessage,
     /// MESSAGE_TOO_LARGE (10): clients split the batch.
     MessageTooLarge,
@@ -23,14 +23,14 @@ pub enum Rejection {
     InvalidTimestamp,
     /// UNSUPPORTED_COMPRESSION_TYPE (76).
     UnsupportedCompressionType,
-    /// INVALID_RECORD (87): sending it again cannot help.
+    /// INVALID_RECORD (87): retrying cannot help.
     InvalidRecord,
-    /// UNKNOWN_SERVER_ERROR (−1): a fault of ours.
+    /// UNKNOWN_SERVER_ERROR (−1): a failure of the broker.
     UnknownServerError,
 }
 
 impl Rejection {
-    /// The number on the wire.
+    /// Returns the error code.
     pub const fn code(self) -> i16 {
         match self {
             Rejection::CorruptMessage => 2,
@@ -43,123 +43,123 @@ impl Rejection {
     }
 }
 
-/// Why, in full.
+/// The details of a rejected batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// What is wrong.
+    /// The reason.
     pub problem: Problem,
-    /// Which records, if some records are what is wrong; at most [`RECORD_REFUSALS_MAX`].
+    /// The offending records, if any; at most [`RECORD_REFUSALS_MAX`].
     pub records: Vec<RecordRefusal>,
 }
 
-/// What is wrong with what was sent for a partition.
+/// Why a partition's batch was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Problem {
-    /// Not one whole batch.
+    /// There is no complete batch.
     NoBatch {
         /// The request's version.
         produce_version: i16,
     },
-    /// More than one.
+    /// There is more than one batch.
     ManyBatches {
         /// The request's version.
         produce_version: i16,
     },
-    /// A batch of another format than version 2.
+    /// The batch is not in format version 2.
     Magic {
         /// The request's version.
         produce_version: i16,
     },
-    /// Not a batch, or one that cannot be read.
+    /// The batch cannot be parsed.
     Unreadable(BatchError),
-    /// Zstandard in a Produce of before Kafka 2.1.
+    /// Zstandard in a version of Produce from before Kafka 2.1.
     ZstdTooEarly {
         /// The request's version.
         produce_version: i16,
     },
-    /// LZ4 with blocks that reach into each other: Java's consumers refuse it.
+    /// LZ4 with linked blocks, which Java consumers reject.
     LinkedBlocks,
-    /// A producer's batch begins at 0.
+    /// The base offset is not 0.
     BaseOffset {
-        /// What it says.
+        /// The base offset.
         base_offset: Offset,
     },
-    /// Over `max.message.bytes`.
+    /// The batch exceeds `max.message.bytes`.
     TooLarge {
         /// The batch's size.
         bytes: usize,
-        /// What is allowed.
+        /// The limit.
         bytes_max: i32,
     },
-    /// The last offset lies before the first.
+    /// The last offset is before the first.
     OffsetRange {
-        /// What the header says.
+        /// The value in the header.
         last_offset_delta: i32,
     },
-    /// No records, or a negative number.
+    /// The record count is zero or negative.
     Count {
-        /// What the header says.
+        /// The value in the header.
         records_count: i32,
     },
-    /// More or fewer records than offsets.
+    /// The record count does not match the offset range.
     CountAndRange {
-        /// What the header says.
+        /// The value in the header.
         last_offset_delta: i32,
-        /// What the header says.
+        /// The value in the header.
         records_count: i32,
     },
-    /// A record's offset does not follow the one before.
+    /// The record offsets are not consecutive.
     OffsetGap {
-        /// Its number in the batch.
+        /// The index of the first offending record.
         index: i32,
     },
-    /// Only brokers write control records.
+    /// A control batch, which only brokers may write.
     Control,
     /// A producer id without a sequence.
     Sequence {
-        /// What the header says.
+        /// The value in the header.
         base_sequence: Sequence,
-        /// Whose.
+        /// The producer.
         producer_id: ProducerId,
     },
-    /// Some records; see [`Refusal::records`].
+    /// Some records are invalid; see [`Refusal::records`].
     Records {
-        /// How many, named or not.
+        /// The number of invalid records, including those not listed.
         count: usize,
     },
-    /// It could not be written in the topic's codec.
+    /// The batch could not be recompressed with the topic's codec.
     Rebuild {
-        /// What the codec said.
+        /// The codec's error message.
         what: String,
     },
 }
 
-/// A record that is refused.
+/// A rejected record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordRefusal {
-    /// Its number in the batch.
+    /// Its index in the batch.
     pub index: i32,
-    /// What is wrong.
+    /// The reason.
     pub problem: RecordProblem,
 }
 
-/// What is wrong with a record.
+/// Why a record was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordProblem {
-    /// A compacted topic takes records with keys only.
+    /// The record has no key, and the topic is compacted.
     NoKey,
-    /// Too old or too far in the future.
+    /// The timestamp is too old or too far in the future.
     TimestampRange {
-        /// Its time.
+        /// The record's timestamp.
         timestamp: Timestamp,
-        /// Its offset as the producer counts.
+        /// The record's offset as the producer numbered it.
         offset: Offset,
-        /// The oldest that is allowed.
+        /// The earliest allowed timestamp.
         earliest: Timestamp,
-        /// The newest that is allowed.
+        /// The latest allowed timestamp.
         latest: Timestamp,
     },
-    /// Only a broker stamps with its own time.
+    /// The timestamp type is LogAppendTime, which only a broker may set.
     TimestampType,
 }
 
@@ -174,7 +174,7 @@ impl Refusal {
         Refusal { problem: Problem::Records { count }, records }
     }
 
-    /// Kafka's error for it.
+    /// Returns the Kafka error.
     pub fn rejection(&self) -> Rejection {
         match &self.problem {
             Problem::Unreadable(error) => unreadable(error),
@@ -199,13 +199,13 @@ impl Refusal {
         }
     }
 
-    /// The `error_message` of the partition's answer, in Kafka's words.
+    /// Returns the `error_message` of the partition's response, in Kafka's wording.
     pub fn message(&self, partition: &dyn Display) -> String {
         match &self.problem {
             Problem::Records { .. } if self.rejection() == Rejection::InvalidTimestamp => {
                 "One or more records have been rejected due to invalid timestamp".to_owned()
             }
-            Problem::Records { count } => self.told(*count, partition),
+            Problem::Records { count } => self.summary(*count, partition),
             Problem::NoBatch { produce_version } => {
                 format!(
                     "Produce requests with version {produce_version} must have at least one record batch per partition"
@@ -259,12 +259,12 @@ impl Refusal {
         }
     }
 
-    fn told(&self, count: usize, partition: &dyn Display) -> String {
+    fn summary(&self, count: usize, partition: &dyn Display) -> String {
         let mut out = format!(
             "One or more records have been rejected due to {count} record errors in total, and only showing the first \
              three errors at most: ["
         );
-        for (nth, record) in self.records.iter().take(RECORDS_TOLD_MAX).enumerate() {
+        for (nth, record) in self.records.iter().take(RECORDS_IN_MESSAGE_MAX).enumerate() {
             let comma = if nth == 0 { "" } else { ", " };
             let (index, message) = (record.index, record.message(partition));
             // Writing to a string cannot fail.
@@ -276,7 +276,7 @@ impl Refusal {
 }
 
 impl RecordRefusal {
-    /// The `batch_index_error_message` of the answer, in Kafka's words.
+    /// Returns the `batch_index_error_message` of the response, in Kafka's wording.
     pub fn message(&self, partition: &dyn Display) -> String {
         match self.problem {
             RecordProblem::NoKey => {
@@ -302,8 +302,8 @@ impl Display for Refusal {
 
 impl core::error::Error for Refusal {}
 
-/// What cannot be read is the producer's fault, so sending it again cannot help; only bytes that changed on their way
-/// can. (Kafka answers UNKNOWN_SERVER_ERROR where a codec throws, which tells the producer nothing.)
+/// Maps a parse error to a Kafka error. Only corruption in transit is retriable; anything else is the producer's fault.
+/// Kafka returns UNKNOWN_SERVER_ERROR when a codec throws, which tells the producer nothing.
 fn unreadable(error: &BatchError) -> Rejection {
     match error {
         BatchError::Length { .. } | BatchError::Crc { .. } | BatchError::Magic { .. } => Rejection::CorruptMessage,

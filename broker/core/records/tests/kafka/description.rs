@@ -1,11 +1,11 @@
-//! Batches as text, word for word as `RecordsOracle.java` describes them.
+//! Batches as text, in exactly the format of `RecordsOracle.java`.
 
 use std::fmt::Write as _;
 
 use ottla_records::{BatchHeader, Decompressor, Record, TimestampType, batches};
 
-/// All batches of `bytes` with their records. `with_sizes` tells how long each batch is, which depends on how well a
-/// codec's library does.
+/// Describes all batches in `bytes` with their records. `with_sizes` includes the batch sizes, which depend on the
+/// codec's library.
 pub(crate) fn describe(bytes: &[u8], with_sizes: bool) -> String {
     let mut text = String::new();
     let mut decompressor = Decompressor::new();

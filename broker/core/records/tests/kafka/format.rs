@@ -11,7 +11,7 @@ use crate::description::describe;
 use crate::oracle::Oracle;
 use crate::specimens::{Specimen, SpecimenRecord, stored};
 
-/// Both build it; each reads the other's. Uncompressed, the bytes are the same.
+/// Builds the batch on both sides and checks that each reads the other's. Uncompressed batches must be identical.
 fn check(oracle: &mut Oracle, specimen: &Specimen, is_control: bool) {
     let ours = specimen.build();
     let theirs = oracle.build(specimen, is_control, None);

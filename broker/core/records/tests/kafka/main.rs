@@ -1,5 +1,5 @@
-//! Our batches against Apache Kafka 4.4's own classes: what it builds we read, what we build it reads, and what it
-//! stores or refuses on Produce we store or refuse. Needs Java and Maven; without them it fails.
+//! Compares our batches with Apache Kafka 4.4's own classes: each side reads what the other builds, and both accept or
+//! reject the same produced batches. Fails without Java and Maven.
 
 mod description;
 mod format;

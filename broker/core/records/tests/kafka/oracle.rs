@@ -1,4 +1,4 @@
-//! Apache Kafka's own classes, asked over a pipe; `RecordsOracle.java` beside this file answers.
+//! Queries Apache Kafka's own classes over a pipe to `RecordsOracle.java`.
 
 use std::io::{BufWriter, Read, Write};
 use std::path::Path;
@@ -11,7 +11,7 @@ use ottla_vocabulary::Timestamp;
 
 use crate::specimens::Specimen;
 
-/// Where Kafka's log begins, and who leads it.
+/// The start offset and the leader epoch of Kafka's log.
 pub(crate) const LOG_START: i64 = 100;
 pub(crate) const LEADER_EPOCH: i32 = 7;
 
@@ -22,7 +22,7 @@ pub(crate) struct Oracle {
     _folder: tempfile::TempDir,
 }
 
-/// What Kafka's leader does with what a producer sends.
+/// The outcome of producing to Kafka's log.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Produced {
     /// The log's content afterwards.
@@ -46,7 +46,7 @@ impl Oracle {
         Oracle { java, questions, answers, _folder: folder }
     }
 
-    /// The batch as Kafka's builder makes it; `level` as in its codec's configuration.
+    /// Builds the batch with Kafka's builder. `level` is the codec's configured level.
     pub(crate) fn build(&mut self, specimen: &Specimen, is_control: bool, level: Option<i32>) -> Vec<u8> {
         let options = &specimen.options;
         let mut question = vec![b'B', options.compression.codec.id()];
@@ -76,7 +76,7 @@ impl Oracle {
         self.ask(&question)
     }
 
-    /// What Kafka's reader sees in these bytes, as text; see `description`.
+    /// Returns the batches as Kafka's reader sees them, in the text format of `description`.
     pub(crate) fn read(&mut self, bytes: &[u8]) -> String {
         let mut question = vec![b'R'];
         put_bytes(&mut question, Some(bytes));
@@ -118,7 +118,7 @@ impl Drop for Oracle {
     }
 }
 
-/// The topic's configuration as Kafka takes it.
+/// Renders the topic's configuration for Kafka.
 fn config(rules: &ProduceRules) -> String {
     let timestamp_type = match rules.timestamp_type {
         TimestampType::CreateTime => "CreateTime",

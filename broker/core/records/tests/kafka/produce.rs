@@ -1,6 +1,6 @@
-//! What a producer sends, given to Kafka's log and to ours: the same bytes stored, or the same refusal.
+//! Produces the same bytes to Kafka's log and to our validation, and expects the same stored bytes or the same refusal.
 //!
-//! Where we differ on purpose, `verdict` says so; every other difference fails.
+//! `is_stricter` and `check_refusal` list the intended differences; any other difference fails.
 
 use ottla_records::validate::Problem;
 use ottla_records::{
@@ -20,7 +20,7 @@ const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const PARTITION: &str = "checked-0";
 const UNKNOWN_SERVER_ERROR: i16 = -1;
 
-/// What we do with it, in the oracle's terms.
+/// Validates the bytes, and returns the stored batch and whether its records are unchanged.
 fn ours(bytes: &[u8], rules: &ProduceRules) -> Result<(Vec<u8>, bool), Refusal> {
     let valid = validate_produce(bytes, rules, NOW, &mut Decompressor::new())?;
     let mut header = valid.header.to_bytes();
@@ -28,7 +28,7 @@ fn ours(bytes: &[u8], rules: &ProduceRules) -> Result<(Vec<u8>, bool), Refusal> 
     Ok(([&header[..], &valid.records].concat(), valid.is_unchanged()))
 }
 
-/// Both sides do the same, or what is told here.
+/// Checks that both sides agree, apart from the intended differences.
 fn check(oracle: &mut Oracle, case: &str, bytes: &[u8], rules: &ProduceRules) {
     let theirs = oracle.produce(bytes, rules, NOW);
     match (ours(bytes, rules), theirs) {
@@ -48,7 +48,7 @@ fn check(oracle: &mut Oracle, case: &str, bytes: &[u8], rules: &ProduceRules) {
 
 fn check_refusal(case: &str, ours: &Refusal, code: i16, message: &str, records: &[String]) {
     if code == UNKNOWN_SERVER_ERROR {
-        // A codec that throws: Kafka answers as if it were its own fault.
+        // Kafka reports an exception from a codec as its own fault.
         let named = [Rejection::InvalidRecord, Rejection::UnsupportedCompressionType];
         assert!(named.contains(&ours.rejection()), "{case}: {ours}, Kafka {message}");
         return;
@@ -58,13 +58,13 @@ fn check_refusal(case: &str, ours: &Refusal, code: i16, message: &str, records: 
     let named: Vec<String> =
         ours.records.iter().map(|record| format!("{}: {}", record.index, record.message(&PARTITION))).collect();
     assert_eq!(named, records, "{case}");
-    // What is unreadable we tell in words of our own, and Kafka's sentence about the size has a slip of the pen.
+    // We use our own messages for unreadable batches, and Kafka's message about the size has a typo.
     if !matches!(ours.problem, Problem::Unreadable(_) | Problem::LinkedBlocks | Problem::TooLarge { .. }) {
         assert_eq!(ours.message(&PARTITION), message, "{case}");
     }
 }
 
-/// The message of a record's refusal without what Java prints for the record: it is named by its number already.
+/// Replaces Java's dump of the record in an error message by the record's index.
 fn without_class(record: &str) -> String {
     match (record.split_once(':'), record.split_once(" message "), record.split_once("). ")) {
         (Some((index, _)), Some((before, after)), Some((_, rest))) if after.contains("DefaultRecord(") => {
@@ -74,10 +74,11 @@ fn without_class(record: &str) -> String {
     }
 }
 
-/// What Kafka stores and we refuse: no client sends it, and some client could not read it.
+/// Returns whether we intentionally reject a batch that Kafka stores. No client sends these, and some could not read
+/// them.
 fn is_stricter(refusal: &Refusal) -> bool {
     match &refusal.problem {
-        // Java stops at the last record or at the frame's end, others read on.
+        // Java stops at the last record or at the end of the frame; other clients keep reading.
         Problem::Unreadable(BatchError::Decompress(_) | BatchError::Trailing { .. }) => true,
         // Kafka's log then holds records that contradict their header.
         other => matches!(other, Problem::OffsetGap { .. }),
@@ -100,7 +101,7 @@ fn three(codec: Codec) -> Specimen {
     specimen(options, &[Some("a"), None, Some("c")])
 }
 
-/// The bytes with another header, summed anew.
+/// Returns the batch with a changed header and a new checksum.
 fn with_header(bytes: &[u8], change: impl FnOnce(&mut BatchHeader)) -> Vec<u8> {
     let mut header = BatchHeader::parse(bytes).expect("a header");
     change(&mut header);
@@ -270,7 +271,8 @@ fn random_batches_are_judged_as_kafka_judges_them() {
             produce_version,
             ..ProduceRules::default()
         });
-    // Which byte of the records becomes what; the sum is made anew, so that what is inside is judged.
+    // The byte to overwrite and its new value. The checksum is recomputed, so that the records themselves are
+    // validated.
     let damage = prop::option::weighted(0.7, (any::<prop::sample::Index>(), any::<u8>()));
     let cases = (produced(NOW), rules, damage);
     for number in 0..400 {

@@ -1,20 +1,20 @@
-//! Batches to test with: random ones by proptest, and how ours are built from their description.
+//! Random test batches for proptest, and their serialization with our builder.
 
 use ottla_records::{BatchBuilder, BatchOptions, Codec, Compression, Header};
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use proptest::prelude::*;
 
-/// A batch before it is bytes.
+/// The description of a batch.
 #[derive(Clone, Debug)]
 pub(crate) struct Specimen {
     pub(crate) options: BatchOptions,
     pub(crate) records: Vec<SpecimenRecord>,
 }
 
-/// A record before it is bytes.
+/// The description of a record.
 #[derive(Clone, Debug)]
 pub(crate) struct SpecimenRecord {
-    /// Offsets left out before it.
+    /// The number of offsets skipped before it.
     pub(crate) gap: i32,
     pub(crate) timestamp: Timestamp,
     pub(crate) key: Option<Vec<u8>>,
@@ -23,7 +23,7 @@ pub(crate) struct SpecimenRecord {
 }
 
 impl Specimen {
-    /// Each record with its offset, counted from the base offset.
+    /// Returns each record with its offset.
     pub(crate) fn placed(&self) -> impl Iterator<Item = (Offset, &SpecimenRecord)> {
         let mut next = self.options.base_offset;
         self.records.iter().map(move |record| {
@@ -33,7 +33,7 @@ impl Specimen {
         })
     }
 
-    /// Our bytes of it.
+    /// Serializes the batch with our builder.
     pub(crate) fn build(&self) -> Vec<u8> {
         let mut builder = BatchBuilder::new(self.options);
         for (offset, record) in self.placed() {
@@ -49,7 +49,7 @@ fn as_header(header: &(String, Option<Vec<u8>>)) -> Header<'_> {
     Header { key: header.0.as_bytes(), value: header.1.as_deref() }
 }
 
-/// Batches as producers send them: at offset 0, without gaps, with their own times near `now`.
+/// Generates batches as producers send them: at offset 0, without gaps, with create times near `now`.
 pub(crate) fn produced(now: Timestamp) -> impl Strategy<Value = Specimen> {
     let producer = prop_oneof![
         3 => Just((-1, -1, -1)),
@@ -68,7 +68,7 @@ pub(crate) fn produced(now: Timestamp) -> impl Strategy<Value = Specimen> {
     })
 }
 
-/// Batches as they lie in logs: anywhere, with gaps, stamped by brokers, seen by cleaners.
+/// Generates batches as logs store them: at any offset, with gaps, append times and delete horizons.
 pub(crate) fn stored() -> impl Strategy<Value = Specimen> {
     let place = (0..i64::MAX / 2, 0..i32::MAX, any::<bool>());
     let times = (prop::option::of(0..i64::MAX), prop::option::weighted(0.2, 0..i64::MAX));
@@ -109,7 +109,7 @@ fn records(now: Timestamp) -> impl Strategy<Value = SpecimenRecord> {
     )
 }
 
-/// Short noise mostly, and sometimes runs that are longer than a codec's block.
+/// Generates mostly short random fields, and sometimes runs longer than a codec's block.
 fn fields() -> impl Strategy<Value = Vec<u8>> {
     prop_oneof![
         20 => prop::collection::vec(any::<u8>(), 0..200),
