@@ -1,4 +1,4 @@
-//! What administrators ask: which groups there are, and who is in one.
+//! ListGroups and DescribeGroups.
 
 use ottla_vocabulary::{GroupId, MemberId};
 use ottla_wire::ErrorCode;
@@ -7,37 +7,37 @@ use crate::consumer::PROTOCOL_TYPE;
 use crate::group::State;
 use crate::shard::Shard;
 
-/// One group in detail.
+/// The description of a classic group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Description {
-    /// `GroupIdNotFound` for a group that is not there; the API's versions before 6 say a "Dead" group instead.
+    /// `GroupIdNotFound` for an unknown group. Before version 6, the API reports a "Dead" group instead.
     pub error: ErrorCode,
     /// Whether the group was not found because it is not a classic group.
     pub is_other_type: bool,
-    /// As tools print it.
+    /// Kafka's name of the state.
     pub state: &'static str,
-    /// `consumer`, or what another kind of group calls itself.
+    /// The protocol type, such as `consumer` or `connect`.
     pub protocol_type: String,
     /// The chosen protocol, while the group is stable.
     pub protocol: String,
-    /// Everybody.
+    /// The members.
     pub members: Vec<DescribedMember>,
 }
 
-/// One member in detail.
+/// The description of a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DescribedMember {
     /// Its id.
     pub member: MemberId,
-    /// Its own name for itself.
+    /// The instance id of a static member.
     pub instance: Option<String>,
-    /// From its requests' header.
+    /// The client id of its requests.
     pub client_id: String,
-    /// Where it comes from.
+    /// The address of its requests.
     pub client_host: String,
     /// Its metadata for the chosen protocol, while the group is stable.
     pub metadata: Vec<u8>,
-    /// What it got, while the group is stable.
+    /// Its assignment.
     pub assignment: Vec<u8>,
 }
 
@@ -46,9 +46,9 @@ pub struct DescribedMember {
 pub struct Listed {
     /// Its id.
     pub group: GroupId,
-    /// `consumer`, or what another kind of group calls itself; empty for offsets without a group.
+    /// The protocol type, such as `consumer` or `connect`. Empty for a group that only has offsets.
     pub protocol_type: String,
-    /// As tools print it.
+    /// Kafka's name of the state.
     pub state: &'static str,
     /// `classic` or `consumer`.
     pub group_type: &'static str,
@@ -57,7 +57,7 @@ pub struct Listed {
 impl<To> Shard<To> {
     pub(crate) fn describe(&self, id: &GroupId) -> Description {
         let Some(group) = self.groups.get(id) else {
-            // Committed or pending offsets alone are a group without members, of no kind yet.
+            // A group that only has committed or pending offsets is an empty group without a protocol type.
             let is_other_type = self.foreign.contains(id) || self.consumers.contains_key(id);
             let is_simple = self.has_group(id) && !is_other_type;
             return Description {

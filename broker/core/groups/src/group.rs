@@ -1,4 +1,4 @@
-//! One classic group: its state, its members, and the questions that the protocol's steps (in `classic`) ask of them.
+//! One classic group: its state, its members, and the queries that the protocol steps in `classic` need.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,21 +11,21 @@ use crate::record::Generation;
 use crate::request::{Identity, Protocol};
 use crate::timers::{TimerId, Timers};
 
-/// Where a group is in its cycle. A group that is forgotten ("Dead") is no longer there.
+/// The state of a classic group. Kafka's state "Dead" has no variant, because such a group is simply removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
-    /// No members; its offsets may be there.
+    /// The group has no members, but may have offsets.
     Empty,
     /// Members are joining.
     PreparingRebalance,
-    /// All have joined, and the leader computes the assignment.
+    /// All members have joined, and the leader is computing the assignment.
     CompletingRebalance,
-    /// Everybody has an assignment.
+    /// Every member has an assignment.
     Stable,
 }
 
 impl State {
-    /// As tools print it.
+    /// Returns Kafka's name of the state.
     pub fn as_str(self) -> &'static str {
         match self {
             State::Empty => "Empty",
@@ -36,21 +36,22 @@ impl State {
     }
 }
 
-/// The wait of an empty group's first members for others (`group.initial.rebalance.delay.ms`).
+/// The initial delay, in which the first members of an empty group wait for others
+/// (`group.initial.rebalance.delay.ms`).
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InitialDelay {
-    /// Of the whole wait, after the timer that runs.
+    /// How much longer the delay can be extended after the running timer.
     pub(crate) remaining: Duration,
-    /// Somebody joined since that timer was set.
+    /// Whether a member has joined since that timer was set.
     pub(crate) member_added: bool,
 }
 
-/// A classic group. `To` is whom a reply goes to.
+/// A classic group. `To` is the address of a reply.
 #[derive(Debug)]
 pub(crate) struct Group<To> {
     pub(crate) id: GroupId,
     pub(crate) state: State,
-    /// Since when it is in this state.
+    /// When the group entered this state.
     pub(crate) since: Option<Timestamp>,
     pub(crate) generation: i32,
     /// None until a member names one.
@@ -58,22 +59,23 @@ pub(crate) struct Group<To> {
     pub(crate) protocol: Option<String>,
     pub(crate) leader: Option<MemberId>,
     pub(crate) members: BTreeMap<MemberId, Member<To>>,
-    /// Static members by their own names.
+    /// Static members by instance id.
     pub(crate) instances: BTreeMap<String, MemberId>,
-    /// Ids that were given out and not yet used, with what ends the wait for each.
+    /// Member ids that were handed out but not used yet, each with its expiry timer.
     pub(crate) pending: BTreeMap<MemberId, TimerId>,
     /// Members of this generation that have not synced.
     pub(crate) unsynced: BTreeSet<MemberId>,
-    /// Ends the wait for joins, or for syncs.
+    /// The timeout for joins or for syncs.
     pub(crate) timer: Option<TimerId>,
     pub(crate) initial: Option<InitialDelay>,
-    /// What the log says of it, if anything: then only a tombstone ends it. Kafka writes a group down before its first
-    /// generation. It is told apart from what is above because members come and go before the log says so.
+    /// The group's last record, if any; such a group can only be removed by a tombstone. Kafka writes one even before
+    /// the first generation. It is separate from the fields above because members join and leave before the log records
+    /// that.
     pub(crate) kept: Option<Box<Generation>>,
 }
 
 impl<To> Group<To> {
-    /// A group without members or past.
+    /// Creates an empty group.
     pub(crate) fn new(id: GroupId) -> Group<To> {
         Group {
             id,
@@ -93,7 +95,7 @@ impl<To> Group<To> {
         }
     }
 
-    /// The group as the log keeps it.
+    /// Restores a group from its record.
     pub(crate) fn kept(id: GroupId, kept: &Generation) -> Group<To> {
         let mut group = Group::new(id);
         group.generation = kept.number;
@@ -110,7 +112,7 @@ impl<To> Group<To> {
         group
     }
 
-    /// What a record keeps of the group, with everybody's present assignment.
+    /// Returns the group's record, with the current assignments.
     pub(crate) fn to_kept(&self) -> Generation {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         Generation {
@@ -123,7 +125,7 @@ impl<To> Group<To> {
         }
     }
 
-    /// Takes a member in; the first one leads.
+    /// Adds a member. The first member becomes the leader.
     pub(crate) fn insert(&mut self, member: Member<To>) {
         if self.leader.is_none() {
             self.leader = Some(member.id.clone());
@@ -134,7 +136,7 @@ impl<To> Group<To> {
         self.members.insert(member.id.clone(), member);
     }
 
-    /// Lets a member go; another one leads when it led.
+    /// Removes a member. If it was the leader, another member takes over.
     pub(crate) fn remove(&mut self, id: &MemberId, timers: &mut Timers) -> Option<Member<To>> {
         let mut member = self.members.remove(id)?;
         member.stop_timer(timers);
@@ -148,7 +150,7 @@ impl<To> Group<To> {
         Some(member)
     }
 
-    /// An id that was given out is used, or will not be; whether it was given out.
+    /// Removes a pending member id, and returns whether it was pending.
     pub(crate) fn forget_pending(&mut self, id: &MemberId, timers: &mut Timers) -> bool {
         let timer = self.pending.remove(id);
         if let Some(timer) = timer {
@@ -157,7 +159,7 @@ impl<To> Group<To> {
         timer.is_some()
     }
 
-    /// The group is no more: nothing of it falls due.
+    /// Cancels all timers of a group that is being removed.
     pub(crate) fn stop_timers(&mut self, timers: &mut Timers) {
         for member in self.members.values_mut() {
             member.stop_timer(timers);
@@ -167,10 +169,10 @@ impl<To> Group<To> {
         }
     }
 
-    /// Whether whoever speaks is a member and is who it says.
+    /// Checks that the sender is a member, and that it owns the instance id if it names one.
     ///
     /// # Errors
-    /// The code that Kafka answers.
+    /// Kafka's error code.
     pub(crate) fn check_member(&self, member: &MemberId, instance: Option<&str>) -> Result<(), ErrorCode> {
         if let Some(instance) = instance {
             return match self.instances.get(instance) {
@@ -182,16 +184,16 @@ impl<To> Group<To> {
         if self.members.contains_key(member) { Ok(()) } else { Err(ErrorCode::UnknownMemberId) }
     }
 
-    /// The same, and in the group's generation.
+    /// Like [`Group::check_member`], and also checks the generation.
     ///
     /// # Errors
-    /// The code that Kafka answers.
+    /// Kafka's error code.
     pub(crate) fn check(&self, who: &Identity) -> Result<(), ErrorCode> {
         self.check_member(&who.member, who.instance.as_deref())?;
         if who.generation == self.generation { Ok(()) } else { Err(ErrorCode::IllegalGeneration) }
     }
 
-    /// Whether a member with these protocols could ever agree with those who are here.
+    /// Returns whether a member with these protocols has one in common with all current members.
     pub(crate) fn supports(&self, protocol_type: &str, protocols: &[Protocol]) -> bool {
         if self.members.is_empty() {
             return !protocol_type.is_empty() && !protocols.is_empty();
@@ -201,39 +203,39 @@ impl<To> Group<To> {
             && protocols.iter().any(|one| common.contains(one.name.as_str()))
     }
 
-    /// The protocols of each member.
+    /// Returns the protocols of each member.
     fn offers(&self) -> impl Iterator<Item = &[Protocol]> + Clone {
         self.members.values().map(|member| member.protocols.as_slice())
     }
 
-    /// The protocol of the next generation.
+    /// Chooses the protocol of the next generation.
     pub(crate) fn choose_protocol(&self) -> Option<String> {
         choose_protocol(self.offers())
     }
 
-    /// The longest time that a member wants to be waited for.
+    /// Returns the longest rebalance timeout of any member.
     pub(crate) fn rebalance_timeout(&self) -> Duration {
         self.members.values().map(|member| member.rebalance_timeout).max().unwrap_or_default()
     }
 
-    /// Whether nobody is missing from a rebalance.
+    /// Returns whether all members have joined the rebalance and no member id is pending.
     pub(crate) fn all_joined(&self) -> bool {
         self.pending.is_empty() && self.members.values().all(|member| member.joining.is_some())
     }
 
-    /// Whether nobody is, was, or is about to be a member, and the log knows nothing of it.
+    /// Returns whether the group has no past, current or pending members, and no record.
     pub(crate) fn was_never_joined(&self) -> bool {
         let is_empty = self.state == State::Empty && self.members.is_empty() && self.pending.is_empty();
         is_empty && self.generation == 0 && self.kept.is_none()
     }
 
-    /// Whether this member leads.
+    /// Returns whether this member is the leader.
     pub(crate) fn is_leader(&self, id: &MemberId) -> bool {
         self.leader.as_ref() == Some(id)
     }
 
-    /// The topics that the members of a consumer group subscribe to; none when the group is of another kind, or when a
-    /// subscription cannot be read and so any topic may be meant.
+    /// Returns the topics that the members subscribe to. Returns `None` if they are unknown, because the members are
+    /// not consumers or a subscription cannot be parsed.
     pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<String>> {
         if self.protocol_type.as_deref() != Some(consumer::PROTOCOL_TYPE) {
             return None;
@@ -263,7 +265,7 @@ pub(crate) fn choose_protocol<'a>(offers: impl Iterator<Item = &'a [Protocol]> +
             *votes.entry(vote).or_default() += 1;
         }
     }
-    // Among equals the first by name, so that every run chooses alike.
+    // Ties are broken by name, so that the choice is deterministic.
     let most = votes.values().copied().max()?;
     votes.into_iter().find(|(_, count)| *count == most).map(|(name, _)| name.to_owned())
 }

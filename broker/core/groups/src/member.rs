@@ -1,4 +1,4 @@
-//! One member of a classic group, as this coordinator knows it.
+//! The coordinator's state of one member of a classic group.
 
 use ottla_vocabulary::{Duration, Instant, MemberId};
 use ottla_wire::ErrorCode;
@@ -9,7 +9,7 @@ use crate::shard::Out;
 use crate::timers::{Timer, TimerId, Timers};
 use ottla_vocabulary::GroupId;
 
-/// A member. `To` is whom a reply goes to.
+/// A member. `To` is the address of a reply.
 #[derive(Debug)]
 pub(crate) struct Member<To> {
     pub(crate) id: MemberId,
@@ -17,26 +17,26 @@ pub(crate) struct Member<To> {
     pub(crate) client_id: String,
     pub(crate) client_host: String,
     pub(crate) protocols: Vec<Protocol>,
-    /// How much memory takes what it said of itself.
+    /// The memory used by its names and protocol metadata.
     pub(crate) bytes: usize,
     pub(crate) session_timeout: Duration,
     pub(crate) rebalance_timeout: Duration,
-    /// What it got in the group's generation.
+    /// Its assignment in the current generation.
     pub(crate) assignment: Vec<u8>,
-    /// Its join waits for the others.
+    /// Set while its join waits for the other members.
     pub(crate) joining: Option<To>,
-    /// Its sync waits for the leader.
+    /// Set while its sync waits for the leader.
     pub(crate) syncing: Option<To>,
-    /// It has not been told its first generation yet, so it cannot know when to retry.
+    /// Whether it has not received its first join response yet.
     pub(crate) is_new: bool,
-    /// Silent beyond this, it is gone.
+    /// When its session expires.
     pub(crate) deadline: Instant,
-    /// Looks whether it was; may fire before the deadline, and is then set anew.
+    /// Checks the deadline. It may fire early, and is then set again.
     pub(crate) timer: Option<TimerId>,
 }
 
 impl<To> Member<To> {
-    /// A member as it first joins.
+    /// Creates a member from its first join.
     pub(crate) fn new(id: MemberId, join: &Join) -> Member<To> {
         Member {
             id,
@@ -56,7 +56,7 @@ impl<To> Member<To> {
         }
     }
 
-    /// A member of a generation that was read from the log. Its silence is counted from when the coordinator is loaded.
+    /// Restores a member from a record. Its session starts when the coordinator has finished loading.
     pub(crate) fn kept(kept: &GenerationMember, protocol: &str) -> Member<To> {
         let millis = |value: i32| Duration::from_millis(u64::try_from(value).unwrap_or(0));
         Member {
@@ -77,7 +77,7 @@ impl<To> Member<To> {
         }
     }
 
-    /// The member as a record keeps it.
+    /// Returns the member's entry in the group's record.
     pub(crate) fn to_kept(&self, protocol: &str) -> GenerationMember {
         let millis = |timeout: Duration| i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
         GenerationMember {
@@ -92,7 +92,7 @@ impl<To> Member<To> {
         }
     }
 
-    /// Takes what a later join says anew.
+    /// Updates the protocols and timeouts from a later join.
     pub(crate) fn update(&mut self, join: &Join) {
         self.protocols.clone_from(&join.protocols);
         self.bytes = join.bytes();
@@ -100,31 +100,31 @@ impl<To> Member<To> {
         self.rebalance_timeout = join.rebalance_timeout;
     }
 
-    /// Takes what a static member says that may have been started elsewhere.
+    /// Like [`Member::update`], for a static member that may have restarted on another host.
     pub(crate) fn come_back(&mut self, join: &Join) {
         self.update(join);
         self.client_id.clone_from(&join.client_id);
         self.client_host.clone_from(&join.client_host);
     }
 
-    /// Its metadata for a protocol; empty when it does not offer that one.
+    /// Returns its metadata for a protocol, which is empty if it does not offer that protocol.
     pub(crate) fn metadata(&self, protocol: &str) -> &[u8] {
         self.protocols.iter().find(|offered| offered.name == protocol).map_or(&[], |offered| &offered.metadata)
     }
 
-    /// Whether it may be silent past its deadline: while it waits for us, only we can end the silence.
+    /// Returns whether it is exempt from its deadline, because it cannot send heartbeats while its request waits.
     pub(crate) fn is_waiting(&self) -> bool {
         !self.is_new && (self.joining.is_some() || self.syncing.is_some())
     }
 
-    /// Counts its silence from now.
+    /// Restarts its session timeout.
     pub(crate) fn heard(&mut self, group: &GroupId, out: &mut Out<'_, To>) {
-        self.silent_until(out.now.instant + self.session_timeout, group, out);
+        self.set_deadline(out.now.instant + self.session_timeout, group, out);
     }
 
-    /// Expects to hear from it by `deadline`. A timer that fires before goes on running and finds the later deadline, so
-    /// that a heartbeat costs no more than a new deadline.
-    pub(crate) fn silent_until(&mut self, deadline: Instant, group: &GroupId, out: &mut Out<'_, To>) {
+    /// Sets the session deadline. An earlier timer keeps running and finds the new deadline when it fires, so a
+    /// heartbeat only has to update a field.
+    pub(crate) fn set_deadline(&mut self, deadline: Instant, group: &GroupId, out: &mut Out<'_, To>) {
         self.deadline = deadline;
         if self.timer.is_none_or(|timer| deadline < timer.due) {
             self.stop_timer(out.timers);
@@ -132,21 +132,21 @@ impl<To> Member<To> {
         }
     }
 
-    /// Nobody listens for its silence any more.
+    /// Cancels its session timer.
     pub(crate) fn stop_timer(&mut self, timers: &mut Timers) {
         if let Some(timer) = self.timer.take() {
             timers.cancel(timer);
         }
     }
 
-    /// Answers its join, if one waits.
+    /// Responds to its waiting join, if any.
     pub(crate) fn answer_join(&mut self, joined: Joined, out: &mut Out<'_, To>) {
         if let Some(to) = self.joining.take() {
             out.reply(to, Reply::Join(joined));
         }
     }
 
-    /// Refuses whatever of it waits.
+    /// Fails its waiting join and sync, if any.
     pub(crate) fn refuse(&mut self, error: ErrorCode, out: &mut Out<'_, To>) {
         let refused = Joined::refused(self.id.clone(), error);
         self.answer_join(refused, out);
@@ -155,7 +155,7 @@ impl<To> Member<To> {
         }
     }
 
-    /// As the leader is told of it.
+    /// Returns its entry in the leader's join response.
     pub(crate) fn to_joined(&self, protocol: &str) -> JoinedMember {
         JoinedMember {
             member: self.id.clone(),

@@ -10,7 +10,7 @@ use crate::record::Record;
 use crate::shard::Shard;
 use crate::{consumer, group};
 
-/// How long the gauges may lag. Counting takes a look at every member of the shard; Kafka does it once a minute.
+/// How long the gauges may lag. Counting visits every member of the shard; Kafka does it once a minute.
 const COUNT_DELAY: Duration = Duration::from_secs(2);
 
 const CLASSIC_STATES: [group::State; 4] =
@@ -18,12 +18,12 @@ const CLASSIC_STATES: [group::State; 4] =
 const CONSUMER_STATES: [consumer::State; 4] =
     [consumer::State::Empty, consumer::State::Assigning, consumer::State::Reconciling, consumer::State::Stable];
 
-/// The places of the gauges: classic groups by state, consumer groups by state, and offsets.
+/// The indexes of the gauges: classic groups by state, consumer groups by state, and offsets.
 const CONSUMER: usize = CLASSIC_STATES.len();
 const OFFSETS: usize = CONSUMER + CONSUMER_STATES.len();
 const GAUGES: usize = OFFSETS + 1;
 
-/// Something that coordinators count.
+/// An event that coordinators count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     /// An offset was committed.
@@ -61,7 +61,7 @@ impl Meters {
         self.gauges[OFFSETS].load(Ordering::Relaxed)
     }
 
-    /// Returns how often something has happened.
+    /// Returns how often an event has occurred.
     pub fn count(&self, event: Event) -> u64 {
         self.events[event as usize].load(Ordering::Relaxed)
     }

@@ -1,7 +1,7 @@
-//! The records of `__consumer_offsets` that are ours, to and from the bytes of a key and a value.
+//! Serialization of the records of `__consumer_offsets`.
 //!
-//! Records of other kinds are kept as they are: we do not serve share and streams groups yet, and must neither lose them nor
-//! take their names for our own.
+//! Records of other types are preserved. We do not serve share and streams groups yet, but must neither lose them nor
+//! reuse their group ids.
 
 use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 use ottla_wire::group_metadata_value::{GroupMetadataValue, MemberMetadata};
@@ -10,11 +10,11 @@ use ottla_wire::{GroupMetadataKey, GroupRecordKey, GroupRecordValue, OffsetCommi
 use crate::consumer::{self, change::Change};
 use crate::request::Committed;
 
-/// The newest version of a classic group's record; Kafka writes 3, which all its releases since 2.3 read.
+/// The version of a classic group's record that Kafka writes. All releases since 2.3 can read it.
 const GROUP_METADATA: i16 = 3;
-/// A committed offset with a leader epoch, and no topic id.
+/// The version of a committed offset with a leader epoch and without a topic id.
 const OFFSET_COMMIT: i16 = 3;
-/// The only version that carries an expiry of its own.
+/// The only version with an explicit expiry time.
 const OFFSET_COMMIT_EXPIRING: i16 = 1;
 /// The first version with a topic id.
 const OFFSET_COMMIT_WITH_ID: i16 = 4;
@@ -22,7 +22,7 @@ const OFFSET_COMMIT_WITH_ID: i16 = 4;
 /// One record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
-    /// How far a group has read in a partition; none forgets it.
+    /// A group's committed offset for a partition.
     Offset {
         /// The group.
         group: GroupId,
@@ -30,14 +30,14 @@ pub enum Record {
         topic: TopicName,
         /// The partition.
         partition: PartitionIndex,
-        /// What is remembered.
+        /// The offset, or `None` for a tombstone.
         committed: Option<Committed>,
     },
-    /// A classic group's generation; none forgets the group.
+    /// A classic group's generation.
     Group {
         /// The group.
         group: GroupId,
-        /// What is remembered.
+        /// The generation, or `None` for a tombstone.
         generation: Option<Generation>,
     },
     /// A change of a consumer group.
@@ -47,62 +47,62 @@ pub enum Record {
         /// The change.
         change: Change,
     },
-    /// A record of a kind that we do not serve.
+    /// A record of a type that we do not serve.
     Unserved {
-        /// The group, if this is the head of a group of a newer kind.
+        /// The group id, if this is the main record of a share or streams group.
         group: Option<GroupId>,
-        /// Whether Kafka 4.4 has this kind.
+        /// Whether Kafka 4.4 knows this type.
         is_known: bool,
-        /// The key, as it stands in the log.
+        /// The raw key.
         key: Vec<u8>,
-        /// The value, as it stands in the log; none for a tombstone.
+        /// The raw value, or `None` for a tombstone.
         value: Option<Vec<u8>>,
     },
 }
 
-/// A classic group's generation as it is kept.
+/// The persistent state of a classic group's generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Generation {
-    /// `consumer`, or what another kind of group calls itself.
+    /// The protocol type, such as `consumer` or `connect`.
     pub protocol_type: String,
     /// Its number.
     pub number: i32,
     /// The chosen protocol; none in an empty group.
     pub protocol: Option<String>,
-    /// Who assigned; none in an empty group.
+    /// The leader; none in an empty group.
     pub leader: Option<MemberId>,
-    /// Since when the group is in its state.
+    /// When the group entered its state.
     pub since: Option<Timestamp>,
-    /// Everybody, with what they got.
+    /// The members with their assignments.
     pub members: Vec<GenerationMember>,
 }
 
-/// A member of a generation as it is kept.
+/// The persistent state of a member of a generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GenerationMember {
     /// Its id.
     pub member: MemberId,
-    /// Its own name for itself.
+    /// The instance id of a static member.
     pub instance: Option<String>,
-    /// From its requests' header.
+    /// The client id of its requests.
     pub client_id: String,
-    /// Where it comes from.
+    /// The address of its requests.
     pub client_host: String,
-    /// How long others wait for it, in milliseconds.
+    /// Its rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: i32,
-    /// How long it may be silent, in milliseconds.
+    /// Its session timeout, in milliseconds.
     pub session_timeout_ms: i32,
     /// Its metadata for the chosen protocol.
     pub subscription: Vec<u8>,
-    /// What it got.
+    /// Its assignment.
     pub assignment: Vec<u8>,
 }
 
 impl Record {
-    /// The record's key and value as they stand in the log; no value is a tombstone.
+    /// Serializes the key and the value. A tombstone has no value.
     ///
     /// # Errors
-    /// When a text is longer than a record can carry: the requests it came from could not have carried it either.
+    /// If a string is too long to encode, which cannot happen for strings from a request.
     pub fn to_bytes(&self) -> Result<(Vec<u8>, Option<Vec<u8>>), WireError> {
         match self {
             Record::Offset { group, topic, partition, committed } => {
@@ -124,11 +124,11 @@ impl Record {
         }
     }
 
-    /// Reads a record.
+    /// Parses a record.
     ///
     /// # Errors
-    /// When the bytes are of a kind that Kafka 4.4 knows and not of a version that it knows, or name what cannot be named so.
-    /// A kind that is not known is of a newer Kafka, which keeps it where older ones need not look.
+    /// If the record has a known type but an unknown version, is corrupt, or has an invalid topic name. An unknown type
+    /// is not an error: newer Kafka versions add types that older ones must skip.
     pub fn from_bytes(key: &[u8], value: Option<&[u8]>) -> Result<Record, RecordError> {
         use ottla_wire::Union;
 
@@ -165,18 +165,18 @@ impl Record {
 /// Why a record of `__consumer_offsets` cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// Its bytes are no such record.
+    /// The bytes do not match the schema.
     #[error(transparent)]
     Wire(#[from] WireError),
-    /// It names a topic as none can be named.
-    #[error("an offset is committed for a topic that cannot be: {0}")]
+    /// The topic name is invalid.
+    #[error("a committed offset has an invalid topic: {0}")]
     Topic(#[from] ottla_vocabulary::TopicNameError),
-    /// Key and value are of different kinds.
+    /// The key and the value have different types.
     #[error("a key of kind {key} with a value of kind {value}")]
     Mismatch {
-        /// The key's kind.
+        /// The type of the key.
         key: i16,
-        /// The value's kind.
+        /// The type of the value.
         value: i16,
     },
 }
@@ -184,7 +184,7 @@ pub enum RecordError {
 fn read_offset(key: &OffsetCommitKey<'_>, value: Option<&[u8]>) -> Result<Record, RecordError> {
     use ottla_wire::Union;
 
-    /// Key type of a committed offset, whose values all have one schema.
+    /// The key type of a committed offset. Both key types for offsets share its value schema.
     const KIND: i16 = 1;
     let read = |bytes| match GroupRecordValue::from_bytes(KIND, bytes)? {
         GroupRecordValue::OffsetCommit(value) => Ok(Committed {
@@ -250,7 +250,7 @@ fn read_generation(value: &GroupMetadataValue<'_>) -> Generation {
         instance: member.group_instance_id.map(|instance| instance.into_owned()),
         client_id: member.client_id.into_owned(),
         client_host: member.client_host.into_owned(),
-        // Before version 1 one timeout served for both.
+        // Version 0 has no separate rebalance timeout.
         rebalance_timeout_ms: if member.rebalance_timeout < 0 {
             member.session_timeout
         } else {
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_survive_their_bytes_in_the_version_that_can_carry_them() {
+    fn offsets_round_trip_in_the_version_that_can_carry_them() {
         for record in [
             committed(None, Uuid::ZERO, 7),
             committed(None, Uuid::ONE, 7),
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_that_is_not_known_is_told_apart_from_what_is_broken() {
+    fn a_kind_that_is_not_known_is_persisted_apart_from_what_is_broken() {
         let (key, value) = (vec![0, 99, 1], Some(vec![0, 0]));
         let unknown = Record::Unserved { group: None, is_known: false, key: key.clone(), value: value.clone() };
         assert_eq!(Record::from_bytes(&key, value.as_deref()), Ok(unknown.clone()));

@@ -1,4 +1,5 @@
-//! What a shard is asked and what it answers, without the wire: a request is owned, because it may wait for minutes.
+//! The requests and replies of a shard, independent of the wire format. Requests own their data, because they may wait
+//! for minutes.
 
 use ottla_vocabulary::{
     Duration, GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, Timestamp, TopicId, TopicName,
@@ -8,20 +9,20 @@ use ottla_wire::ErrorCode;
 use crate::consumer;
 use crate::describe::{Description, Listed};
 
-/// One request to the coordinator of a group. The group's id has been authorized and is not checked for emptiness yet.
+/// A request to a group's coordinator. The group id has been authorized, but may still be empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Become, or stay, a member.
+    /// JoinGroup.
     Join(Join),
-    /// Hand over or receive the assignment of a generation.
+    /// SyncGroup: submits or fetches the assignment of a generation.
     Sync(Sync),
-    /// I am still here.
+    /// A heartbeat of the classic protocol.
     Heartbeat(Identity),
-    /// I, or these members, go.
+    /// LeaveGroup.
     Leave {
-        /// From this group.
+        /// The group.
         group: GroupId,
-        /// Who goes.
+        /// The members to remove.
         members: Vec<Leaving>,
     },
     /// A heartbeat of the consumer protocol.
@@ -31,63 +32,63 @@ pub enum Request {
         /// The group.
         group: GroupId,
     },
-    /// Remember how far we have read.
+    /// OffsetCommit or TxnOffsetCommit.
     OffsetCommit(OffsetCommit),
-    /// How far have we read?
+    /// OffsetFetch.
     OffsetFetch {
-        /// Of this group.
+        /// The group.
         group: GroupId,
-        /// Of these partitions; none for all.
+        /// The partitions, or `None` for all.
         partitions: Option<Vec<Partition>>,
         /// Whether a partition is refused while an open transaction has committed an offset for it (KIP-447).
         require_stable: bool,
-        /// The member that asks; none for an administrator. Only consumer groups check it.
+        /// The requesting member, or `None` for an administrator. Only consumer groups check it.
         member: Option<MemberId>,
         /// Its member epoch; −1 for an administrator.
         epoch: i32,
     },
-    /// Forget how far we have read.
+    /// OffsetDelete.
     OffsetDelete {
-        /// Of this group.
+        /// The group.
         group: GroupId,
-        /// Of these partitions.
+        /// The partitions.
         partitions: Vec<Partition>,
     },
-    /// Forget the whole group.
+    /// DeleteGroups, for one group.
     Delete {
-        /// This group.
+        /// The group.
         group: GroupId,
     },
-    /// Who is in the group?
+    /// DescribeGroups, for one group.
     Describe {
-        /// This group.
+        /// The group.
         group: GroupId,
     },
-    /// Which groups are there?
+    /// ListGroups.
     List,
 }
 
-/// A partition of a topic, by name, with the topic's id where the asker knew it.
+/// A topic partition by name, with the topic id if the client knew it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Partition {
     /// The topic.
     pub topic: TopicName,
-    /// Its id, all zeroes where unknown.
+    /// The topic id, or all zeroes if unknown.
     pub topic_id: TopicId,
-    /// The partition within it.
+    /// The partition index.
     pub partition: PartitionIndex,
 }
 
-/// Who speaks, in which generation.
+/// The sender of a request, and its generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// In this group.
+    /// The group.
     pub group: GroupId,
-    /// The id that the coordinator gave; empty for a stranger.
+    /// The member id from the coordinator; empty for a non-member.
     pub member: MemberId,
-    /// The member's own name for itself (KIP-345).
+    /// The instance id of a static member (KIP-345).
     pub instance: Option<String>,
-    /// The generation it believes in; −1 for none.
+    /// The generation as the sender knows it, or −1.
     pub generation: i32,
 }
 
@@ -96,32 +97,32 @@ pub struct Identity {
 pub struct Join {
     /// The group.
     pub group: GroupId,
-    /// The id that the coordinator gave; empty for a new member.
+    /// The member id from the coordinator; empty for a new member.
     pub member: MemberId,
-    /// The member's own name for itself.
+    /// The instance id of a static member.
     pub instance: Option<String>,
-    /// From the request's header.
+    /// The client id of the request.
     pub client_id: String,
-    /// Where it comes from, as DescribeGroups shows it.
+    /// The address of the request, as DescribeGroups shows it.
     pub client_host: String,
-    /// `consumer`, or what another kind of group calls itself.
+    /// The protocol type, such as `consumer` or `connect`.
     pub protocol_type: String,
-    /// The assignors it knows, the preferred first, with its metadata for each.
+    /// The protocols that the member offers, the preferred one first.
     pub protocols: Vec<Protocol>,
-    /// How long it may be silent.
+    /// How long the member may go without a heartbeat.
     pub session_timeout: Duration,
-    /// How long others wait for it in a rebalance.
+    /// How long a rebalance waits for the member.
     pub rebalance_timeout: Duration,
-    /// It must be given its id before it is taken in (version 4 and later).
+    /// Whether a new member must get its id first and then join again (version 4 and later).
     pub asks_for_id_first: bool,
-    /// It understands that it leads and still has nothing to assign (version 9 and later, KIP-814).
+    /// Whether the member can be the leader without computing an assignment (version 9 and later, KIP-814).
     pub can_skip_assignment: bool,
-    /// Random, unique: what makes a new member's id.
+    /// A unique random string from which a new member's id is built.
     pub unique: String,
 }
 
 impl Join {
-    /// How much memory takes what a member says of itself.
+    /// Returns the memory used by the member's names and protocol metadata.
     pub(crate) fn bytes(&self) -> usize {
         let names = self.client_id.len() + self.client_host.len() + self.instance.as_ref().map_or(0, String::len);
         let protocol = |one: &Protocol| size_of::<Protocol>() + one.name.len() + one.metadata.len();
@@ -134,55 +135,55 @@ impl Join {
 pub struct Protocol {
     /// The assignor's name.
     pub name: String,
-    /// Opaque here: the member's subscription, for a consumer.
+    /// Opaque to the coordinator. For a consumer, this is its subscription.
     pub metadata: Vec<u8>,
 }
 
 /// A SyncGroup request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sync {
-    /// Who asks.
+    /// The sender.
     pub who: Identity,
-    /// Checked against the group's when it is given.
+    /// If present, it must match the group's protocol type.
     pub protocol_type: Option<String>,
-    /// Checked against the group's when it is given.
+    /// If present, it must match the group's protocol.
     pub protocol_name: Option<String>,
-    /// From the leader: what each member gets.
+    /// The assignment of each member. Only the leader sends these.
     pub assignments: Vec<(MemberId, Vec<u8>)>,
 }
 
-/// A member that goes.
+/// A member to remove.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Leaving {
     /// Its id; empty when it is named by its instance id alone.
     pub member: MemberId,
-    /// Its own name for itself.
+    /// The instance id of a static member.
     pub instance: Option<String>,
 }
 
 /// An OffsetCommit request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OffsetCommit {
-    /// Who commits; a stranger with generation −1 may for an empty group.
+    /// The sender. A non-member with generation −1 may commit for an empty group.
     pub who: Identity,
-    /// How long the offsets are kept, where the request says so (versions 2 to 4).
+    /// The retention time of the offsets, if the request has one (versions 2 to 4).
     pub retention: Option<Duration>,
-    /// The version of the request knows member epochs, and has its own codes for a stale one and for an unknown group.
+    /// Whether the request version supports member epochs, and the error codes for a stale epoch and an unknown group.
     pub knows_group_not_found: bool,
-    /// The request is a TxnOffsetCommit, which need not name a member and is accepted during a rebalance.
+    /// Whether the request is a TxnOffsetCommit, which need not name a member and is accepted during a rebalance.
     pub is_transactional: bool,
-    /// What is committed.
+    /// The offsets to commit.
     pub offsets: Vec<(Partition, Commit)>,
 }
 
-/// An offset to be committed.
+/// An offset to commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Commit {
     /// The next offset to be read.
     pub offset: Offset,
-    /// Of the last record that was read.
+    /// The leader epoch of the last record that was read.
     pub leader_epoch: LeaderEpoch,
-    /// Whatever the member wants to find again.
+    /// Arbitrary text that the client stores with the offset.
     pub metadata: String,
 }
 
@@ -191,84 +192,84 @@ pub struct Commit {
 pub struct Committed {
     /// The next offset to be read.
     pub offset: Offset,
-    /// Of the last record that was read; [`LeaderEpoch::NONE`] when it was not told.
+    /// The leader epoch of the last record that was read, or [`LeaderEpoch::NONE`].
     pub leader_epoch: LeaderEpoch,
-    /// Whatever the member wanted to find again.
+    /// Arbitrary text that the client stored with the offset.
     pub metadata: String,
     /// When it was committed.
     pub at: Timestamp,
-    /// When it expires, where the member said so.
+    /// When it expires, if the request had a retention time.
     pub expires: Option<Timestamp>,
-    /// Of the topic it was committed for; all zeroes when it was not told.
+    /// The id of the topic at the time of the commit, or all zeroes if unknown.
     pub topic_id: TopicId,
 }
 
-/// The result of fetching one partition's offset; none where nothing is committed.
+/// The result of fetching one partition's offset: `None` if nothing is committed.
 pub type Fetched = Result<Option<Committed>, ErrorCode>;
 
-/// What a shard answers.
+/// A shard's reply to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// To a join.
+    /// The reply to JoinGroup.
     Join(Joined),
-    /// To a sync.
+    /// The reply to SyncGroup.
     Sync(Synced),
-    /// To a heartbeat.
+    /// The reply to Heartbeat.
     Heartbeat(ErrorCode),
-    /// To leaving members, each with its own code.
+    /// The reply to LeaveGroup, with an error code per member.
     Leave(Result<Vec<(Leaving, ErrorCode)>, ErrorCode>),
-    /// To a heartbeat of the consumer protocol.
+    /// The reply to ConsumerGroupHeartbeat.
     ConsumerHeartbeat(consumer::request::Answer),
-    /// To a question about a consumer group.
+    /// The reply to ConsumerGroupDescribe.
     ConsumerDescribe(Result<consumer::describe::Description, consumer::request::Refusal>),
-    /// To a commit, in the order of the request.
+    /// The reply to OffsetCommit, in the order of the request.
     OffsetCommit(Vec<(Partition, ErrorCode)>),
-    /// To a fetch: every partition that was asked for.
+    /// The reply to OffsetFetch, with every requested partition.
     OffsetFetch(Result<Vec<(Partition, Fetched)>, ErrorCode>),
-    /// To a deletion of offsets.
+    /// The reply to OffsetDelete.
     OffsetDelete(Result<Vec<(Partition, ErrorCode)>, ErrorCode>),
-    /// To a deletion.
+    /// The reply to DeleteGroups.
     Delete(ErrorCode),
-    /// To a question after one group.
+    /// The reply to DescribeGroups.
     Describe(Description),
-    /// To a question after all.
+    /// The reply to ListGroups.
     List(Vec<Listed>),
 }
 
-/// The answer to a join.
+/// The response to a join.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Joined {
-    /// Whether it worked.
+    /// The error code.
     pub error: ErrorCode,
-    /// The generation; −1 without one.
+    /// The generation, or −1.
     pub generation: i32,
     /// The group's protocol type, once it has one.
     pub protocol_type: Option<String>,
     /// The protocol that was chosen.
     pub protocol_name: Option<String>,
-    /// Who assigns.
+    /// The leader, which computes the assignment.
     pub leader: MemberId,
-    /// The leader has nothing to assign: the assignment stands.
+    /// Whether the leader must skip computing an assignment, because the current one remains valid.
     pub skip_assignment: bool,
     /// The member's id from now on.
     pub member: MemberId,
-    /// For the leader: everybody's metadata.
+    /// The metadata of all members. Only the leader receives it.
     pub members: Vec<JoinedMember>,
 }
 
-/// A member as the leader is told of it.
+/// A member in the leader's join response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinedMember {
     /// Its id.
     pub member: MemberId,
-    /// Its own name for itself.
+    /// The instance id of a static member.
     pub instance: Option<String>,
     /// Its metadata for the chosen protocol.
     pub metadata: Vec<u8>,
 }
 
 impl Joined {
-    /// A refusal that names the member as it should call itself from now on.
+    /// Creates an error response with the member id that the client should use from now on.
     pub fn refused(member: MemberId, error: ErrorCode) -> Joined {
         Joined {
             error,
@@ -283,21 +284,21 @@ impl Joined {
     }
 }
 
-/// The answer to a sync.
+/// The response to a sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Synced {
-    /// Whether it worked.
+    /// The error code.
     pub error: ErrorCode,
     /// The group's protocol type.
     pub protocol_type: Option<String>,
     /// The protocol that was chosen.
     pub protocol_name: Option<String>,
-    /// What the member gets.
+    /// The member's assignment.
     pub assignment: Vec<u8>,
 }
 
 impl Synced {
-    /// A refusal.
+    /// Creates an error response.
     pub fn refused(error: ErrorCode) -> Synced {
         Synced { error, protocol_type: None, protocol_name: None, assignment: Vec::new() }
     }

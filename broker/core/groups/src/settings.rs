@@ -1,4 +1,4 @@
-//! What a coordinator is configured with, out of the broker's configuration.
+//! The coordinator's settings, taken from the broker's configuration.
 
 pub use ottla_config::broker::consumer_groups::{ConsumerGroupConfig, MigrationPolicy};
 use ottla_metadata::Image;
@@ -14,15 +14,16 @@ pub struct Settings {
     pub session_timeout_max: Duration,
     /// `group.initial.rebalance.delay.ms`: how long the first members of an empty group wait for others.
     pub initial_rebalance_delay: Duration,
-    /// `group.max.size`: members of one group.
+    /// `group.max.size`: the maximum number of members of a classic group.
     pub size_max: usize,
-    /// `max.message.bytes` of `__consumer_offsets`: what one batch of records may have. A group's generation is one record.
+    /// `max.message.bytes` of `__consumer_offsets`: the size limit of one batch. A group's generation is a single
+    /// record.
     pub record_bytes_max: usize,
-    /// `offset.metadata.max.bytes`: the text that may go with a committed offset.
+    /// `offset.metadata.max.bytes`: the maximum length of the text stored with a committed offset.
     pub offset_metadata_bytes_max: usize,
-    /// `offsets.commit.timeout.ms`: how long a reply waits for what it tells of to be committed.
+    /// `offsets.commit.timeout.ms`: how long a reply waits for the records that it depends on to be committed.
     pub commit_timeout: Duration,
-    /// `offsets.retention.minutes`: how long an offset outlives its group.
+    /// `offsets.retention.minutes`: how long offsets are kept after their group has become empty.
     pub offsets_retention: Duration,
     /// `offsets.retention.check.interval.ms`.
     pub offsets_retention_check_interval: Duration,
@@ -31,7 +32,7 @@ pub struct Settings {
 }
 
 impl Default for Settings {
-    /// Kafka's defaults.
+    /// Returns Kafka's defaults.
     fn default() -> Settings {
         Settings {
             session_timeout_min: Duration::from_secs(6),
@@ -48,7 +49,7 @@ impl Default for Settings {
     }
 }
 
-/// The times in force for one consumer group: its own configuration, or else the broker's.
+/// The effective timeouts and intervals of one consumer group: from its own configuration, or else the broker's.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timing {
     pub(crate) session_timeout: Duration,

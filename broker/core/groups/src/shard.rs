@@ -1,8 +1,8 @@
-//! The coordinator of one partition of `__consumer_offsets`: takes requests, records and the time, and gives actions.
+//! The coordinator of one partition of `__consumer_offsets`: takes requests, records and the time, and returns actions.
 //!
-//! Whoever drives it holds it alone while it takes an event and carries out the actions in their order. Every reply waits
-//! until the log is committed up to where it ended when the reply was given: it may tell of a record that was appended
-//! just before.
+//! The caller needs exclusive access from passing in an event until it has carried out the actions, in order. Every
+//! reply must wait until the log is committed up to its end at the time of the reply, because the reply may depend on a
+//! record that was just appended.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,44 +25,45 @@ use crate::timers::{Timer, Timers};
 /// Committed offsets of one group.
 pub(crate) type Offsets = BTreeMap<(TopicName, PartitionIndex), Committed>;
 
-/// What must be done, in this order.
+/// An action for the caller to carry out. Actions must be carried out in order.
 #[derive(Debug)]
 pub enum Action<To> {
-    /// Answer, once what was appended so far is committed.
+    /// Send a reply once everything appended so far is committed.
     Reply {
-        /// Whom.
+        /// The recipient.
         to: To,
-        /// What.
+        /// The reply.
         reply: Reply,
     },
-    /// Append these as one, and come back with [`Shard::on_appended`] or [`Shard::on_append_failed`] before anything else.
+    /// Append the records as one batch, then call [`Shard::on_appended`] or [`Shard::on_append_failed`] before anything
+    /// else.
     Append {
-        /// In this order.
+        /// The records, in order.
         records: Vec<Record>,
-        /// To be handed back.
+        /// The continuation to pass back.
         then: Then<To>,
     },
 }
 
-/// What an append was for.
+/// The continuation of an append.
 #[derive(Debug)]
 pub struct Then<To>(pub(crate) Purpose<To>);
 
 #[derive(Debug)]
 pub(crate) enum Purpose<To> {
-    /// Nobody waits for it.
+    /// No request waits for the append.
     Keep,
-    /// Nobody waits for it, and its offsets have expired.
+    /// Like `Keep`, for the tombstones of expired offsets.
     Expiry,
-    /// Somebody waits for it: the answer when it worked, and the one when it did not, given the code.
+    /// A request waits for the append. `failed` builds its reply from the error code if the append fails.
     Answer { to: To, reply: Reply, failed: fn(&Reply, ErrorCode) -> Reply },
     /// The assignment of this group's generation.
     Assignment { group: GroupId },
-    /// A static member came back under a new id.
+    /// A static member has rejoined under a new id.
     Rejoin(Box<StaticRejoin<To>>),
     /// A consumer group has changed.
     Consumer { finish: Box<Finish>, then: Box<Purpose<To>> },
-    /// An empty consumer group makes way for the classic group that this join creates.
+    /// An empty consumer group is deleted to make way for the classic group that this join creates.
     Join { join: Box<Join>, to: To },
 }
 
@@ -82,7 +83,7 @@ pub(crate) fn keep<To>(records: Vec<Record>, purpose: fn() -> Purpose<To>) -> Ve
     }
 }
 
-/// What the steps of the protocol write to.
+/// The context of a protocol step: the time, the settings, and where timers and actions go.
 pub(crate) struct Out<'s, To> {
     pub(crate) now: Now,
     pub(crate) settings: &'s Settings,
@@ -100,7 +101,7 @@ impl<To> Out<'_, To> {
     }
 }
 
-/// The coordinator of one partition. `To` is whom a reply goes to; the shard only carries it.
+/// The coordinator of one partition. `To` is the address of a reply, which is opaque to the shard.
 #[derive(Debug)]
 pub struct Shard<To> {
     pub(crate) settings: Settings,
@@ -118,7 +119,7 @@ pub struct Shard<To> {
 }
 
 impl<To> Shard<To> {
-    /// A coordinator that knows nothing yet: replay the partition, then call [`Shard::on_loaded`].
+    /// Creates an empty shard. Replay the partition into it, then call [`Shard::on_loaded`].
     pub fn new(settings: Settings) -> Shard<To> {
         Shard {
             settings,
@@ -134,7 +135,7 @@ impl<To> Shard<To> {
         }
     }
 
-    /// The partition has been replayed to its end: members' silence counts from now.
+    /// Starts the members' sessions and the timers, after the partition has been replayed.
     pub fn on_loaded(&mut self, now: Now) {
         self.each_group(now, Group::resume);
         for id in self.consumers.keys().cloned().collect::<Vec<_>>() {
@@ -144,12 +145,12 @@ impl<To> Shard<To> {
         self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
     }
 
-    /// Follows `max.message.bytes` of `__consumer_offsets`, which can be changed at any time.
+    /// Updates `max.message.bytes` of `__consumer_offsets`, which can change at any time.
     pub fn set_record_bytes_max(&mut self, bytes: usize) {
         self.settings.record_bytes_max = bytes;
     }
 
-    /// Follows the cluster's metadata and the broker's dynamic configuration. Groups react at their next heartbeat.
+    /// Updates the cluster's metadata and the broker's dynamic configuration. Groups react at their next heartbeat.
     pub fn observe(&mut self, image: &Arc<Image>, config: &ConsumerGroupConfig) {
         self.cluster.update(image, !self.consumers.is_empty());
         if self.settings.consumer != *config {
@@ -157,7 +158,7 @@ impl<To> Shard<To> {
         }
     }
 
-    /// A request; the answer goes to `to`, now or later.
+    /// Handles a request. The reply goes to `to`, now or later.
     pub fn on_request(&mut self, now: Now, request: Request, to: To) -> Vec<Action<To>> {
         self.reporter.touch(now.instant);
         match request {
@@ -195,7 +196,7 @@ impl<To> Shard<To> {
         std::mem::take(&mut self.actions)
     }
 
-    /// The records of an [`Action::Append`] are in the log from `offset` on.
+    /// Replays the records of an [`Action::Append`], which were appended at `offset`, and runs the continuation.
     pub fn on_appended(&mut self, now: Now, offset: Offset, records: &[Record], then: Then<To>) -> Vec<Action<To>> {
         let mut finish = None;
         let purpose = match then.0 {
@@ -210,7 +211,7 @@ impl<To> Shard<To> {
             other => other,
         };
         for (place, record) in records.iter().enumerate() {
-            // What we decided on this state cannot contradict it.
+            // Records that were decided on this state cannot conflict with it.
             let replayed = self.replay(Offset(offset.0 + place as i64), record);
             debug_assert_eq!(replayed, Ok(()));
         }
@@ -231,7 +232,7 @@ impl<To> Shard<To> {
         std::mem::take(&mut self.actions)
     }
 
-    /// The records of an [`Action::Append`] are not in the log and never will be.
+    /// Handles an [`Action::Append`] whose records are not in the log and never will be.
     pub fn on_append_failed(&mut self, now: Now, error: ErrorCode, then: Then<To>) -> Vec<Action<To>> {
         match then.0 {
             Purpose::Keep | Purpose::Expiry => {}
@@ -250,12 +251,12 @@ impl<To> Shard<To> {
         std::mem::take(&mut self.actions)
     }
 
-    /// When [`Shard::on_time`] is next of use.
+    /// Returns when [`Shard::on_time`] must be called next.
     pub fn next_due(&self) -> Option<Instant> {
         self.timers.next_due().into_iter().chain(self.reporter.due).min()
     }
 
-    /// It is now this late.
+    /// Fires the timers that are due.
     pub fn on_time(&mut self, now: Now) -> Vec<Action<To>> {
         if self.reporter.due.is_some_and(|due| due <= now.instant) {
             self.count_groups();
@@ -288,7 +289,7 @@ impl<To> Shard<To> {
         std::mem::take(&mut self.actions)
     }
 
-    /// This coordinator leads its partition no longer: whoever waits is sent away. The shard is then of no more use.
+    /// Fails all waiting requests after this broker has lost the partition. The shard must not be used afterwards.
     pub fn on_leadership_lost(&mut self, now: Now) -> Vec<Action<To>> {
         self.each_group(now, |group, out| {
             for member in group.members.values_mut() {
@@ -335,14 +336,14 @@ impl<To> Shard<To> {
         self.groups.contains_key(id) || self.consumers.contains_key(id) || self.foreign.contains(id)
     }
 
-    /// A group that nobody ever joined was never there: strangers who ask for an id leave nothing behind.
+    /// Removes a group that nobody ever joined, so that clients which only request a member id leave nothing behind.
     pub(crate) fn forget_if_never_joined(&mut self, id: &GroupId) {
         if self.groups.get(id).is_some_and(Group::was_never_joined) {
             self.groups.remove(id);
         }
     }
 
-    /// Runs a step of a group's protocol, when the group is there.
+    /// Runs a protocol step on a classic group, if it exists.
     pub(crate) fn with_group(&mut self, now: Now, id: &GroupId, step: impl FnOnce(&mut Group<To>, &mut Out<'_, To>)) {
         if let Some(group) = self.groups.get_mut(id) {
             let mut out = Out { now, settings: &self.settings, timers: &mut self.timers, actions: &mut self.actions };
@@ -350,12 +351,12 @@ impl<To> Shard<To> {
         }
     }
 
-    /// What a step outside of a group writes to.
+    /// Returns the context for a step outside of a group.
     pub(crate) fn out(&mut self, now: Now) -> Out<'_, To> {
         Out { now, settings: &self.settings, timers: &mut self.timers, actions: &mut self.actions }
     }
 
-    /// A group is no longer there.
+    /// Cancels the timers of a removed group.
     fn end(&mut self, former: Option<Group<To>>) {
         if let Some(mut former) = former {
             former.stop_timers(&mut self.timers);
@@ -390,7 +391,7 @@ impl<To> Machine for Shard<To> {
                 }
             }
             Record::Group { group, generation: Some(kept) } => match self.groups.get_mut(group) {
-                // Ours, as the record tells of it: whoever waits in it goes on waiting.
+                // The record describes the live generation, so update it in place and keep its waiting requests.
                 Some(live) if live.is_generation(kept) => live.keep(kept),
                 _ => {
                     // Kafka may replace an empty consumer group without deleting its records.

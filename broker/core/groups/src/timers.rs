@@ -1,29 +1,29 @@
-//! What falls due, by time. Whoever no longer wants a timer cancels it, so that what runs is bounded by who is there: one
-//! for each member, one for each id that was given out and not used, one for each group that waits.
+//! The timers of a shard. Obsolete timers are cancelled, so their number is bounded: one per member, one per pending
+//! member id, and one per rebalancing group.
 
 use std::collections::BTreeMap;
 
 use ottla_vocabulary::{GroupId, Instant, MemberId};
 
-/// What falls due.
+/// The event that a timer triggers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Timer {
-    /// A member may have been silent for too long.
+    /// A classic member's session may have expired.
     Heartbeat(GroupId, MemberId),
-    /// A member that was given an id has not come back with it.
+    /// A pending member id expires.
     Pending(GroupId, MemberId),
-    /// The members of a rebalance that have not joined are given up.
+    /// The wait for joins ends.
     Join(GroupId),
-    /// The members of a generation that have not synced are given up.
+    /// The wait for syncs ends.
     Sync(GroupId),
     /// A member of a consumer group may have missed a deadline.
     Consumer(GroupId, MemberId),
-    /// Look for offsets that nobody will want again.
+    /// The periodic check for expired offsets.
     ExpireOffsets,
 }
 
 impl Timer {
-    /// What a stranger has us remember by asking for an id: the id, and where it belongs.
+    /// Returns the memory that a pending member id holds: the group id and the member id.
     fn pending_bytes(&self) -> usize {
         match self {
             Timer::Pending(group, member) => group.as_str().len() + member.as_str().len(),
@@ -32,18 +32,18 @@ impl Timer {
     }
 }
 
-/// A timer that runs, or ran.
+/// The id of a running or past timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TimerId {
     pub(crate) due: Instant,
-    /// In which order timers were set.
+    /// The sequence number of the timer.
     order: u64,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Timers {
     by_time: BTreeMap<TimerId, Timer>,
-    /// How many were ever set.
+    /// The number of timers ever set.
     count: u64,
     pending_bytes: usize,
 }
@@ -57,7 +57,7 @@ impl Timers {
         id
     }
 
-    /// Ends a timer; one that has fired already is gone.
+    /// Cancels a timer. Does nothing if it has already fired.
     pub(crate) fn cancel(&mut self, id: TimerId) {
         if let Some(timer) = self.by_time.remove(&id) {
             self.pending_bytes -= timer.pending_bytes();
@@ -68,18 +68,18 @@ impl Timers {
         self.by_time.first_key_value().map(|(id, _)| id.due)
     }
 
-    /// What the ids take that were given out and are not used yet.
+    /// Returns the memory held by pending member ids.
     pub(crate) fn pending_bytes(&self) -> usize {
         self.pending_bytes
     }
 
-    /// Where [`Timers::pop`] ends that begins now.
+    /// Returns the cutoff for a round of [`Timers::pop`] calls that begins now.
     pub(crate) fn set_so_far(&self) -> SetSoFar {
         SetSoFar(self.count)
     }
 
-    /// The first timer that is due by now, among those that had been set by then: what firing one sets anew waits for the
-    /// next time, so that a timer that is always due cannot hold up everything else.
+    /// Removes and returns the first timer, if it is due and was set before the cutoff. Timers set during a round wait
+    /// for the next one, so that a timer that is always due cannot starve everything else.
     pub(crate) fn pop(&mut self, now: Instant, set: SetSoFar) -> Option<Timer> {
         let first = self.by_time.first_entry().filter(|entry| entry.key().due <= now && entry.key().order < set.0)?;
         let timer = first.remove();

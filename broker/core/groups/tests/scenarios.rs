@@ -1,10 +1,10 @@
-//! The group protocol as scripts: each file in `scenarios/` is commands (`> …`) and, below each, everything that came of it.
-//! They are the protocol's documentation, and they are run: a line that differs is a failure, and
-//! `OTTLA_ACCEPT=1 cargo test -p ottla-groups` writes what happened, to be read as a diff.
+//! The group protocol as scripts: each file in `scenarios/` has commands (`> …`), each followed by its expected
+//! effects. The scripts document the protocol, and any difference fails the test.
+//! `OTTLA_ACCEPT=1 cargo test -p ottla-groups` rewrites the files, so that you can review the diff.
 //!
-//! After every command the law of replicated state is checked: what the log says, replayed, is what the shard keeps.
+//! After every command, replaying the log must give the shard's persistent state.
 
-// A test: what cannot be read is a failure.
+// In a test, malformed input should panic.
 #![allow(clippy::unwrap_used)]
 
 mod consumer;
@@ -40,7 +40,7 @@ fn scenarios_come_out_as_written() {
     }
 }
 
-/// Runs the commands of a script and gives the script with what came of them.
+/// Runs the commands of a script, and returns the script with their actual effects.
 fn run(script: &str) -> String {
     let mut world = World::new();
     let mut text = String::new();
@@ -222,7 +222,7 @@ impl World {
                 }
                 return self.restart();
             }
-            // Kafka writes a group down when its first member joins, before there is a generation.
+            // Kafka writes a group's record when its first member joins, before there is a generation.
             "kafka-wrote-empty" => {
                 let generation = Generation {
                     protocol_type: "consumer".to_owned(),
@@ -262,7 +262,7 @@ impl World {
         self.transactional.push((self.log.len(), entry));
     }
 
-    /// Carries out what the shard asks for, as a node does.
+    /// Carries out the shard's actions, as a node does.
     fn act(&mut self, actions: Vec<Action<String>>) {
         for action in actions {
             match action {
@@ -283,7 +283,7 @@ impl World {
         }
     }
 
-    /// Lets time pass, stopping wherever something falls due.
+    /// Advances the time, stopping at every timer.
     fn wait(&mut self, millis: u64) {
         let end = self.now.instant + Duration::from_millis(millis);
         let mut at_once = 0;
@@ -302,7 +302,7 @@ impl World {
         self.now.instant = instant;
     }
 
-    /// The coordinator moves: whoever waits is sent away, and another shard reads the log.
+    /// Moves the coordinator: waiting requests fail, and a new shard replays the log.
     fn restart(&mut self) {
         let actions = self.shard.on_leadership_lost(self.now);
         self.act(actions);
@@ -329,7 +329,7 @@ impl World {
         shard
     }
 
-    /// The shard keeps what the log says, whatever is under way.
+    /// Checks that the shard's persistent state matches the log, even in the middle of a rebalance.
     fn check_law(&mut self) {
         let replayed = self.replayed();
         let live: Vec<Record> = self.shard.live_records().collect();

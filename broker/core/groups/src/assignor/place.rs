@@ -36,7 +36,7 @@ pub(super) fn place(units: &[Unit<'_, '_>], seats: &[Seat<'_>]) -> Vec<usize> {
             chosen[unit] = units[unit].previous.filter(fits);
             chosen[unit].into_iter().for_each(|seat| room[seat] -= 1);
         }
-        // The rest is dealt like cards, which spreads each topic over the members.
+        // Assign the rest round-robin, which spreads each topic over the members.
         let mut queues: BTreeMap<Option<usize>, VecDeque<usize>> = BTreeMap::new();
         for seat in (0..seats.len()).filter(|seat| 0 < room[*seat]) {
             queues.entry(racks.of_seat[seat].filter(|_| has_rack)).or_default().push_back(seat);
@@ -65,7 +65,7 @@ struct Racks {
     room: Vec<usize>,
     /// For each rack, its units by their options. The last ones were added last, and are moved first.
     units: Vec<BTreeMap<Vec<usize>, Vec<usize>>>,
-    /// The racks from which no path leads to room. That never changes again.
+    /// The racks from which no path leads to free capacity. A saturated rack stays saturated.
     is_saturated: Vec<bool>,
 }
 

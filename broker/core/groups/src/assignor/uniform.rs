@@ -13,8 +13,9 @@ use crate::consumer::change::{PartitionId, Partitions};
 /// Bounds the time for groups with many different subscriptions, where each pass may enable a few more moves. Kafka makes 10 passes.
 const PASSES_MAX: usize = 32;
 
-/// Bounds the subscribers of all pools, summed over all passes, to about a tenth of a second: the shard is held meanwhile. A thousand
-/// members with different subscriptions to a thousand topics get a single pass, and the next assignment goes on from its result.
+/// Limits the subscribers of all pools, summed over all passes, to about a tenth of a second of work, because the shard
+/// is locked meanwhile. A thousand members with different subscriptions to a thousand topics get a single pass, and the
+/// next assignment continues from its result.
 const SEATS_MAX: usize = 1_000_000;
 
 /// The partitions of a pool, and how many of them each subscriber gets.

@@ -1,4 +1,4 @@
-//! Heartbeat: a member is still here, and hears whether it must join again. And what happens when it is not.
+//! Heartbeat: a member keeps its session alive and learns whether it must rejoin. Also handles expired sessions.
 
 use ottla_vocabulary::{MemberId, Now};
 use ottla_wire::ErrorCode;
@@ -31,37 +31,37 @@ impl<To> Group<To> {
         }
     }
 
-    /// Counts a member's silence from now.
+    /// Restarts a member's session timeout.
     pub(crate) fn hear(&mut self, member: &MemberId, out: &mut Out<'_, To>) {
         if let Some(member) = self.members.get_mut(member) {
             member.heard(&self.id, out);
         }
     }
 
-    /// A member's timer fired: it may have been heard since, or wait for us.
+    /// Handles a member's timer. The member is removed unless it was heard from since, or has a request waiting.
     pub(crate) fn expire(&mut self, id: &MemberId, out: &mut Out<'_, To>) {
         let Some(member) = self.members.get_mut(id) else { return };
         member.timer = None;
         if out.now.instant < member.deadline {
-            return member.silent_until(member.deadline, &self.id, out);
+            return member.set_deadline(member.deadline, &self.id, out);
         }
-        // While it waits for us its silence means nothing; what ends the wait counts it anew.
+        // A member cannot send heartbeats while its request waits. The response restarts its session.
         if !member.is_waiting() {
-            self.let_go(id, out);
+            self.evict(id, out);
         }
     }
 
-    /// A member that was given an id has not come back with it: the rebalance does not wait for it any longer.
+    /// Expires a member id that was handed out but never used, so that the rebalance stops waiting for it.
     pub(crate) fn expire_pending(&mut self, id: &MemberId, out: &mut Out<'_, To>) {
         if self.pending.remove(id).is_some() {
             self.maybe_complete(out);
         }
     }
 
-    /// A member is gone: the others share what it had.
-    pub(crate) fn let_go(&mut self, id: &MemberId, out: &mut Out<'_, To>) {
+    /// Removes a member and rebalances the group.
+    pub(crate) fn evict(&mut self, id: &MemberId, out: &mut Out<'_, To>) {
         let Some(mut member) = self.remove(id, out.timers) else { return };
-        // Its join may still wait; a client that is alive after all tries again with this answer.
+        // Its join may still be waiting. A client that is alive after all retries on this error.
         member.refuse(ErrorCode::UnknownMemberId, out);
         match self.state {
             State::Empty => {}

@@ -1,4 +1,4 @@
-//! JoinGroup: a member comes, comes back, or says anew what it offers.
+//! JoinGroup: a member joins, rejoins, or changes its protocols.
 
 use ottla_vocabulary::{Duration, GroupId, MemberId, Now};
 use ottla_wire::ErrorCode;
@@ -10,28 +10,28 @@ use crate::request::{Join, Joined, Reply};
 use crate::shard::{Out, Purpose, Shard};
 use crate::timers::Timer;
 
-/// How long a new member's join may wait before the member is given up. It cannot beat, as it does not know its id, and
-/// one that disconnected meanwhile and came again would be counted twice for as long.
-const NEW_MEMBER_PATIENCE: Duration = Duration::from_secs(5 * 60);
+/// How long a new member's join may wait before the member is removed. It cannot send heartbeats before it knows its
+/// id, and a client that reconnects in the meantime is counted twice for this long.
+const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 
-/// The longest text that a record and an answer can carry, and so the longest id that a member can have: its client's or
-/// its instance's id is the greater part of it.
+/// The longest string that a record or a response can carry, which limits the member id. Most of a member id is the
+/// client id or the instance id.
 const MEMBER_ID_BYTES_MAX: usize = i16::MAX as usize;
 
-/// What the ids of one shard may take that were given out and not used yet: those of some 80,000 clients with usual
-/// names. Asking for an id costs a stranger nothing, and it is remembered for up to the longest session timeout.
+/// The memory limit for a shard's pending member ids, which were handed out but not used yet: about 80,000 with typical
+/// names. Requesting an id costs a client nothing, and the id is kept for up to the maximum session timeout.
 const PENDING_BYTES_MAX: usize = 8 << 20;
 
-/// The longest group id and member id, together, of a client that joins at once when no more ids can be remembered.
+/// When no more pending ids fit, a client joins directly if its group id and member id together are at most this long.
 const USUAL_BYTES_MAX: usize = 1024;
 
-/// How many times `max.message.bytes` of `__consumer_offsets` the members of one group may say of themselves. The log keeps a
-/// generation as one record, with each member's metadata for the chosen protocol, so a group that ever becomes stable has no
-/// more than one such measure for it. A member sends its metadata once for every protocol that it offers, and Kafka's
-/// consumers know four. Kafka itself takes any size, and the group then fails at each sync, for all of its members.
+/// The limit on the metadata of all members of a group, as a multiple of `max.message.bytes` of `__consumer_offsets`. A
+/// generation is stored as one record with each member's metadata for the chosen protocol, so a group can only become
+/// stable if that fits one batch. A member sends its metadata once per protocol, and Kafka's consumers have four. Kafka
+/// itself accepts any size, and then fails every sync for the whole group.
 const PROTOCOLS_OFFERED: usize = 4;
 
-/// A static member that came back under a new id while its group is stable: nobody else needs to know.
+/// A static member that rejoins a stable group under a new id. This does not cause a rebalance.
 #[derive(Debug)]
 pub(crate) struct StaticRejoin<To> {
     pub(crate) group: GroupId,
@@ -42,7 +42,7 @@ pub(crate) struct StaticRejoin<To> {
 }
 
 impl<To> StaticRejoin<To> {
-    /// The group could not be kept under the new id.
+    /// Rejects the join after the record with the new id could not be appended.
     pub(crate) fn refuse(self, error: ErrorCode, out: &mut Out<'_, To>) {
         out.reply(self.to, Reply::Join(Joined::refused(self.join.member, error)));
     }
@@ -50,7 +50,7 @@ impl<To> StaticRejoin<To> {
 
 impl<To> Shard<To> {
     pub(crate) fn join(&mut self, now: Now, join: Join, to: To) {
-        let is_stranger = join.member.as_str().is_empty();
+        let is_new = join.member.as_str().is_empty();
         let refusal = if join.group.as_str().is_empty() {
             Some(ErrorCode::InvalidGroupId)
         } else if join.session_timeout < self.settings.session_timeout_min
@@ -61,9 +61,9 @@ impl<To> Shard<To> {
             Some(ErrorCode::InconsistentGroupProtocol)
         } else if self.consumers.get(&join.group).is_some_and(|group| !group.is_empty()) {
             return self.emulate_join(now, &join, to);
-        } else if is_stranger && self.consumers.contains_key(&join.group) {
+        } else if is_new && self.consumers.contains_key(&join.group) {
             return self.replace_with_classic(now, join, to);
-        } else if !is_stranger && !self.groups.contains_key(&join.group) {
+        } else if !is_new && !self.groups.contains_key(&join.group) {
             Some(ErrorCode::UnknownMemberId)
         } else {
             None
@@ -105,7 +105,7 @@ impl<To> Group<To> {
             self.join_new(join, to, out);
         } else if self.forget_pending(&join.member, out.timers) {
             let id = join.member.clone();
-            self.take_in(id, join, to, out);
+            self.add_member(id, join, to, out);
         } else if let Err(error) = self.check_member(&join.member, join.instance.as_deref()) {
             refuse(to, join, error, out);
         } else {
@@ -113,7 +113,7 @@ impl<To> Group<To> {
         }
     }
 
-    /// Whether a member may (still) wait for this group; `group.max.size`.
+    /// Returns whether `group.max.size` leaves room for a member.
     fn has_room_for(&self, member: &MemberId, size_max: usize) -> bool {
         match self.state {
             State::Empty => true,
@@ -128,10 +128,10 @@ impl<To> Group<To> {
         }
     }
 
-    /// Whether what all members say of themselves stays within its bound with this join.
+    /// Checks that the metadata of all members stays within its limit with this join.
     ///
     /// # Errors
-    /// How much it would be.
+    /// The total size, if it exceeds the limit.
     fn check_memory_for(&self, join: &Join, record_bytes_max: usize) -> Result<(), usize> {
         let is_replaced = |member: &Member<To>| {
             member.id == join.member || (member.instance.is_some() && member.instance == join.instance)
@@ -149,22 +149,23 @@ impl<To> Group<To> {
         }
         match join.instance.as_ref().map(|instance| self.instances.get(instance).cloned()) {
             Some(Some(old)) => self.rejoin_static(old, id, join, to, out),
-            Some(None) => self.take_in(id, join, to, out),
+            Some(None) => self.add_member(id, join, to, out),
             // KIP-394: a member that never learns its id would be counted once for every retry.
             None if join.asks_for_id_first => self.give_id(id, join, to, out),
-            None => self.take_in(id, join, to, out),
+            None => self.add_member(id, join, to, out),
         }
     }
 
-    /// Tells a new member its id, and expects it to come back with it.
+    /// Hands out a member id, with which the client must join again.
     fn give_id(&mut self, id: MemberId, join: Join, to: To, out: &mut Out<'_, To>) {
         let bytes = self.id.as_str().len() + id.as_str().len();
         if PENDING_BYTES_MAX < out.timers.pending_bytes() + bytes {
             if bytes <= USUAL_BYTES_MAX {
-                // As before KIP-394. Refusing would let one client close all groups of the shard to new members.
-                return self.take_in(id, join, to, out);
+                // Join directly, as before KIP-394. Rejecting would let one client lock new members out of all groups
+                // of the shard.
+                return self.add_member(id, join, to, out);
             }
-            // Clients come again after a pause, by when others have used their ids or lost them.
+            // The client retries after a backoff, by which time other pending ids have been used or have expired.
             return out.reply(to, Reply::Join(Joined::refused(join.member, ErrorCode::CoordinatorLoadInProgress)));
         }
         let due = out.now.instant + join.session_timeout;
@@ -173,11 +174,11 @@ impl<To> Group<To> {
         out.reply(to, Reply::Join(Joined::refused(id, ErrorCode::MemberIdRequired)));
     }
 
-    /// A member that was not in the group is from now on.
-    fn take_in(&mut self, id: MemberId, join: Join, to: To, out: &mut Out<'_, To>) {
+    /// Adds a new member to the group.
+    fn add_member(&mut self, id: MemberId, join: Join, to: To, out: &mut Out<'_, To>) {
         let mut member = Member::new(id, &join);
         member.joining = Some(to);
-        member.silent_until(out.now.instant + NEW_MEMBER_PATIENCE, &self.id, out);
+        member.set_deadline(out.now.instant + NEW_MEMBER_JOIN_TIMEOUT, &self.id, out);
         self.protocol_type = Some(join.protocol_type);
         self.insert(member);
         if let Some(initial) = &mut self.initial {
@@ -186,13 +187,13 @@ impl<To> Group<To> {
         self.rebalance_or_complete(out);
     }
 
-    /// A member that is in the group joins anew.
+    /// Handles a join from an existing member.
     fn join_again(&mut self, join: &Join, to: To, out: &mut Out<'_, To>) {
         let member = &self.members[&join.member];
         let says_the_same = member.protocols == join.protocols;
         let leads = self.is_leader(&join.member);
         match self.state {
-            // It missed the answer to the join that made this generation, or asks again what stands.
+            // The member missed the response for this generation, so repeat it.
             State::CompletingRebalance if says_the_same => {
                 let joined = self.joined(&join.member, false);
                 out.reply(to, Reply::Join(joined));
@@ -201,7 +202,7 @@ impl<To> Group<To> {
                 let joined = self.joined(&join.member, false);
                 out.reply(to, Reply::Join(joined));
             }
-            // The leader joins again when it saw that topics or partitions changed.
+            // The member changed its protocols, or it is the leader, which rejoins when topics or partitions change.
             State::Stable | State::CompletingRebalance | State::PreparingRebalance | State::Empty => {
                 let id = join.member.clone();
                 self.expect_again(&id, join, to, out);
@@ -210,7 +211,7 @@ impl<To> Group<To> {
         }
     }
 
-    /// Parks a known member's join; one that it still has waiting is answered, as the member has given it up.
+    /// Parks a known member's join. An earlier join that still waits is rejected, because the member has abandoned it.
     fn expect_again(&mut self, id: &MemberId, join: &Join, to: To, out: &mut Out<'_, To>) {
         let member = self.members.get_mut(id).expect("the caller looked the member up");
         member.answer_join(Joined::refused(id.clone(), ErrorCode::RebalanceInProgress), out);
@@ -218,7 +219,8 @@ impl<To> Group<To> {
         member.joining = Some(to);
     }
 
-    /// A static member is back, without the id it had: it gets a new one, and whoever holds the old one is fenced (KIP-345).
+    /// Handles a static member that joins without a member id. It gets a new id, and the holder of the old one is
+    /// fenced (KIP-345).
     fn rejoin_static(&mut self, old: MemberId, new: MemberId, join: Join, to: To, out: &mut Out<'_, To>) {
         if self.state == State::Stable && self.would_choose_the_same(&old, &join) {
             let mut generation = self.to_kept();
@@ -243,7 +245,7 @@ impl<To> Group<To> {
         self.rebalance_or_complete(out);
     }
 
-    /// The group is kept under the member's new id.
+    /// Completes a static rejoin after the record with the new id was appended.
     pub(crate) fn finish_static_rejoin(&mut self, rejoin: StaticRejoin<To>, out: &mut Out<'_, To>) {
         let StaticRejoin { old, new, join, to, .. } = rejoin;
         let led = self.is_leader(&old);
@@ -253,7 +255,7 @@ impl<To> Group<To> {
         member.heard(&self.id, out);
         let mut joined = self.joined(&new, join.can_skip_assignment);
         if led && !join.can_skip_assignment {
-            // An old client that is told that it leads would assign anew; so it is told that its former self leads.
+            // An old client would compute a new assignment if it were the leader, so report its old id as the leader.
             joined.leader = old;
             joined.members = Vec::new();
         }
@@ -270,7 +272,7 @@ impl<To> Group<To> {
         chosen == self.protocol
     }
 
-    /// Gives a member another id; whatever waits under the old one is fenced.
+    /// Changes a member's id, and fences any request that waits under the old id.
     fn rename(&mut self, old: &MemberId, new: &MemberId, out: &mut Out<'_, To>) {
         let led = self.is_leader(old);
         let was_unsynced = self.unsynced.contains(old);
@@ -286,7 +288,7 @@ impl<To> Group<To> {
         }
     }
 
-    /// The present generation as a member is told of it.
+    /// Builds a member's join response for the current generation.
     pub(crate) fn joined(&self, id: &MemberId, skip_assignment: bool) -> Joined {
         let leads = self.is_leader(id);
         let protocol = self.protocol.as_deref().unwrap_or_default();

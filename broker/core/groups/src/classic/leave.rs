@@ -1,4 +1,4 @@
-//! LeaveGroup: members go by themselves, or an administrator removes static ones by their names.
+//! LeaveGroup: members leave, or an administrator removes static members by instance id.
 
 use ottla_vocabulary::{GroupId, MemberId, Now};
 use ottla_wire::ErrorCode;
@@ -33,12 +33,12 @@ impl<To> Group<To> {
         if self.forget_pending(&id, out.timers) {
             self.maybe_complete(out);
         } else {
-            self.let_go(&id, out);
+            self.evict(&id, out);
         }
         ErrorCode::None
     }
 
-    /// Whom a member of the request means: itself by id, or a static one by name, where the id may be left out.
+    /// Resolves an entry of the request to a member id. A static member may be named by its instance id alone.
     fn find_leaving(&self, leaving: &Leaving) -> Result<MemberId, ErrorCode> {
         let Leaving { member, instance } = leaving;
         if let Some(known) = instance.as_ref().and_then(|instance| self.instances.get(instance))

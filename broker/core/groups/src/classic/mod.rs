@@ -1,5 +1,5 @@
-//! The steps of the classic protocol, in the order in which a group takes them: members join, the group is rebalanced,
-//! members sync, beat, and leave or fall silent.
+//! The classic group protocol. Members join, the group rebalances, and members sync, send heartbeats, and finally leave
+//! or time out.
 
 mod heartbeat;
 mod join;

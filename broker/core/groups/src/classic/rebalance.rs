@@ -1,5 +1,5 @@
-//! A rebalance: everybody is asked to join, and once all have (or the patience for the missing ends) the next generation
-//! begins.
+//! A rebalance: all members must rejoin, and the next generation begins when they have or the rebalance timeout
+//! expires.
 
 use ottla_vocabulary::{Duration, MemberId};
 use ottla_wire::ErrorCode;
@@ -9,8 +9,8 @@ use crate::record::{Generation, Record};
 use crate::shard::{Out, Purpose};
 use crate::timers::Timer;
 
-/// How long at least static members are waited for who are away, when nobody else is there to lead. They may have said
-/// that nobody need wait for them at all, and then we would look for them without a pause.
+/// The minimum wait when only absent static members are left, so that nobody can lead. Their rebalance timeout may be
+/// zero, which would otherwise cause a busy loop.
 const AWAY_WAIT_MIN: Duration = Duration::from_secs(1);
 
 impl<To> Group<To> {
@@ -19,14 +19,14 @@ impl<To> Group<To> {
         for member in self.members.values_mut() {
             member.heard(&self.id, out);
         }
-        // A downgrade names no leader if its assignment is incomplete. And `group.max.size` may have been lowered.
+        // A downgrade names no leader if its assignment is incomplete. Also, `group.max.size` may have been lowered.
         let is_incomplete = !self.members.is_empty() && self.kept.as_ref().is_some_and(|kept| kept.leader.is_none());
         if is_incomplete || out.settings.size_max < self.members.len() {
             self.prepare_rebalance(out);
         }
     }
 
-    /// Something changed: begins a rebalance, or ends the one under way when nobody is missing any more.
+    /// Begins a rebalance, or completes the running one if all members have joined.
     pub(crate) fn rebalance_or_complete(&mut self, out: &mut Out<'_, To>) {
         if self.state == State::PreparingRebalance { self.maybe_complete(out) } else { self.prepare_rebalance(out) }
     }
@@ -49,12 +49,12 @@ impl<To> Group<To> {
         }
     }
 
-    /// The wait for joins is over.
+    /// Handles the end of the wait for joins.
     pub(crate) fn join_is_due(&mut self, out: &mut Out<'_, To>) {
         debug_assert_eq!(self.state, State::PreparingRebalance, "another phase cancels the timer of this one");
         self.timer = None;
         match &mut self.initial {
-            // While members keep coming, the first rebalance waits on, up to the members' own patience.
+            // The initial delay is extended while new members keep joining, up to the rebalance timeout.
             Some(initial) if initial.member_added && !initial.remaining.is_zero() => {
                 let delay = out.settings.initial_rebalance_delay.min(initial.remaining);
                 *initial = InitialDelay { remaining: initial.remaining.saturating_sub(delay), member_added: false };
@@ -64,23 +64,23 @@ impl<To> Group<To> {
         }
     }
 
-    /// Ends the rebalance under way, unless somebody is missing or the first members still wait for others.
+    /// Completes the running rebalance if all members have joined and there is no initial delay.
     pub(crate) fn maybe_complete(&mut self, out: &mut Out<'_, To>) {
         if self.state == State::PreparingRebalance && self.initial.is_none() && self.all_joined() {
             self.complete(out);
         }
     }
 
-    /// Begins the next generation with those who joined.
+    /// Begins the next generation with the members that have joined.
     fn complete(&mut self, out: &mut Out<'_, To>) {
-        // A static member that is missing keeps its place until its session ends: it may just be restarting.
+        // An absent static member stays until its session expires, because it may only be restarting.
         let missing = |member: &crate::member::Member<To>| member.joining.is_none() && member.instance.is_none();
         let gone: Vec<MemberId> = self.members.values().filter(|one| missing(one)).map(|one| one.id.clone()).collect();
         for id in &gone {
             self.remove(id, out.timers);
         }
         if !self.members.is_empty() && !self.elect_joined_leader() {
-            // Only static members that are away: nobody could compute an assignment.
+            // Only absent static members are left, so nobody could compute an assignment.
             self.wait_for_joins(self.rebalance_timeout().max(AWAY_WAIT_MIN), out);
             return;
         }
@@ -109,7 +109,7 @@ impl<To> Group<To> {
         }
     }
 
-    /// Makes sure that whoever leads is here; whether there is such a member.
+    /// Ensures that the leader is a member that has joined. Returns false if no member has.
     fn elect_joined_leader(&mut self) -> bool {
         let joined = |id: &MemberId| self.members.get(id).is_some_and(|member| member.joining.is_some());
         if self.leader.as_ref().is_some_and(joined) {
@@ -123,7 +123,7 @@ impl<To> Group<To> {
         found
     }
 
-    /// Members that joined and never synced are given up: their generation would otherwise never become stable.
+    /// Removes the members that joined but never synced. The generation might otherwise never become stable.
     pub(crate) fn sync_is_due(&mut self, out: &mut Out<'_, To>) {
         debug_assert!(matches!(self.state, State::CompletingRebalance | State::Stable), "another phase cancels it");
         self.timer = None;
@@ -136,7 +136,7 @@ impl<To> Group<To> {
         self.prepare_rebalance(out);
     }
 
-    /// Moves on; the wait of the phase before ends, but for the one for syncs, which outlives the move to Stable.
+    /// Changes the state and cancels the previous phase's timer. The sync timer keeps running in Stable.
     pub(crate) fn enter(&mut self, state: State, out: &mut Out<'_, To>) {
         if state != State::Stable {
             self.stop_waiting(out);

@@ -1,4 +1,4 @@
-//! SyncGroup: the leader hands the assignment over, and everybody gets theirs once it is kept.
+//! SyncGroup: the leader submits the assignment, and each member receives its part once the assignment is in the log.
 
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ impl<To> Group<To> {
         }
         if leads {
             let mut generation = self.to_kept();
-            // Of two assignments for one member the last counts, as in Kafka.
+            // If a member has two assignments, the last one wins, as in Kafka.
             let mut given: BTreeMap<_, _> = sync.assignments.into_iter().collect();
             for kept in &mut generation.members {
                 kept.assignment = given.remove(&kept.member).unwrap_or_default();
@@ -63,14 +63,14 @@ impl<To> Group<To> {
         }
     }
 
-    /// Whether a record tells of the present generation with its present members.
+    /// Returns whether a record describes the current generation with its current members.
     pub(crate) fn is_generation(&self, kept: &Generation) -> bool {
         self.generation == kept.number
             && self.members.len() == kept.members.len()
             && kept.members.iter().all(|member| self.members.contains_key(&member.member))
     }
 
-    /// Takes over what a record of the present generation keeps.
+    /// Applies a record of the current generation.
     pub(crate) fn keep(&mut self, kept: &Generation) {
         self.kept = Some(Box::new(kept.clone()));
         self.since = kept.since;
@@ -85,7 +85,7 @@ impl<To> Group<To> {
         }
     }
 
-    /// The assignment is kept: everybody who waits for theirs gets it.
+    /// Responds to all waiting syncs after the assignment was appended.
     pub(crate) fn hand_over(&mut self, out: &mut Out<'_, To>) {
         self.enter(State::Stable, out);
         let ids: Vec<_> = self.members.values().filter(|one| one.syncing.is_some()).map(|one| one.id.clone()).collect();
@@ -99,13 +99,13 @@ impl<To> Group<To> {
         }
     }
 
-    /// The assignment could not be kept: everybody is told, and joins again.
+    /// Fails all waiting syncs and starts a rebalance, after the assignment could not be appended.
     pub(crate) fn take_back(&mut self, error: ErrorCode, out: &mut Out<'_, To>) {
         self.refuse_syncs(error, out);
         self.prepare_rebalance(out);
     }
 
-    /// Nobody gets an assignment in this generation.
+    /// Clears the assignments of this generation and fails all waiting syncs.
     pub(crate) fn refuse_syncs(&mut self, error: ErrorCode, out: &mut Out<'_, To>) {
         let group = self.id.clone();
         for member in self.members.values_mut() {

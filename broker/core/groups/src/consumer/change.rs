@@ -1,4 +1,4 @@
-//! The persistent state of a consumer group, as changes of one key each. Their bytes are in `record`.
+//! The persistent state of a consumer group, as changes of one key each. They are serialized in `record`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The deadlines of a consumer group's members: the session, and the step of a rebalance that a member owes.
+//! The deadlines of a consumer group's members: the session timeout, and the rebalance timeout for a pending step.
 
 use ottla_vocabulary::{Duration, GroupId, Instant, MemberId, Now};
 
@@ -7,7 +7,7 @@ use super::group::Notes;
 use crate::shard::{Purpose, Shard};
 use crate::timers::{Timer, TimerId, Timers};
 
-/// When the removal of a member is tried again after the log refused its records.
+/// The delay before retrying the removal of a member whose records could not be appended.
 const REMOVE_AGAIN: Duration = Duration::from_secs(1);
 
 /// A member is removed when one of its deadlines passes.
@@ -16,20 +16,21 @@ pub(super) struct Deadlines {
     session: Instant,
     /// By when the member must revoke its partitions or, in the classic protocol, join or sync.
     step: Option<Instant>,
-    /// Fires no later than the first deadline. It is left running when a deadline moves back, so heartbeats set no timers.
+    /// Fires no later than the first deadline. It keeps running when a deadline is extended, so heartbeats set no
+    /// timers.
     timer: Option<TimerId>,
 }
 
 /// The effect of a request on the member's rebalance timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// The member owes nothing.
+    /// No step is pending.
     Done,
-    /// The member owes a new step.
+    /// A new step is pending, which restarts the timeout.
     Begun,
-    /// The member owes a step. A deadline that exists stays.
+    /// A step is pending. An existing deadline is kept.
     Owed,
-    /// The request says nothing about the step.
+    /// The request does not affect the timeout.
     Unchanged,
 }
 
@@ -69,7 +70,7 @@ impl<To> Shard<To> {
         }
     }
 
-    /// Starts a member's session again.
+    /// Restarts a member's session and updates its rebalance deadline.
     pub(super) fn hear_member(&mut self, now: Now, id: &GroupId, member: &MemberId, step: Step) {
         let Some(group) = self.consumers.get_mut(id) else { return };
         let Some(profile) = group.member(member) else { return };

@@ -1,7 +1,8 @@
 //! A tentative version of a consumer group, on which one request is decided.
 //!
-//! The steps of a heartbeat build on each other: the assignor must see the member that has just joined. So a draft applies each change
-//! at once, and undoes all of them when the decision is made. The group changes for good only when the records are replayed.
+//! The steps of a heartbeat build on each other: the assignor must see the member that has just joined. A draft
+//! therefore applies each change immediately, and undoes all of them once the decision is made. The group changes
+//! permanently only when the records are replayed.
 
 use ottla_vocabulary::{GroupId, Now};
 

@@ -18,7 +18,7 @@ pub(super) struct Subscription {
     pub(super) owned: Partitions,
 }
 
-/// Why the bytes of a classic assignment cannot be taken over.
+/// Why a classic assignment cannot be converted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unusable {
     Malformed,

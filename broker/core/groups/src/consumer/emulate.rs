@@ -60,7 +60,7 @@ impl Draft<'_> {
         if self.settings.consumer.migration_policy == MigrationPolicy::Disabled {
             return Err(ErrorCode::InconsistentGroupProtocol.into());
         }
-        // The member's record holds all of its protocols. They are not parsed if the log cannot take them.
+        // The member's record holds all of its protocols. Do not parse them if they are too large for the log.
         if self.settings.record_bytes_max < join.bytes() {
             return Err(ErrorCode::GroupMaxSizeReached.into());
         }

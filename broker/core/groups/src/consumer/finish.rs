@@ -1,4 +1,5 @@
-//! The end of a request to a consumer group: its records are appended and replayed, and then the coordinator updates its own notes.
+//! Completes a request to a consumer group: its records are appended and replayed, and then the coordinator updates its
+//! transient state.
 
 use ottla_vocabulary::{GroupId, MemberId, Now, Offset};
 use ottla_wire::ErrorCode;
@@ -10,11 +11,11 @@ use crate::record::Record;
 use crate::request::Reply;
 use crate::shard::{Purpose, Shard};
 
-/// The follow-up work of a request. If the records cannot be appended, only the session starts again.
+/// The follow-up work of a request. If the records cannot be appended, only the session is restarted.
 #[derive(Debug)]
 pub(crate) struct Finish {
     pub(super) group: GroupId,
-    /// The member whose session starts again.
+    /// The member whose session is restarted.
     pub(super) heard: Option<(MemberId, Step)>,
     /// The end of the metadata image with which the hash of the topics was compared.
     pub(super) hashed_with: Option<Offset>,
@@ -37,7 +38,7 @@ impl Finish {
 }
 
 impl<To> Shard<To> {
-    /// Appends the records of a draft, if it has any, and replies. `failed` makes the reply in case the log refuses them.
+    /// Appends the records of a draft, if it has any, and replies. `failed` builds the reply for a failed append.
     pub(super) fn conclude(
         &mut self,
         now: Now,
@@ -85,7 +86,7 @@ impl<To> Shard<To> {
         }
     }
 
-    /// Runs if the log has refused the records. The member is alive all the same, but still owes its step.
+    /// Runs if the append failed. The member's session is still restarted, but its step remains pending.
     pub(crate) fn abandon(&mut self, now: Now, finish: &Finish) {
         if let Some((member, _)) = &finish.heard {
             self.hear_member(now, &finish.group, member, Step::Unchanged);

@@ -1,4 +1,4 @@
-//! One consumer group: the state that its records describe, indexes over that state, and the coordinator's own notes.
+//! One consumer group: its persistent state, indexes over that state, and the coordinator's transient state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -131,7 +131,7 @@ impl ConsumerGroup {
         !has_head && self.is_empty() && self.targets.is_empty() && self.currents.is_empty() && self.patterns.is_empty()
     }
 
-    /// Returns the tombstones that delete the group, in the order that Kafka's replay insists on.
+    /// Returns the tombstones that delete the group, in the order that Kafka's replay requires.
     pub(crate) fn tombstones(&self) -> Vec<Change> {
         let currents = self.currents.keys().map(|id| Change::Current(id.clone(), None));
         let targets = self.targets.keys().map(|id| Change::Target(id.clone(), None));

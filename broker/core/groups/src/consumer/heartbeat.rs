@@ -10,13 +10,15 @@ use super::request::{Accepted, Answer, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refus
 use crate::request::Reply;
 use crate::shard::Shard;
 
-/// How long a regular expression is not resolved again, however many topics are created. Each resolution reads all topic names.
+/// The minimum time between two resolutions of a regular expression, however many topics are created. Each one reads
+/// all topic names.
 const RESOLVE_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 impl<To> Shard<To> {
     pub(crate) fn consumer_heartbeat(&mut self, now: Now, heartbeat: Heartbeat, to: To) {
         let id = heartbeat.group.clone();
-        // The log would refuse the member's record, but only after millions of names were indexed while the shard is held.
+        // The log would reject the member's record too, but only after millions of names were indexed under the shard's
+        // lock.
         let bytes_max = self.settings.record_bytes_max;
         let bytes: usize = heartbeat.topics.iter().flatten().map(|name| name.len() + 1).sum();
         if bytes_max < bytes {
@@ -105,7 +107,8 @@ impl Draft<'_> {
         }
         let Some(instance) = &heartbeat.instance else { return Ok(()) };
         let Some(owner) = group.static_member(instance).cloned() else { return Ok(()) };
-        // Classic members do not say goodbye. The owner itself joins again after it was fenced or missed the first response.
+        // Classic static members never send a leave. The owner itself rejoins after it was fenced or missed the first
+        // response.
         let is_released = group.is_classic(&owner) || group.current(&owner).epoch == LEAVE_TEMPORARILY;
         if !is_released && owner == *id {
             return Ok(());
@@ -184,7 +187,7 @@ impl Draft<'_> {
     /// Writes the topics that a regular expression matches, if they have changed. Returns whether they have.
     fn update_matches(&mut self, resolved: Resolved) -> bool {
         let Resolved { pattern, topics, image_end } = resolved;
-        // Another member may have brought a newer result in the meantime.
+        // Another member may have supplied a newer result in the meantime.
         if self.group().notes.resolved.get(&pattern).is_some_and(|(_, known_end)| image_end < *known_end) {
             return false;
         }

@@ -12,7 +12,8 @@ impl Draft<'_> {
         let id = &heartbeat.member;
         self.group().check_member(self.id.as_str(), id, heartbeat.instance.as_deref())?;
         if heartbeat.epoch == LEAVE_TEMPORARILY {
-            // The partitions wait for the successor until the session ends. It starts at epoch 0, and so do they.
+            // The partitions are reserved for the successor until the session expires. It starts at epoch 0, so their
+            // epochs are reset to 0.
             let current = self.group().current(id);
             let assigned = current.assigned.keys().map(|partition| (*partition, 0)).collect();
             let away = Current { epoch: LEAVE_TEMPORARILY, assigned, revoking: Held::new(), ..*current };
@@ -43,7 +44,7 @@ impl Draft<'_> {
         }
     }
 
-    /// Writes a member's tombstones, in the order that Kafka's replay insists on.
+    /// Writes a member's tombstones, in the order that Kafka's replay requires.
     pub(super) fn delete_member(&mut self, id: &MemberId) {
         self.write(Change::Current(id.clone(), None));
         self.write(Change::Target(id.clone(), None));

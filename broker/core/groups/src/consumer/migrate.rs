@@ -16,7 +16,7 @@ use crate::record::{Generation, GenerationMember};
 use crate::request::{Join, Protocol};
 use crate::shard::{Purpose, Shard};
 
-/// An upper bound of the bytes that a batch needs for one record, beside its strings and byte arrays.
+/// An upper bound of a record's size in a batch, excluding its strings and byte arrays.
 const RECORD_OVERHEAD: usize = 48;
 
 impl<To> Shard<To> {
@@ -119,12 +119,12 @@ impl Draft<'_> {
             && members.all(|(_, profile)| profile.classic.is_some())
     }
 
-    /// Turns the group into a classic group, if that is possible. Returns whether it is.
+    /// Converts the group to a classic group if possible. Returns whether it did.
     pub(super) fn downgrade(&mut self, needs_rebalance: bool) -> bool {
         let Some(generation) = self.may_downgrade().then(|| self.generation(needs_rebalance)).flatten() else {
             return false;
         };
-        // If the log refused the batch, the member that leaves could never be removed.
+        // If the batch were too large for the log, the leaving member could never be removed.
         let member_bytes = |member: &GenerationMember| {
             let keys = 4 * (RECORD_OVERHEAD + self.id.as_str().len() + member.member.as_str().len());
             let names =

@@ -1,4 +1,4 @@
-//! Who may commit and fetch the offsets of a consumer group.
+//! Checks the membership and epoch of offset commits and fetches in a consumer group.
 
 use ottla_vocabulary::MemberId;
 use ottla_wire::ErrorCode;

@@ -1,7 +1,9 @@
-//! The heartbeat interval that a member is told: short after a change of the group, and the configured one when the group is quiet.
+//! The heartbeat interval sent to members: short after the group has changed, and the configured value when it is
+//! quiet.
 //!
-//! A member learns of a change only by its next heartbeat, and a partition that moves needs one heartbeat of each owner. Kafka always
-//! tells the configured interval, so a rebalance there takes one or two of them. See decision 0044.
+//! A member only learns of a change from its next heartbeat, and moving a partition takes one heartbeat from each
+//! owner. Kafka always sends the configured interval, so its rebalances take one or two full intervals. See decision
+//! 0044.
 
 use ottla_vocabulary::{Duration, MemberId};
 

@@ -14,7 +14,8 @@ use super::group::ConsumerGroup;
 use super::request::Refusal;
 
 impl Draft<'_> {
-    /// Moves a member one step on. `owned` is what it reports to own. Returns its former progress if that has changed.
+    /// Advances a member by one step. `owned` is the partitions that it reports. Returns its previous progress if that
+    /// has changed.
     pub(super) fn reconcile(
         &mut self,
         id: &MemberId,
@@ -55,12 +56,13 @@ fn may_own_any(owned: Option<&Partitions>, partitions: &Held) -> bool {
     owned.is_none_or(|owned| partitions.keys().any(|partition| owned.contains(partition)))
 }
 
-/// Splits partitions into those that stay and those that go.
+/// Splits partitions into those to keep and those to revoke.
 fn split(held: &Held, stays: impl Fn(&PartitionId) -> bool) -> (Held, Held) {
     held.iter().map(|(partition, epoch)| (*partition, *epoch)).partition(|(partition, _)| stays(partition))
 }
 
-/// Takes away the partitions of topics that a member no longer subscribes to, without waiting for the next target assignment.
+/// Revokes the partitions of topics that a member no longer subscribes to, without waiting for the next target
+/// assignment.
 fn drop_unsubscribed(current: &Current, topics: &BTreeSet<TopicId>, owned: Option<&Partitions>) -> Current {
     let (assigned, mut revoking) = split(&current.assigned, |(topic, _)| topics.contains(topic));
     if revoking.is_empty() {

@@ -1,4 +1,4 @@
-//! The heartbeat of a consumer group's member and its answer, without the wire.
+//! The ConsumerGroupHeartbeat request and response, independent of the wire format.
 
 use std::collections::BTreeSet;
 
@@ -63,8 +63,9 @@ pub enum Answer {
     Accepted(Accepted),
     /// The heartbeat was refused.
     Refused(Refusal),
-    /// The heartbeat had no effect yet. The caller must resolve this regular expression with the member's rights, and send the
-    /// heartbeat again with the result. Resolving may take long, so it is not done while the shard is held.
+    /// The heartbeat has had no effect yet. The caller must resolve this regular expression with the member's
+    /// permissions, and repeat the heartbeat with the result. Resolving can be slow, so it is not done under the
+    /// shard's lock.
     Resolve(String),
 }
 
@@ -86,7 +87,7 @@ pub struct Accepted {
 pub struct Refusal {
     /// The code.
     pub code: ErrorCode,
-    /// The message, if there is more to say than the code.
+    /// The message, if it adds anything to the code.
     pub message: Option<String>,
 }
 

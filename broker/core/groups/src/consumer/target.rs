@@ -1,4 +1,4 @@
-//! The group epoch and the target assignment: when they change, and what the assignor is given.
+//! Updates the group epoch and the target assignment, and builds the input of the assignor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +42,7 @@ impl Draft<'_> {
         self.write(Change::TargetEpoch(Some(target_epoch)));
     }
 
-    /// Returns the rest of the assignment interval. Nothing is left of it if the wall clock was set back.
+    /// Returns the remaining assignment interval. It is zero if the wall clock was set back.
     pub(super) fn wait_for_next_target(&self) -> Duration {
         let last = self.group().target_epoch().at;
         match u64::try_from(self.now.wall.0.saturating_sub(last.0)) {

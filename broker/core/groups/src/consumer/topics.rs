@@ -19,7 +19,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Takes a newer image. Unless `is_watched`, the images are not compared, and everything counts as changed.
+    /// Switches to a newer image. Unless `is_watched`, the images are not compared, and everything counts as changed.
     pub(crate) fn update(&mut self, image: &Arc<Image>, is_watched: bool) {
         if Arc::ptr_eq(&self.image, image) {
             return;
@@ -69,7 +69,8 @@ impl Cluster {
         racks
     }
 
-    /// Hashes the topics that exist, exactly as Kafka does (KIP-1101), so that a group does not rebalance when it moves between the two.
+    /// Hashes the existing topics exactly as Kafka does (KIP-1101), so that a group does not rebalance when it moves
+    /// between Kafka and Ottla.
     pub(super) fn hash(&self, names: &BTreeSet<&str>) -> i64 {
         let topics = names.iter().filter_map(|name| self.topic(name));
         let hashes: Vec<u8> = topics.flat_map(|topic| self.hash_topic(topic).to_le_bytes()).collect();

@@ -1,4 +1,4 @@
-//! OffsetCommit: a member of the present generation, or anybody for a group without members, says how far it has read.
+//! OffsetCommit: accepted from a member of the current generation, or from anyone if the group has no members.
 
 use ottla_replicated::Decision;
 use ottla_vocabulary::{Duration, LeaderEpoch, Now, Timestamp, TopicId};
@@ -25,9 +25,9 @@ impl<To> Shard<To> {
         if let Err(error) = self.check_commit(&request) {
             return Decision::reply(request.offsets.into_iter().map(|(partition, _)| (partition, error)).collect());
         }
-        // A commit shows that its member lives.
+        // A commit also counts as a heartbeat.
         self.with_group(now, &request.who.group, |group, out| group.hear(&request.who.member, out));
-        // Kafka's limit is called one of bytes and counts the characters of Java's strings.
+        // Despite its name, Kafka's limit counts the UTF-16 units of a Java string, not bytes.
         let metadata_units_max = self.settings.offset_metadata_bytes_max;
         let mut records = Vec::new();
         let mut answers = Vec::with_capacity(request.offsets.len());
@@ -55,7 +55,7 @@ impl<To> Shard<To> {
     fn check_commit(&self, request: &OffsetCommit) -> Result<(), ErrorCode> {
         let who = &request.who;
         if self.foreign.contains(&who.group) {
-            // Its members speak a protocol that we do not serve, so nobody who commits here is one of them.
+            // We do not serve this group's protocol, so the sender cannot be one of its members.
             return Err(ErrorCode::UnknownMemberId);
         }
         if let Some(group) = self.consumers.get(&who.group) {
@@ -63,9 +63,9 @@ impl<To> Shard<To> {
         }
         match self.groups.get(&who.group) {
             Some(group) => group.check_commit(request),
-            // Offsets of a consumer that assigns itself: no group is needed for them.
+            // A consumer with manually assigned partitions needs no group.
             None if who.generation < 0 => Ok(()),
-            // A group of offsets alone has no members.
+            // A group that only has offsets has no members.
             None if self.offsets.contains_key(&who.group) || self.pending.has_group(&who.group) => {
                 Err(ErrorCode::UnknownMemberId)
             }
@@ -81,13 +81,13 @@ impl<To> Group<To> {
         if who.generation < 0 && self.state == State::Empty {
             return Ok(());
         }
-        let is_stranger = who.generation < 0 && who.member.as_str().is_empty() && who.instance.is_none();
-        if is_stranger {
+        let is_non_member = who.generation < 0 && who.member.as_str().is_empty() && who.instance.is_none();
+        if is_non_member {
             // Producers from before KIP-447 do not know the consumer's membership.
             return if request.is_transactional { Ok(()) } else { Err(ErrorCode::UnknownMemberId) };
         }
         self.check(who)?;
-        // Between the join and the assignment nobody owns anything.
+        // Between the join and the assignment, no member owns any partition.
         let is_unassigned = self.state == State::CompletingRebalance && !request.is_transactional;
         if is_unassigned { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
@@ -97,7 +97,7 @@ fn committed(now: Now, retention: Option<Duration>, partition: &Partition, commi
     let expiry = |retention: Duration| {
         Timestamp(now.wall.0.saturating_add(i64::try_from(retention.as_millis()).unwrap_or(i64::MAX)))
     };
-    // The only version of the record that has room for an expiry has none for epoch and topic id.
+    // The only record version with an expiry time has no leader epoch or topic id.
     let (leader_epoch, topic_id) = match retention {
         Some(_) => (LeaderEpoch::NONE, TopicId::default()),
         None => (commit.leader_epoch, partition.topic_id),
@@ -106,7 +106,7 @@ fn committed(now: Now, retention: Option<Duration>, partition: &Partition, commi
     Committed { offset: commit.offset, leader_epoch, metadata: commit.metadata, at: now.wall, expires, topic_id }
 }
 
-/// The answer when the log did not take the offsets: nothing of the request is kept.
+/// Builds the reply for a failed append, in which none of the offsets were stored.
 fn failed(reply: &Reply, error: ErrorCode) -> Reply {
     match reply {
         Reply::OffsetCommit(answers) => {

@@ -1,4 +1,4 @@
-//! OffsetDelete and DeleteGroups: an administrator forgets offsets, or a whole group.
+//! OffsetDelete and DeleteGroups: an administrator deletes offsets or a whole group.
 
 use std::collections::BTreeSet;
 
@@ -85,9 +85,9 @@ impl<To> Shard<To> {
         self.out(now).append(records, Purpose::Answer { to, reply, failed: |_, error| Reply::Delete(error) });
     }
 
-    /// These topics were deleted: offsets of theirs mean nothing any more, whoever committed them.
+    /// Deletes the offsets of deleted topics in all groups.
     ///
-    /// The news may come late. Offsets that carry the id of a new topic with the same name stay.
+    /// The notification may arrive late, so offsets that carry the id of a new topic with the same name are kept.
     pub fn on_topics_deleted(&mut self, topics: &[TopicName]) -> Vec<Action<To>> {
         let ids: BTreeSet<&GroupId> = self.offsets.keys().chain(self.pending.groups()).collect();
         let mut records = Vec::new();
@@ -113,7 +113,7 @@ impl<To> Shard<To> {
         group.tombstones().into_iter().map(|change| Record::Consumer { group: id.clone(), change }).collect()
     }
 
-    /// Tombstones for a group's offsets of these partitions, including those of open transactions.
+    /// Returns tombstones for a group's offsets of these partitions, including those of open transactions.
     fn forget_offsets(&self, id: &GroupId, which: impl Fn(&Place) -> bool) -> Vec<Record> {
         let committed = self.offsets.get(id).into_iter().flat_map(|offsets| offsets.keys());
         let wanted: BTreeSet<_> = committed.chain(self.pending.places(id)).filter(|place| which(place)).collect();

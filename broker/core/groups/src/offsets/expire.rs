@@ -1,5 +1,5 @@
-//! Offsets that nobody will want again: of a group that has been without members for `offsets.retention.minutes`, or of a
-//! topic that its members no longer read. A group without members and offsets is forgotten with them (KIP-211).
+//! Offset expiration (KIP-211). Offsets expire after `offsets.retention.minutes` if their group is empty or no longer
+//! subscribes to their topic. An empty group is deleted with its last offset.
 //!
 //! A consumer group does not record when it became empty, so its offsets age from their commit, as in Kafka.
 
@@ -21,10 +21,10 @@ impl<To> Shard<To> {
         self.actions.extend(keep(records, || Purpose::Expiry));
     }
 
-    /// Tombstones for what of one group has expired.
+    /// Returns tombstones for a group's expired offsets, and for the group itself if nothing is left of it.
     fn expired(&self, now: Timestamp, id: &GroupId) -> Vec<Record> {
         if self.foreign.contains(id) {
-            return Vec::new(); // whoever serves that group decides
+            return Vec::new(); // we do not serve this group, so we do not expire it
         }
         let (group, consumer) = (self.groups.get(id), self.consumers.get(id));
         let is_empty = group.is_none_or(|group| group.state == State::Empty);
@@ -32,13 +32,13 @@ impl<To> Shard<To> {
         let read = match group {
             Some(group) if !is_empty => match group.subscribed_topics() {
                 Some(topics) if group.state == State::Stable => Some(topics),
-                // Who knows what they read: everything stays.
+                // The subscriptions are unknown, so keep all offsets.
                 _ => return Vec::new(),
             },
             _ => consumer.map(|group| group.subscribed_topics().into_iter().map(str::to_owned).collect()),
         };
         let is_read = |topic: &TopicName| read.as_ref().is_some_and(|topics| topics.contains(topic.as_str()));
-        // While a group had members it did not need to commit anew: its offsets age from when it lost the last one.
+        // An active group need not recommit its offsets, so they age from the time when the group became empty.
         let base = |committed: &Committed| match emptied {
             Some(emptied) if is_empty => emptied.max(committed.at),
             _ => committed.at,
@@ -54,8 +54,8 @@ impl<To> Shard<To> {
                 kept += 1;
             }
         }
-        let is_told = |group: &Group<To>| group.kept.is_some() || 0 < group.generation;
-        let forgets_group = group.is_some_and(|group| is_empty && group.pending.is_empty() && is_told(group));
+        let is_persisted = |group: &Group<To>| group.kept.is_some() || 0 < group.generation;
+        let forgets_group = group.is_some_and(|group| is_empty && group.pending.is_empty() && is_persisted(group));
         let is_abandoned = forgets_group || consumer.is_some_and(ConsumerGroup::is_empty);
         if is_abandoned && kept == 0 && !self.pending.has_group(id) {
             records.extend(self.group_tombstones(id));

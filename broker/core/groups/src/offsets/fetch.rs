@@ -1,4 +1,5 @@
-//! OffsetFetch: how far has a group read? What was never committed has no answer, and neither has an unknown group.
+//! OffsetFetch: returns a group's committed offsets. Partitions without a commit and unknown groups are not errors;
+//! they have no offset.
 
 use ottla_vocabulary::GroupId;
 use ottla_wire::ErrorCode;
@@ -24,7 +25,7 @@ impl<To> Shard<To> {
                 .map(|partition| {
                     let place = (partition.topic.clone(), partition.partition);
                     let committed = offsets.and_then(|offsets| offsets.get(&place));
-                    // Committed for a topic that was deleted and made again: of another topic (KIP-848).
+                    // An offset from before the topic was deleted and recreated belongs to another topic (KIP-848).
                     let same = |one: &&Committed| {
                         one.topic_id.0.is_zero() || partition.topic_id.0.is_zero() || one.topic_id == partition.topic_id
                     };

@@ -1,4 +1,4 @@
-//! Committed offsets: how far each group has read, from the commit until nobody can want it any more.
+//! Committed offsets: committing, fetching, deleting and expiring them.
 
 mod commit;
 mod delete;

@@ -16,8 +16,8 @@ pub(super) type Place = (TopicName, PartitionIndex);
 /// The offsets of open transactions.
 #[derive(Debug, Default)]
 pub(crate) struct PendingOffsets {
-    /// The commits for each partition in the order of the log, at most one for each producer. A commit that a later one has
-    /// overtaken has no value.
+    /// The commits for each partition in log order, at most one per producer. A commit that a later one has superseded
+    /// has no value.
     by_group: BTreeMap<GroupId, BTreeMap<Place, Vec<PendingCommit>>>,
     by_producer: BTreeMap<ProducerId, BTreeSet<(GroupId, Place)>>,
 }
@@ -48,7 +48,7 @@ impl PendingOffsets {
         self.by_group.get(group).into_iter().flat_map(BTreeMap::keys)
     }
 
-    /// Takes note of a record outside of a transaction. A commit overtakes the pending ones, and a tombstone removes them.
+    /// Applies a non-transactional record. A commit supersedes the pending ones, and a tombstone removes them.
     pub(crate) fn on_record(&mut self, record: &Record) {
         let Record::Offset { group, topic, partition, committed } = record else { return };
         if self.has_group(group) {

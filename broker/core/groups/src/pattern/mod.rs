@@ -17,7 +17,7 @@ const TEXT_BYTES_MAX: usize = i16::MAX as usize;
 /// Room for the longest expression if it only lists names. Nested repetitions such as `(a{1000}){1000}` exceed it.
 const PROGRAM_BYTES_MAX: usize = 2 << 20;
 
-/// The memory for the states that the fast matcher builds as it goes, beside the least that the program needs.
+/// The memory for the states that the fast matcher builds lazily, in addition to the minimum that the program needs.
 const CACHE_BYTES: usize = 512 << 10;
 
 /// Bounds the work of the slow matcher, in states of the program times bytes of names, to a few tenths of a second.
@@ -47,7 +47,7 @@ impl Pattern {
     /// Compiles a regular expression.
     ///
     /// # Errors
-    /// If it is invalid or too large.
+    /// If the expression is invalid or too large.
     pub fn compile(text: &str) -> Result<Pattern, PatternError> {
         if TEXT_BYTES_MAX < text.len() {
             return Err(PatternError::TooLarge);
@@ -62,7 +62,7 @@ impl Pattern {
     /// Returns the names that match. They must be ASCII, as topic names are.
     ///
     /// # Errors
-    /// If that is too much work.
+    /// If matching exceeds the work limit.
     pub fn select<'n>(&self, names: impl Iterator<Item = &'n str>) -> Result<Vec<&'n str>, PatternError> {
         // The fast matcher gives up when its cache is full. The slow one then takes the names that it cannot decide.
         let config = DFA::config().match_kind(MatchKind::All).minimum_cache_clear_count(Some(0));

@@ -1,6 +1,6 @@
-//! What strangers can make a shard remember: bounds that no scenario shows.
+//! Memory bounds and invariants of a shard that the scenarios do not show.
 
-// A test: what cannot be read is a failure.
+// In a test, malformed input should panic.
 #![allow(clippy::unwrap_used)]
 
 use ottla_vocabulary::{Duration, LeaderEpoch, MemberId, Timestamp};
@@ -36,7 +36,7 @@ fn loaded() -> Shard<()> {
     shard
 }
 
-/// Asks, and gives the code and the id of the answer to a join, when there is one at once.
+/// Sends a join, and returns the error code and member id of an immediate response.
 fn ask(shard: &mut Shard<()>, now: Now, join: Join) -> Option<(ErrorCode, MemberId)> {
     let actions = shard.on_request(now, Request::Join(join), ());
     actions.into_iter().find_map(|action| match action {
@@ -55,7 +55,7 @@ fn heartbeats_set_no_timers() {
     for millis in 6000..16_000 {
         let _ = shard.on_request(at(millis), Request::Heartbeat(who.clone()), ());
     }
-    // For the member, for the wait for syncs, and for offsets.
+    // The member's session, the sync timeout, and offset expiration.
     assert_eq!(shard.timers.len(), 3);
     let _ = shard.on_time(at(16_000));
     assert_eq!(shard.groups[&who.group].members.len(), 1, "the timer that fired found a later deadline");
@@ -96,12 +96,12 @@ fn ids_that_nobody_uses_are_bounded_in_memory() {
     assert_eq!(refused, ErrorCode::CoordinatorLoadInProgress);
     assert_eq!(shard.timers.pending_bytes(), given.iter().map(|id| id.as_str().len() + 1).sum::<usize>());
 
-    // Who has an id may use it, and makes room for another.
+    // A pending id can still be used, which makes room for another.
     let back = Join { member: given[0].clone(), ..join(&name, 0) };
     assert_eq!(ask(&mut shard, at(0), back), None, "the join waits for others");
     assert_eq!(ask(&mut shard, at(0), join(&name, 9000)).unwrap().0, ErrorCode::MemberIdRequired);
 
-    // And what is not used in time makes room for all.
+    // Unused ids expire, which frees all the room.
     let _ = shard.on_time(at(10_000));
     assert_eq!(shard.timers.pending_bytes(), 0);
     assert_eq!(ask(&mut shard, at(10_000), join(&name, 9001)).unwrap().0, ErrorCode::MemberIdRequired);
@@ -143,7 +143,7 @@ fn the_metadata_of_a_group_is_bounded_by_what_its_log_can_keep() {
     assert_eq!(ask(&mut shard, at(0), with("c", 4, 1500)), None, "there is room now");
 }
 
-/// Draws the same numbers in every run of a seed.
+/// A deterministic random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -153,7 +153,7 @@ impl Dice {
     }
 }
 
-/// What a member that was told `id` may ask next.
+/// Returns a random request from a member with this id.
 fn any_request(dice: &mut Dice, id: &MemberId, generation: i32, unique: usize) -> Request {
     let group = GroupId::new("g");
     let instance = (dice.below(3) == 0).then(|| format!("i{}", dice.below(2)));
@@ -193,7 +193,7 @@ fn any_request(dice: &mut Dice, id: &MemberId, generation: i32, unique: usize) -
     }
 }
 
-/// Lets members of one group do whatever comes to their minds, and calls `check` after each step with what the log has.
+/// Sends random requests to one group, and calls `check` with the shard and its log after each step.
 fn wander(seed: u64, mut check: impl FnMut(&Shard<()>, &[Record], usize)) {
     let (mut dice, mut shard, mut log) = (Dice(seed), loaded(), Vec::new());
     let (mut millis, mut ids) = (0, vec![MemberId::new("")]);
@@ -224,7 +224,7 @@ fn wander(seed: u64, mut check: impl FnMut(&Shard<()>, &[Record], usize)) {
 }
 
 #[test]
-fn every_member_is_listened_for_and_nothing_else_is() {
+fn every_member_has_a_timer_and_no_timer_leaks() {
     for seed in 0..200 {
         wander(seed, |shard, _, step| check_timers(shard, seed, step));
     }
@@ -252,7 +252,7 @@ fn the_live_records_alone_give_the_state_that_the_log_gives() {
     assert!(1000 < live && live + 1000 < written, "{live} records of {written} are live");
 }
 
-/// Whoever does not wait for us has a timer that ends its silence, and there are no more timers than there are reasons.
+/// Checks that every member without a waiting request has a session timer, and that there are no other stray timers.
 fn check_timers(shard: &Shard<()>, seed: u64, step: usize) {
     let mut reasons = 1; // offsets expire
     for group in shard.groups.values() {

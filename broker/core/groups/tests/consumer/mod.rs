@@ -107,7 +107,7 @@ fn change<'a>(metadata: &mut Metadata, record: impl Into<MetadataRecord<'a>>) {
 }
 
 impl World {
-    /// Obeys a command about consumer groups or the cluster. Returns whether it is one.
+    /// Runs a command about consumer groups or the cluster. Returns false for any other command.
     pub(crate) fn obey_consumer(&mut self, words: &Words<'_>) -> bool {
         match words.0[0] {
             "heartbeat" => self.heartbeat(words.heartbeat()),
@@ -184,7 +184,7 @@ impl World {
         self.act(actions);
     }
 
-    /// However far the log is compacted, with or without its tombstones, it replays to the same state.
+    /// Checks that the log replays to the same state however far it is compacted, with or without its tombstones.
     pub(crate) fn check_compaction(&self) {
         if !self.transactional.is_empty() {
             return;
