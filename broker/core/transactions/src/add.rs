@@ -13,7 +13,8 @@ pub(crate) fn decide_add(
     version: TransactionVersion,
     now: Timestamp,
 ) -> Result<Decision, ErrorCode> {
-    // First, because the producer may already use the id that takes over when the previous transaction is complete.
+    // Checked first, because the producer may already use the id that takes over when the previous transaction
+    // completes.
     if matches!(current.state, State::Prepare(_)) {
         return Err(ErrorCode::ConcurrentTransactions);
     }
@@ -32,7 +33,7 @@ impl Transaction {
     /// Checks that the producer may write to a partition now.
     ///
     /// # Errors
-    /// When the producer is fenced, or the partition is not part of an open transaction.
+    /// If the producer is fenced, or the partition is not part of an open transaction.
     pub fn verify(&self, producer: Producer, partition: &TopicPartition) -> Result<(), ErrorCode> {
         self.check_producer(producer)?;
         match self.state {

@@ -1,7 +1,8 @@
-//! The end of a transaction: by EndTxn, or by the coordinator, which fences the producer.
+//! Ending a transaction: by EndTxn, or by the coordinator, which fences the producer.
 //!
-//! In the original protocol all transactions of a producer have one epoch, so a retry of EndTxn cannot be told from the end of the
-//! next transaction. With KIP-890 every end bumps the epoch, and a retry carries the epoch before.
+//! In the original protocol, all transactions of a producer share one epoch, so a retry of EndTxn is indistinguishable
+//! from the end of the next transaction. With KIP-890 every end bumps the epoch, and a retry carries the previous
+//! epoch.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +44,7 @@ pub(crate) fn decide_end_with_bump(
                 Err(ErrorCode::InvalidTxnState)
             };
         }
-        // The producer's id is known, though its epochs have run out.
+        // A late retry is fenced, even if it carries the previous producer id whose epochs ran out.
         State::Empty | State::Ongoing if is_retry(current, producer) => return Err(ErrorCode::ProducerFenced),
         State::Empty | State::Ongoing | State::Complete(_) => current.check_producer(producer)?,
     }
@@ -56,7 +57,7 @@ pub(crate) fn decide_end_with_bump(
     Ok(Decision::new(vec![prepared], Ok(successor)))
 }
 
-/// Aborts an open transaction under an epoch that its producer does not have.
+/// Aborts an open transaction with a bumped epoch, which fences its producer.
 pub(crate) fn decide_fence(
     current: &Transaction,
     circumstances: &mut Circumstances<'_>,

@@ -19,7 +19,8 @@ pub(crate) fn decide_init(
         None => first(circumstances)?,
         Some(current) => match current.state {
             State::Prepare(_) => return Err(ErrorCode::ConcurrentTransactions),
-            // Kafka aborts the open transaction before it looks at the epoch, so that a delayed request hits a later transaction.
+            // Kafka aborts the open transaction before it checks the epoch, so a delayed request can abort a later
+            // transaction. We check first.
             State::Ongoing if resumes.is_some_and(|resumes| resumes != current.producer) => {
                 return Err(ErrorCode::ProducerFenced);
             }

@@ -1,14 +1,15 @@
 //! The transaction coordinator (KIP-98, KIP-360, KIP-890). One [`Shard`] coordinates the transactional ids of one partition of
 //! `__transaction_state`.
 //!
-//! A request is decided into the next [`Transaction`] of its id, which is appended as a record and replayed. A transaction ends in
-//! two records: one that prepares the commit or abort, and one that completes it after every partition has its marker.
+//! Deciding a request yields the next [`Transaction`] state of its id, which is appended as a record and replayed.
+//! Ending a transaction takes two records: one prepares the commit or abort, and one completes it after every partition
+//! has its marker.
 //!
 //! Deliberately not here: the log, sending markers and the partitions' checks (`node`), authorization (`api`), and the offsets of
 //! transactions (`groups`).
 //!
-//! Reading order: [`transaction`], [`request`], [`shard`], the decisions in `init`, `add` and `end`, [`table`], [`record`],
-//! [`settings`]. `tests/scenarios` tells the protocol as scripts.
+//! Reading order: [`transaction`], [`request`], [`shard`], the decisions in `init`, `add` and `end`, [`table`],
+//! [`record`], [`settings`]. `tests/scenarios` documents the protocol as scripts.
 
 pub mod transaction;
 

@@ -25,13 +25,13 @@ pub struct Record {
 /// Why a record cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// The bytes do not fit the schema.
+    /// The bytes do not match the schema.
     #[error(transparent)]
     Wire(#[from] WireError),
     /// A topic's name is invalid.
     #[error("a transaction has an invalid topic: {0}")]
     Topic(#[from] TopicNameError),
-    /// The state is none that a coordinator writes.
+    /// The state is not one that a coordinator writes.
     #[error("a transaction has the unknown state {0}")]
     State(i8),
 }
@@ -40,17 +40,17 @@ impl Record {
     /// Returns the key and the value, in the format for the cluster's `transaction.version`.
     ///
     /// # Errors
-    /// When the id is longer than a request could have carried.
+    /// If the id is too long to encode, which cannot happen for an id from a request.
     pub fn to_bytes(&self, cluster: TransactionVersion) -> Result<(Vec<u8>, Option<Vec<u8>>), WireError> {
         let key = TransactionRecordKey::from(TransactionLogKey { transactional_id: self.id.as_str().into() });
         let value = self.transaction.as_ref().map(|transaction| write_value(transaction, cluster));
         Ok((key.to_bytes()?, value.transpose()?))
     }
 
-    /// Reads a record. Returns `None` for a type or version of a later Kafka, which Kafka skips too.
+    /// Parses a record. Like Kafka, skips types and versions from a newer release by returning `None`.
     ///
     /// # Errors
-    /// When the record is damaged.
+    /// If the record is corrupt.
     pub fn from_bytes(key: &[u8], value: Option<&[u8]>) -> Result<Option<Record>, RecordError> {
         let version = value.and_then(<[u8]>::first_chunk).map(|version| i16::from_be_bytes(*version));
         let id = match TransactionRecordKey::from_bytes(key) {

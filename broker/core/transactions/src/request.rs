@@ -1,4 +1,4 @@
-//! The requests that change the state of a transactional id, and what their decisions are given.
+//! The requests that change the state of a transactional id, and the inputs of their decisions.
 
 use ottla_vocabulary::{ProducerId, Timestamp, TopicPartition};
 use ottla_wire::ErrorCode;
@@ -17,25 +17,25 @@ pub enum Request {
     },
     /// AddPartitionsToTxn or AddOffsetsToTxn: begin a transaction, or extend it.
     Add {
-        /// The producer that asks.
+        /// The requesting producer.
         producer: Producer,
         /// The partitions that it will write to.
         partitions: Vec<TopicPartition>,
-        /// The protocol that it speaks.
+        /// The producer's protocol version.
         version: TransactionVersion,
     },
     /// EndTxn: commit or abort.
     End {
-        /// The producer that asks.
+        /// The requesting producer.
         producer: Producer,
         /// How the transaction ends.
         outcome: Outcome,
-        /// The protocol that it speaks.
+        /// The producer's protocol version.
         version: TransactionVersion,
     },
 }
 
-/// The id and epoch with which the producer goes on, or Kafka's error.
+/// The id and epoch with which the producer continues, or Kafka's error.
 pub type Reply = Result<Producer, ErrorCode>;
 
 /// The next state of a transactional id, if it changes, and the reply.

@@ -1,4 +1,4 @@
-//! What a shard is configured with.
+//! The configuration of a shard.
 
 use ottla_vocabulary::Duration;
 
@@ -13,6 +13,7 @@ pub struct Settings {
     pub id_expiration_check_interval: Duration,
     /// `add.partitions.to.txn.retry.backoff.max.ms`: how long a request waits for the markers of the previous transaction.
     pub marker_wait: Duration,
-    /// The memory for transactional ids. Beyond it idle ids of the principal that has the most expire early.
+    /// The memory limit for transactional ids. Beyond it, idle ids of the principal that uses the most memory expire
+    /// early.
     pub bytes_max: usize,
 }

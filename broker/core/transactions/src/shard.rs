@@ -1,7 +1,8 @@
 //! The coordinator of one partition of `__transaction_state`: takes requests and the time, and acts through its [`Host`].
 //!
-//! A request that meets a transaction whose markers are being written waits here until that is complete. Kafka refuses it with
-//! CONCURRENT_TRANSACTIONS instead, and the client's backoff then limits the rate of small transactions.
+//! A request that arrives while a transaction's markers are being written waits here until the transaction is complete.
+//! Kafka rejects it with CONCURRENT_TRANSACTIONS instead, and the client's backoff then limits the rate of small
+//! transactions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,14 +20,15 @@ use crate::settings::Settings;
 use crate::table::{Table, bytes_of_id, bytes_of_partitions};
 use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersion, TransactionalId};
 
-/// How many requests may wait for one transaction. A producer causes one for each broker that it writes to.
+/// The most requests that may wait for one transaction. A producer causes one per broker that it writes to.
 const WAITING_MAX: usize = 256;
-/// An id that has been idle for less than this is probably about to be used. Only a lighter principal may displace it.
+/// An id that has been idle for less than this is probably about to be used. Only a principal that uses less memory may
+/// displace it.
 const IDLE_MIN: Duration = Duration::from_secs(60);
 /// The size at which a batch of tombstones is closed, well below the default `max.message.bytes`.
 const TOMBSTONES_BYTES_MAX: usize = 64 << 10;
 
-/// The surroundings of a shard during one step. `To` is the address of a reply.
+/// The environment of a shard during one step. `To` is the address of a reply.
 pub trait Host<To> {
     /// Returns the time.
     fn now(&self) -> Now;
@@ -34,13 +36,13 @@ pub trait Host<To> {
     /// Returns the cluster's `transaction.version`.
     fn version(&self) -> TransactionVersion;
 
-    /// Takes an unused producer id, if the broker has one at hand.
+    /// Takes an unused producer id, if the broker has one available.
     fn producer_id(&mut self) -> Option<ProducerId>;
 
     /// Appends records as one batch, and returns the offset of the first.
     ///
     /// # Errors
-    /// Kafka's code for the client, when the records are not in the log.
+    /// The error code for the client, if the records were not appended.
     fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode>;
 
     /// Replies as soon as everything that was appended so far is committed.
@@ -59,7 +61,7 @@ pub struct Ending {
     pub producer: Producer,
     /// The kind of the markers.
     pub outcome: Outcome,
-    /// The protocol by which it ends.
+    /// The protocol version with which it ends.
     pub version: TransactionVersion,
     /// The partitions that need a marker.
     pub partitions: Vec<TopicPartition>,
@@ -71,7 +73,8 @@ pub struct Shard<To> {
     settings: Settings,
     table: Table,
     waiting: BTreeMap<TransactionalId, Vec<Waiting<To>>>,
-    /// No waiting request has an earlier deadline. It is left alone when one ends, which spares the host a timer per transaction.
+    /// A lower bound of the deadlines of waiting requests. It is not updated when a request completes, which saves the
+    /// host a timer per transaction.
     waiting_due: Option<Instant>,
     timeouts_due: Instant,
     expiration_due: Instant,
@@ -119,7 +122,8 @@ impl<To> Shard<To> {
             .for_each(|one| host.write_markers(one));
     }
 
-    /// Handles a request. The reply goes to `to`, now or later. `client` is `None` if a broker asks for a producer.
+    /// Handles a request. The reply goes to `to`, now or later. `client` is `None` if a broker asks on behalf of a
+    /// producer.
     pub fn on_request(
         &mut self,
         host: &mut impl Host<To>,
@@ -135,7 +139,7 @@ impl<To> Shard<To> {
     /// Completes a prepared transaction, and serves the requests that waited for it.
     ///
     /// # Errors
-    /// When the record cannot be appended. The call must be repeated.
+    /// If the record cannot be appended. The caller must retry.
     pub fn on_markers_written(&mut self, host: &mut impl Host<To>, id: &TransactionalId) -> Result<(), ErrorCode> {
         if let Some(complete) = self.table.get(id).and_then(|current| decide_complete(current, host.now().wall)) {
             self.write(host, id, complete)?;
@@ -153,7 +157,8 @@ impl<To> Shard<To> {
         self.waiting_due.map_or(periodic, |due| due.min(periodic))
     }
 
-    /// Gives up waiting requests, aborts transactions that timed out, and expires ids. What fails is done the next time.
+    /// Times out waiting requests, aborts transactions that timed out, and expires ids. Failures are retried at the
+    /// next check.
     pub fn on_time(&mut self, host: &mut impl Host<To>) {
         let now = host.now();
         self.waiting.retain(|_, waiting| {
@@ -224,8 +229,9 @@ impl<To> Shard<To> {
         }
     }
 
-    /// Keeps the table within its memory. A new id displaces idle ones. Transactions of known ids may take as much again, so a
-    /// flood of new ids does not stop the producers that are there, and large transactions displace no ids.
+    /// Keeps the table within its memory limit. A new id displaces idle ones. The partitions of transactions have a
+    /// separate budget of the same size, so a flood of new ids does not block existing producers, and large
+    /// transactions do not displace ids.
     fn make_room(
         &mut self,
         host: &mut impl Host<To>,
@@ -246,8 +252,8 @@ impl<To> Shard<To> {
         self.forget(host, displaced.ok_or(ErrorCode::CoordinatorNotAvailable)?)
     }
 
-    /// Chooses idle ids that free `excess` bytes for a new one: those of the heaviest owner, then the client's own. So a flood of ids
-    /// takes nothing from a principal that has fewer.
+    /// Chooses idle ids that free `excess` bytes for a new one: first those of the owner that uses the most memory,
+    /// then the client's own. A flood of ids therefore never displaces those of a principal that has fewer.
     fn decide_displaced(
         &self,
         id: &TransactionalId,
@@ -256,7 +262,8 @@ impl<To> Shard<To> {
         now: Now,
     ) -> Option<Vec<TransactionalId>> {
         let (asker, rested) = (client.cloned().map(Arc::new), ago(now, IDLE_MIN));
-        // A principal must not be able to hold all memory by keeping its ids fresh. Ids without an owner may be anybody's.
+        // A principal must not be able to hold all memory by keeping its ids fresh. Ids without an owner may belong to
+        // anyone.
         let heaviest = self.table.heavier_than(&asker, bytes_of_id(id));
         let heaviest =
             heaviest.map(|owner| (owner.clone(), if owner.is_some() { Timestamp(i64::MAX) } else { rested }));

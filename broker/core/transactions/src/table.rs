@@ -10,7 +10,7 @@ use ottla_vocabulary::{Offset, Principal, Timestamp};
 use crate::record::Record;
 use crate::transaction::{State, Transaction, TransactionalId};
 
-/// The memory of an id besides its name: entries in two trees that are about half full.
+/// The memory of an id in addition to its name: entries in two trees that are about half full.
 const ID_BYTES: usize = 320;
 /// The memory of a transaction's partition. Its topic's name is shared with the metadata.
 const PARTITION_BYTES: usize = 48;
@@ -75,8 +75,8 @@ impl Table {
         self.partition_bytes
     }
 
-    /// Returns the ids whose transactions have been open for too long. One that began far in the future, by another broker's
-    /// clock, counts too: it would hold up consumers until this clock has caught up.
+    /// Returns the ids whose transactions have timed out. This includes a transaction that began far in the future by
+    /// another broker's clock, because it would block consumers until this clock catches up.
     pub(crate) fn timed_out(&self, now: Timestamp) -> impl Iterator<Item = &TransactionalId> {
         let is_late = move |(deadline, id): &&(Timestamp, TransactionalId)| {
             *deadline < now || 2 * i64::from(self.by_id[id].0.timeout_ms) < deadline.0.saturating_sub(now.0)
@@ -89,7 +89,7 @@ impl Table {
         self.idle.iter().filter(move |(_, updated, _)| *updated <= time).map(|(.., id)| id)
     }
 
-    /// Returns those of one owner, the oldest first.
+    /// Returns one owner's ids that have had no transaction since a time, oldest first.
     pub(crate) fn idle_of(&self, owner: Owner, time: Timestamp) -> impl Iterator<Item = &TransactionalId> {
         let from = self.idle.range((owner.clone(), Timestamp(i64::MIN), TransactionalId::new(""))..);
         from.take_while(move |(other, updated, _)| *other == owner && *updated <= time).map(|(.., id)| id)

@@ -1,4 +1,4 @@
-//! What a coordinator knows of one transactional id.
+//! The coordinator's state of one transactional id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -61,7 +61,8 @@ impl Producer {
 pub struct TransactionVersion(pub i16);
 
 impl TransactionVersion {
-    /// The original protocol of KIP-98. Level 1 changes only the format of records, so Kafka notes 0 for all older clients.
+    /// The original protocol of KIP-98. Level 1 changes only the record format, so Kafka records 0 for all older
+    /// clients.
     pub const ORIGINAL: TransactionVersion = TransactionVersion(0);
     /// The protocol of KIP-890.
     pub const EPOCH_BUMP: TransactionVersion = TransactionVersion(2);
@@ -135,7 +136,8 @@ impl State {
 pub struct Transaction {
     /// The only producer that may act.
     pub producer: Producer,
-    /// The producer id before the last change. It differs after the epochs of an id ran out, and identifies a retry then.
+    /// The producer id before the last change. It differs from the current one after the epochs ran out, and then
+    /// identifies a retry.
     pub previous_id: ProducerId,
     /// The producer id that takes over when the prepared transaction is complete, because the epochs ran out.
     pub next_id: Option<ProducerId>,
@@ -156,12 +158,12 @@ pub struct Transaction {
 }
 
 impl Transaction {
-    /// Returns a copy from which the next state is made.
+    /// Returns a copy in a new state, as the basis of the next record.
     pub(crate) fn advance(&self, state: State, now: Timestamp) -> Transaction {
         Transaction { previous_id: self.producer.id, state, updated: now, ..self.clone() }
     }
 
-    /// Returns the producer that goes on after the prepared transaction.
+    /// Returns the producer id and epoch to use after the prepared transaction.
     pub(crate) fn successor(&self) -> Producer {
         self.next_id.map_or(self.producer, |id| Producer { id, epoch: ProducerEpoch(0) })
     }

@@ -1,9 +1,10 @@
-//! The transaction protocol as scripts: each file in `scenarios/` is commands (`> …`) and, below each, everything that came of it.
-//! A line that differs is a failure, and `OTTLA_ACCEPT=1 cargo test -p ottla-transactions` writes what happened, to be read as a diff.
+//! The transaction protocol as scripts: each file in `scenarios/` has commands (`> …`), each followed by its expected
+//! effects. Any difference fails the test. `OTTLA_ACCEPT=1 cargo test -p ottla-transactions` rewrites the files, so
+//! that you can review the diff.
 //!
 //! A producer is written as `id:epoch`. After every command the log is replayed from its bytes, which must give the shard's state.
 
-// A test: what cannot be read is a failure.
+// In a test, malformed input should panic.
 #![allow(clippy::unwrap_used)]
 
 use std::fmt::Write;
@@ -112,7 +113,7 @@ fn producer(text: &str) -> Producer {
     Producer::new(id.parse().unwrap(), epoch.parse().unwrap())
 }
 
-/// Returns the part of a shard's state that every format of records keeps.
+/// Returns the part of a shard's state that every record format preserves.
 fn durable(shard: &Shard<String>) -> Vec<(TransactionalId, Transaction)> {
     let durable = |one: &Transaction| Transaction { last_epoch: None, previous_id: ProducerId::NONE, ..one.clone() };
     shard.table().iter().map(|(id, transaction)| (id.clone(), durable(transaction))).collect()
