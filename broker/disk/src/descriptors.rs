@@ -1,11 +1,11 @@
-//! The budget of open files: handles open their file when it is used, and when the budget is spent the one that has not
-//! been used for the longest is closed.
+//! The budget of open files. A handle opens its file on first use; when the budget is exhausted, the least recently
+//! used file is closed.
 //!
-//! "Longest" by the clock algorithm: a hand goes round the open handles, passes over those that were used since it last
-//! came by, and closes the first that was not. Using a file then costs one flag and no common lock.
+//! Recency is approximated by the clock algorithm: it skips handles that were used since its last round and closes the
+//! first that was not. Using a file therefore costs one flag and no shared lock.
 //!
-//! A file that was written and not synced may be closed too. Linux keeps an error of writing it back with the file, not
-//! with the descriptor, and tells it to the first who syncs afterwards, so that no failure is lost by closing.
+//! A file with unsynced writes may be closed too. Linux records a writeback error on the file, not on the descriptor,
+//! and reports it to the next sync, so closing does not hide a failure.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -19,15 +19,15 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 use crate::fault::is_out_of_descriptors;
 use crate::handle::Slot;
 
-/// Of all descriptors that the process may have, a log's files get a third and connections the others: opening a file again
-/// takes microseconds, and a client that finds no room waits until another goes.
+/// Log files get a third of the process's descriptors, and connections get the rest: reopening a file takes
+/// microseconds, but a client without a descriptor must wait until another one disconnects.
 const SHARE: u64 = 3;
 
-/// What a process gets where the limit is endless: more does not make it faster, and each costs kernel memory.
+/// The budget if the process has no limit. More would not be faster, and each descriptor costs kernel memory.
 const BUDGET_MAX: u64 = 1 << 20;
 
-/// So many handles that are gone may be remembered besides as many as are open: each takes memory, and forgetting them costs
-/// a look at all. Where the budget is never spent nobody else does it.
+/// The slack for dropped handles in the clock, in addition to one per open file. Each takes memory, but purging them
+/// scans all entries. If the budget is never exhausted, nothing else removes them.
 const GONE_MAX: usize = 64;
 
 /// All open files of a disk.
@@ -43,22 +43,21 @@ impl Descriptors {
         Descriptors { budget: budget.max(1), open: AtomicUsize::new(0), clock: Mutex::new(VecDeque::new()) }
     }
 
-    /// How many files are open now.
+    /// Returns the number of open files.
     pub(crate) fn open(&self) -> usize {
         self.open.load(Ordering::Relaxed)
     }
 
-    /// Makes room for one more, before it is opened.
+    /// Closes files until one more fits the budget.
     pub(crate) fn make_room(&self) {
         while self.open() >= self.budget {
             if !self.close_one() {
-                return; // all are in use this moment: better one too many than a failed request
+                return; // all are in use: exceeding the budget is better than failing a request
             }
         }
     }
 
-    /// Opens something. When the process has fewer descriptors left than the budget supposed, half of the files are closed
-    /// and it is tried once more.
+    /// Runs `open`. If the process is out of descriptors despite the budget, closes half of the files and retries once.
     pub(crate) fn open_with_room<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
         match open() {
             Err(error) if is_out_of_descriptors(&error) => {
@@ -77,7 +76,7 @@ impl Descriptors {
         }
     }
 
-    /// Takes in a handle whose file was opened just now.
+    /// Registers a handle whose file was just opened.
     pub(crate) fn opened(&self, slot: &Arc<Slot>) {
         let open = self.open.fetch_add(1, Ordering::Relaxed) + 1;
         let mut clock = self.clock.lock();
@@ -87,13 +86,13 @@ impl Descriptors {
         clock.push_back(Arc::downgrade(slot));
     }
 
-    /// Hears that a handle closed its file by itself.
+    /// Records that a file was closed.
     pub(crate) fn closed(&self) {
         self.open.fetch_sub(1, Ordering::Relaxed);
     }
 
     fn close_one(&self) -> bool {
-        // Each handle is passed over once at most, and those that are gone are forgotten.
+        // Each handle is skipped at most once, and dropped handles are removed.
         let mut clock = self.clock.lock();
         for _ in 0..clock.len() * 2 {
             let Some(weak) = clock.pop_front() else { return false };
@@ -113,15 +112,15 @@ impl Descriptors {
     }
 }
 
-/// What became of an attempt to close a handle's file.
+/// The outcome of an attempt to close a handle's file.
 pub(crate) enum Closing {
     Closed(Arc<File>),
     WasUsed,
     WasClosed,
 }
 
-/// Raises the process's limit on open files to what the system allows it, and answers the limit. Kafka's scripts do so
-/// with `ulimit`; a container often starts with 1,024 of a million allowed.
+/// Raises the process's soft limit on open files to the hard limit, and returns the limit. Kafka's scripts do this with
+/// `ulimit`; a container often starts with a soft limit of 1,024 and a hard limit of a million.
 pub fn raise_descriptor_limit() -> u64 {
     let mut limit = getrlimit(Resource::Nofile);
     let before = limit.current;
@@ -130,7 +129,7 @@ pub fn raise_descriptor_limit() -> u64 {
     now.unwrap_or(BUDGET_MAX * SHARE)
 }
 
-/// The budget for log files that fits a process with this limit on open files.
+/// Returns the budget for log files in a process with this limit on open files.
 pub fn budget_of_process(limit: u64) -> usize {
     usize::try_from((limit / SHARE).clamp(1, BUDGET_MAX)).unwrap_or(usize::MAX)
 }
@@ -143,7 +142,7 @@ mod tests {
     use crate::handle::Handle;
 
     #[test]
-    fn handles_that_are_gone_are_forgotten() {
+    fn dropped_handles_are_purged() {
         let folder = tempfile::tempdir().unwrap();
         let descriptors = Arc::new(Descriptors::new(1000));
         let create = |name: &str| Handle::create(&folder.path().join(Path::new(name)), &descriptors).unwrap();

@@ -1,4 +1,4 @@
-//! Names and folders of a real file system.
+//! Path and folder operations on a real file system.
 
 use std::fs::{self, File};
 use std::io;
@@ -22,12 +22,12 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// A disk that keeps at most so many files open.
+    /// Creates a disk that keeps at most this many files open.
     pub fn new(descriptors_budget: usize) -> Disk {
         Disk { descriptors: Arc::new(Descriptors::new(descriptors_budget)), memory: memory() }
     }
 
-    /// How many files its handles keep open now, for metrics.
+    /// Returns the number of files that its handles have open.
     pub fn open_files(&self) -> usize {
         self.descriptors.open()
     }
@@ -102,9 +102,9 @@ impl Files for Disk {
     }
 }
 
-/// Names the memory of this machine, from its start on, or of this pod. A pod that is replaced may have got its disks back from
-/// another machine, or from one that had lost them. `/dev/shm` is mounted anew for each pod and kept when its containers
-/// restart, so it tells pods apart.
+/// Identifies the page cache by the machine's boot id and the pod. A replacement pod may get its volumes back from
+/// another machine, or from one that had lost them. `/dev/shm` is mounted once per pod and survives container restarts,
+/// so its creation time distinguishes pods.
 fn memory() -> Option<String> {
     let machine = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     let mounted = fs::metadata("/dev/shm").ok()?.created().ok()?;

@@ -1,4 +1,4 @@
-//! What the system's errors mean to a log.
+//! Maps operating system errors to the log's errors.
 
 use std::io;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 use ottla_commit_log::{Act, FileError, FileFault};
 use rustix::io::Errno;
 
-/// An error of the standard library as one of the log's.
+/// Converts an [`io::Error`] into a [`FileError`].
 pub(crate) fn refuse(act: Act, path: &Path, error: &io::Error) -> FileError {
     let fault = match error.raw_os_error().map(Errno::from_raw_os_error) {
         Some(Errno::NOSPC | Errno::DQUOT) => FileFault::Full,
@@ -18,7 +18,7 @@ pub(crate) fn refuse(act: Act, path: &Path, error: &io::Error) -> FileError {
     FileError::new(act, path, fault)
 }
 
-/// Whether the process, or the machine, has no descriptor left.
+/// Returns whether the process or the machine has run out of descriptors.
 pub(crate) fn is_out_of_descriptors(error: &io::Error) -> bool {
     matches!(error.raw_os_error().map(Errno::from_raw_os_error), Some(Errno::MFILE | Errno::NFILE))
 }

@@ -16,10 +16,10 @@ use rustix::io::{Errno, ReadWriteFlags};
 use crate::descriptors::{Closing, Descriptors};
 use crate::fault::refuse;
 
-/// As many slices go out in one call; Linux allows 1,024.
+/// The most slices that Linux accepts in one call.
 const SLICES_MAX: usize = 1024;
 
-/// A handle to a file by its name; it opens the file when it is used.
+/// A handle to a file by path. It opens the file on first use.
 #[derive(Clone, Debug)]
 pub struct Handle {
     slot: Arc<Slot>,
@@ -32,15 +32,15 @@ pub struct OpenFile {
     known: Arc<Known>,
 }
 
-/// What is known of a file, open or not.
+/// The state of a file that is shared between a handle and its descriptors.
 #[derive(Debug)]
 struct Known {
     path: PathBuf,
-    /// Where the disk refused to read.
+    /// The last byte range that failed to read.
     unreadable: Mutex<Option<Range<u64>>>,
 }
 
-/// The place where a handle keeps its open file.
+/// Holds the open file of a handle.
 #[derive(Debug)]
 pub(crate) struct Slot {
     known: Arc<Known>,
@@ -54,7 +54,7 @@ impl Slot {
         if self.used.swap(false, Ordering::Relaxed) {
             return Closing::WasUsed;
         }
-        // A handle that is being opened or closed this moment is in use.
+        // A handle that is being opened or closed right now is in use.
         let Some(mut file) = self.file.try_lock() else { return Closing::WasUsed };
         file.take().map_or(Closing::WasClosed, Closing::Closed)
     }
@@ -69,14 +69,14 @@ impl Drop for Slot {
 }
 
 impl Handle {
-    /// A handle to a file that is not opened yet.
+    /// Creates a handle without opening the file.
     pub(crate) fn new(path: &Path, descriptors: &Arc<Descriptors>) -> Handle {
         let (file, used) = (Mutex::new(None), AtomicBool::new(true));
         let known = Arc::new(Known { path: path.to_owned(), unreadable: Mutex::new(None) });
         Handle { slot: Arc::new(Slot { known, file, used, descriptors: descriptors.clone() }) }
     }
 
-    /// A handle to a file that is created, or emptied.
+    /// Creates or truncates a file, and returns a handle to it.
     pub(crate) fn create(path: &Path, descriptors: &Arc<Descriptors>) -> Result<Handle, FileError> {
         let handle = Handle::new(path, descriptors);
         let mut options = OpenOptions::new();
@@ -127,7 +127,7 @@ impl LogFile for Handle {
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        let file = self.file(Act::Open)?; // a sync that failed is for good, one that was never begun is not
+        let file = self.file(Act::Open)?; // a failed sync is permanent, but a failed open can be retried
         file.sync_data().map_err(|error| refuse(Act::Sync, self.path(), &error))
     }
 
@@ -166,9 +166,9 @@ impl Descriptor for OpenFile {
         match rustix::io::preadv2(&*self.file, &mut slices, position, ReadWriteFlags::NOWAIT) {
             Ok(read) => Ok(Some(read)),
             Err(Errno::AGAIN | Errno::INTR) => Ok(None),
-            // A file system that cannot tell, such as one in memory: it is read as if it were.
+            // The file system, tmpfs for example, does not support non-blocking reads. Treat the data as cached.
             Err(Errno::OPNOTSUPP) => self.read_at(position, buffer).map(Some),
-            // The caller then reads from the disk, which records the unreadable stretch.
+            // The caller falls back to a blocking read, which records the unreadable range.
             Err(_) => Ok(None),
         }
     }
@@ -202,7 +202,7 @@ impl Known {
     }
 }
 
-/// One call for all slices; what a call leaves over goes out in further ones.
+/// Writes all slices with one call, and repeats it after a short write.
 fn write_all_at(file: &File, position: u64, slices: &[IoSlice<'_>]) -> io::Result<()> {
     let mut slices: Vec<IoSlice<'_>> = slices.iter().copied().filter(|slice| !slice.is_empty()).collect();
     let (mut slices, mut position) = (slices.as_mut_slice(), position);

@@ -1,10 +1,10 @@
-//! Real files behind the commit log's seam: [`Disk`] implements `commit-log`'s `Files` over the operating system.
+//! Real files behind the commit log's seam: [`Disk`] implements `commit-log`'s `Files` on the operating system.
 //!
-//! Deliberately not here: anything that knows what is in a file. Calls block as long as the disk does; who must not wait
-//! calls from a thread of its own.
+//! Nothing here knows the content of a file. Calls block on the disk, so callers that must not block use a separate
+//! thread.
 //!
-//! Reading order: [`disk`] names and folders, [`handle`] reading and writing, [`descriptors`] the budget of open files,
-//! [`lock`] the lock on a directory, [`fault`] what the system's errors mean.
+//! Reading order: [`disk`] (paths and folders), [`handle`] (reading and writing), [`descriptors`] (the budget of open
+//! files), [`lock`] (the directory lock) and `fault` (error mapping).
 
 pub mod descriptors;
 pub mod disk;

@@ -1,9 +1,9 @@
-//! The lock on a log directory: a POSIX record lock (fcntl) on its `.lock`, which is what Java's `FileChannel.tryLock`
-//! takes, so that Apache Kafka and we keep each other out.
+//! The lock on a log directory: a POSIX record lock (fcntl) on its `.lock` file. Java's `FileChannel.tryLock` takes the
+//! same lock, so Apache Kafka and Ottla exclude each other.
 //!
-//! Two oddities of such locks are provided for. They belong to the process, so two directories of ours that are one would
-//! not notice each other: what this process holds is remembered by device and inode. And they are gone when the process
-//! closes any descriptor of the file, so the file is never opened when we hold it.
+//! Such locks have two pitfalls. They belong to the process, so two of our log directories with the same underlying
+//! folder would not conflict; we therefore track held locks by device and inode. They are also released when the
+//! process closes any descriptor of the file, so the file is never opened again while it is locked.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -20,7 +20,7 @@ use crate::fault::refuse;
 /// Device and inode of the locks that this process holds.
 static HELD: Mutex<Vec<(u64, u64)>> = Mutex::new(Vec::new());
 
-/// A lock that is held while this lives.
+/// A lock that is held until it is dropped.
 #[derive(Debug)]
 pub struct DirectoryLock {
     file: Option<File>,
@@ -28,7 +28,7 @@ pub struct DirectoryLock {
 }
 
 impl DirectoryLock {
-    /// Takes the lock or fails at once.
+    /// Takes the lock without blocking.
     pub(crate) fn take(path: &Path) -> Result<DirectoryLock, FileError> {
         let failed = |error: io::Error| refuse(Act::Lock, path, &error);
         let locked = || FileError::new(Act::Lock, path, FileFault::Locked);
@@ -55,7 +55,7 @@ impl DirectoryLock {
 impl Drop for DirectoryLock {
     fn drop(&mut self) {
         let mut held = HELD.lock();
-        drop(self.file.take()); // gives the lock back, before anyone of this process may take it again
+        drop(self.file.take()); // release the lock before another thread can take it again
         held.retain(|identity| *identity != self.identity);
     }
 }

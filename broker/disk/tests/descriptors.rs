@@ -1,4 +1,5 @@
-//! A process that has no descriptor left. Alone in its process, for the limit is the process's.
+//! Behavior when the process has no descriptors left. This test needs its own process, because the limit is per
+//! process.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by it")]
 
@@ -12,14 +13,14 @@ use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-/// Lets the process have few descriptors.
+/// Lowers the process's limit on open files.
 fn limit_descriptors() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = Some(64);
     setrlimit(Resource::Nofile, limit).unwrap();
 }
 
-/// Takes all descriptors that are left.
+/// Uses up all remaining descriptors.
 fn take_all() -> Vec<File> {
     std::iter::from_fn(|| File::open("/dev/null").ok()).collect()
 }
@@ -34,7 +35,7 @@ fn append(log: &mut Log<Disk>) {
 }
 
 #[test]
-fn without_descriptors_nothing_is_lost_and_nothing_fails_for_good() {
+fn without_descriptors_nothing_is_lost_and_nothing_fails_permanently() {
     limit_descriptors();
     let folder = tempfile::tempdir().unwrap();
     syncing_cannot_be_begun(folder.path());

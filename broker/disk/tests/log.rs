@@ -1,4 +1,4 @@
-//! A log on a real disk: what it writes comes back, before and after it was closed.
+//! Tests of a log on a real disk, before and after it is reopened.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by it")]
 
@@ -109,7 +109,7 @@ fn a_crash_of_the_process_loses_nothing() {
     assert_eq!(append(&mut log, 2000, &["b"]), Offset(20));
 }
 
-/// What this thread has read of files so far.
+/// Returns the bytes that this thread has read from files so far.
 fn bytes_read() -> u64 {
     let counts = std::fs::read_to_string("/proc/thread-self/io").unwrap();
     counts.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
@@ -170,7 +170,7 @@ fn a_record_is_found_by_its_time_in_a_batch_that_unpacks_to_more_than_memory_sho
 
 #[test]
 #[cfg(target_os = "linux")]
-fn the_space_of_a_discarded_output_is_freed_with_the_pass_and_not_with_the_log_at_hand() {
+fn the_space_of_a_discarded_output_is_freed_with_the_pass_and_not_under_the_lock() {
     let (folder, now) = (tempfile::tempdir().unwrap(), Now::default());
     let settings = LogSettings { compaction: Some(CompactionSettings::default()), ..LogSettings::default() };
     let mut directory = open(folder.path());
@@ -187,7 +187,7 @@ fn the_space_of_a_discarded_output_is_freed_with_the_pass_and_not_with_the_log_a
         assert!(log.advance_compaction(&mut pass).unwrap());
         pass.work().unwrap();
     }
-    // Retention takes the segment that the finished output was to replace.
+    // Retention removes the segment that the finished output was going to replace.
     log.delete_records(log.log_end()).unwrap();
     assert_eq!(log.retain(false, now), Ok(1));
     let error = log.advance_compaction(&mut pass).unwrap_err();
