@@ -1,5 +1,5 @@
-//! The APIs on access rules (ACLs): describing, creating and deleting them. What a rule means is the crate `authorization`'s
-//! matter, how a change becomes records `metadata`'s.
+//! The APIs that describe, create and delete access rules (ACLs). The `authorization` crate interprets the rules, and
+//! `metadata` turns changes into records.
 
 pub(crate) mod create;
 pub(crate) mod delete;
@@ -11,13 +11,13 @@ use ottla_wire::ErrorCode;
 use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 
-/// Returns why a request is refused as a whole: the peer lacks this right on the cluster, or there is no authorizer whose rules
-/// these would be.
+/// Returns why the whole request is refused: the peer lacks this right on the cluster, or no authorizer that uses ACLs
+/// is configured.
 fn refusal(context: &Context<'_>, right: Operation) -> Option<Refusal> {
     if !context.allows(right, Resource::Cluster) {
         return Some(Refusal::of(ErrorCode::ClusterAuthorizationFailed));
     }
-    // Kafka's words differ.
+    // Kafka uses two different messages.
     let message = match right {
         Operation::Describe => "No Authorizer is configured on the broker",
         _ => "No Authorizer is configured.",

@@ -1,4 +1,4 @@
-//! AlterPartition: a leader tells the controller who is in sync with it. Needs ClusterAction on the cluster.
+//! AlterPartition: a leader asks the controller to change the ISR. Needs ClusterAction on the cluster.
 
 use ottla_commit_log::Files;
 use ottla_metadata::decide::Refusal;
@@ -13,7 +13,7 @@ use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
 
-/// From this version on members of the ISR come with the epochs of their registrations.
+/// The first version in which ISR members include their broker epochs.
 const EPOCHS: i16 = 3;
 
 pub(crate) fn handle<F: Files>(

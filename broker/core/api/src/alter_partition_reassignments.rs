@@ -1,4 +1,4 @@
-//! AlterPartitionReassignments (KIP-455): moves partitions to other brokers, or cancels that. Needs Alter on the cluster.
+//! AlterPartitionReassignments (KIP-455): starts or cancels reassignments. Needs Alter on the cluster.
 
 use ottla_commit_log::Files;
 use ottla_metadata::decide::reassign::{Reassignment, decide_reassign};
@@ -17,7 +17,7 @@ use crate::response::{Encoded, Head};
 /// A topic of the request, with its partitions.
 type Named = (String, Vec<PartitionIndex>);
 
-/// What an answer repeats of its request.
+/// The parts of the request that the response echoes.
 struct Asked {
     allows_factor_change: bool,
     topics: Vec<Named>,
@@ -68,7 +68,7 @@ pub(crate) fn handle<F: Files>(
     Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &asked, &Err(Refusal::of(code)))))
 }
 
-/// The answer; `decided` has the results of all partitions in order, or why the whole request is refused.
+/// Encodes the response. `decided` holds the results of all partitions in order, or the refusal of the whole request.
 fn encode(head: Head, asked: &Asked, decided: &Result<Vec<Result<(), Refusal>>, Refusal>) -> Result<Encoded, Failure> {
     let whole = decided.as_ref().err();
     let mut each = decided.iter().flatten();

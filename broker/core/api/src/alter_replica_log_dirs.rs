@@ -21,7 +21,7 @@ pub(crate) fn handle<'a, F: Files>(
     budget: &mut Budget,
 ) -> Answered<F> {
     let is_allowed = context.allows(Operation::Alter, Resource::Cluster);
-    // A partition that is named for two directories goes to the last of them, as in Kafka.
+    // If a partition is listed under two directories, the last one wins, as in Kafka.
     let mut wanted: BTreeMap<(Cow<'a, str>, i32), Cow<'a, str>> = BTreeMap::new();
     for directory in &request.dirs {
         for topic in &directory.topics {

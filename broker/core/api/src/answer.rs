@@ -1,8 +1,8 @@
-//! The answer to a request, as the shell sends it.
+//! The answer to a request, in the form in which the shell sends it.
 //!
-//! A reply is bytes with file spans spliced in, so that a fetched record never passes through the broker's memory where
-//! the shell can send from the file. A request that gets no reply ends its connection: inside this crate that is a
-//! [`Failure`], which becomes a [`Close`] once the API and version are known.
+//! A reply consists of bytes with file spans spliced in, so fetched records bypass the broker's memory wherever the
+//! shell can send directly from a file. A request that cannot be answered closes its connection. Inside this crate that
+//! is a [`Failure`], which becomes a [`Close`] once the API and version are known.
 
 use ottla_commit_log::{Files, LogFile, SpanOf};
 use ottla_waiting::{Disk, Soon};
@@ -10,37 +10,37 @@ use ottla_wire::{ErrorCode, WireError};
 
 use crate::response::{Encoded, Head};
 
-/// The open file of a span.
+/// The open file that a span refers to.
 pub type DescriptorOf<F> = <<F as Files>::File as LogFile>::Descriptor;
 
-/// A whole answer, the four bytes of its length included.
+/// A complete response, including its four-byte length prefix.
 #[derive(Debug)]
 pub struct Reply<D> {
-    /// Everything apart from the spliced spans.
+    /// All bytes except the spliced spans.
     pub bytes: Vec<u8>,
-    /// File spans, in the order of their places.
+    /// The file spans, ordered by their position in the response.
     pub splices: Vec<Splice<D>>,
-    /// How long the shell shall not read from the connection after sending this: the client's quota (KIP-219).
+    /// How long the shell must stop reading from the connection after sending the reply, to enforce a quota (KIP-219).
     pub mute_ms: u32,
 }
 
-/// A span of a file that belongs into a reply.
+/// A file span that is part of a reply.
 #[derive(Debug)]
 pub struct Splice<D> {
-    /// Before which byte of `bytes` it stands.
+    /// The index in `bytes` at which the span is inserted.
     pub at: usize,
     /// The file.
     pub descriptor: D,
-    /// Where in the file.
+    /// The span's position in the file.
     pub position: u64,
-    /// How much of it.
+    /// The span's length in bytes.
     pub length: u32,
-    /// On which disk it lies: whoever sends it may have to wait for that.
+    /// The disk that holds the file. Sending the span may block on it.
     pub disk: Disk,
 }
 
 impl<D> Reply<D> {
-    /// The length of the whole reply.
+    /// Returns the total length of the reply.
     pub fn length(&self) -> u64 {
         self.bytes.len() as u64 + self.splices.iter().map(|splice| u64::from(splice.length)).sum::<u64>()
     }
@@ -54,7 +54,7 @@ impl<D> From<Encoded> for Reply<D> {
 }
 
 impl Encoded {
-    /// The reply with the spans that its tags name: each is the place of a span in `spans`.
+    /// Builds the reply by resolving each splice's tag, which is an index into `spans`.
     pub(crate) fn with_spans<F: Files>(self, spans: Vec<(Disk, SpanOf<F>)>) -> Reply<DescriptorOf<F>> {
         let mut spans: Vec<Option<(Disk, SpanOf<F>)>> = spans.into_iter().map(Some).collect();
         let splices = self.splices.iter().map(|splice| {
@@ -66,17 +66,17 @@ impl Encoded {
     }
 }
 
-/// What becomes of a request.
+/// The outcome of a request.
 #[derive(Debug)]
 pub enum Answer<D> {
-    /// Its reply.
+    /// Send this reply.
     Reply(Reply<D>),
-    /// None is due: a produce with acks 0 that went well.
+    /// Send nothing: a produce with acks=0 succeeded.
     Silent {
-        /// How long the shell shall not read from the connection: a quota holds this client back too.
+        /// How long the shell must stop reading from the connection. Quotas also apply to these clients.
         mute_ms: u32,
     },
-    /// The connection must be closed without a reply, for this reason.
+    /// Close the connection without a reply, for this reason.
     Close(Close),
 }
 
@@ -86,10 +86,10 @@ impl<D> From<Encoded> for Answer<D> {
     }
 }
 
-/// What an API returns when it asks the parts of the node: an answer now or later.
+/// The return type of handlers that call the node: an answer that is available now or later.
 pub(crate) type Answered<F> = Result<Soon<Answer<DescriptorOf<F>>>, Failure>;
 
-/// An answer that is there.
+/// Wraps a response that is available immediately.
 pub(crate) fn now<F: Files>(encoded: Encoded) -> Soon<Answer<DescriptorOf<F>>> {
     Soon::Now(encoded.into())
 }
@@ -97,13 +97,13 @@ pub(crate) fn now<F: Files>(encoded: Encoded) -> Soon<Answer<DescriptorOf<F>>> {
 /// Why a request cannot be answered.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// The request cannot be read, or asks for more than its size allows.
+    /// The request is malformed, or exceeds the memory budget for its size.
     Unreadable(WireError),
-    /// The answer has something that its version cannot say.
+    /// The response contains a value that its version cannot represent.
     Unwritable(WireError),
-    /// Only a controller could answer, and this node does not lead.
+    /// Only the active controller can answer, and this node is not active.
     NoController,
-    /// The policy has yet to rule on a right; the request is handled again then.
+    /// The policy has not ruled on a right yet. The request is handled again once it has.
     Undecided,
 }
 
@@ -114,7 +114,7 @@ impl From<WireError> for Failure {
 }
 
 impl Failure {
-    /// The reason that the shell is given.
+    /// Converts the failure to the reason that is reported to the shell.
     pub(crate) fn close(self, head: Head) -> Close {
         let (api, version) = (head.api.name(), head.version);
         match self {
@@ -132,10 +132,10 @@ impl Failure {
 /// Why a connection is closed without an answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Close {
-    /// The header cannot be read, so no correlation id is known.
+    /// The header is malformed, so the correlation id is unknown.
     #[error("the request's header cannot be read: {0}")]
     Header(String),
-    /// A key or version that this listener does not serve; only ApiVersions answers that.
+    /// This listener does not serve the API key or version. Only ApiVersions replies to an unknown version.
     #[error("API key {key} in version {version} is not served here")]
     Unserved {
         /// The key.
@@ -143,32 +143,32 @@ pub enum Close {
         /// The version.
         version: i16,
     },
-    /// The body cannot be read.
+    /// The body is malformed.
     #[error("the body of {api} version {version} cannot be read: {reason}")]
     Body {
         /// The API.
         api: &'static str,
         /// The version.
         version: i16,
-        /// What is wrong with it.
+        /// The decoding error.
         reason: String,
     },
-    /// This node does not lead the metadata log, and knows nobody who does: the client looks for another.
+    /// This node is not the active controller and cannot reach one. The client has to try another node.
     #[error("no controller can be reached")]
     NoController,
-    /// So much waits for the controller that the client has to come again.
+    /// The controller's backlog is full. The client has to retry.
     #[error("too many requests wait for the controller")]
     Crowded,
-    /// The request cannot wait for the policy any longer; the client has to send it again.
+    /// The request cannot wait for the policy any longer. The client has to retry.
     #[error("too much waits for the authorization service")]
     Undecided,
-    /// The controller to whom the request was handed on did not handle it.
+    /// The controller rejected the envelope in which the request was forwarded.
     #[error("the controller refuses it: {}", .0.name())]
     Refused(ErrorCode),
-    /// The answer has something that its version cannot say, such as a text that is too long.
+    /// The response contains a value that its version cannot represent, such as a string that is too long.
     #[error("its answer cannot be written: {0}")]
     Unwritable(String),
-    /// A produce with acks 0 failed: closing is the only way to say so.
+    /// A produce with acks=0 failed. Closing the connection is the only way to report that.
     #[error("a produce without acknowledgement failed")]
     UnacknowledgedProduce,
 }

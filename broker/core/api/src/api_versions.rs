@@ -1,8 +1,8 @@
-//! ApiVersions: which APIs in which versions, and which features. Every client's first request; needs no right.
+//! ApiVersions: lists the supported API versions and features. It is every client's first request, and needs no right.
 //!
-//! A version that is not known is answered in version 0 with error 35, so that a newer client learns what to speak.
-//! From version 5 on a client says which cluster and node it meant (KIP-1242); behind addresses that are given out
-//! again, such as a Kubernetes service's, it may have reached another, and is told to begin anew.
+//! An unknown version gets UNSUPPORTED_VERSION in a version 0 response, so that a newer client learns which version to
+//! use. From version 5 on, a client names the cluster and node that it meant to reach (KIP-1242). If the address has
+//! been reused, as happens with Kubernetes Services, the client is told to bootstrap again.
 
 use std::borrow::Cow;
 
@@ -15,7 +15,7 @@ use crate::context::Context;
 use crate::response::Encoded;
 use crate::served::{SERVED, is_served};
 
-/// The level of kraft.version, which the quorum keeps and not the image: the voters are always in the log.
+/// The level of kraft.version, which belongs to the quorum rather than the image. Voters are always stored in the log.
 const KRAFT_LEVEL: i16 = 1;
 
 pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>) -> Result<Encoded, Failure> {
@@ -40,7 +40,7 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>
     context.head.encode(&answer)
 }
 
-/// The answer to a version that is not known.
+/// Builds the response to an unknown version.
 pub(crate) fn unknown_version(context: &Context<'_>) -> Result<Encoded, Failure> {
     let facts = ApiKey::ApiVersions.facts();
     let own = ApiVersion {
@@ -56,8 +56,9 @@ pub(crate) fn unknown_version(context: &Context<'_>) -> Result<Encoded, Failure>
     context.head.encode_in(&answer, 0)
 }
 
-/// Letters, digits, dots and dashes, and at both ends a letter or digit. Anything else would end up in metric names.
-/// Cluster id and node id come together or not at all.
+/// Returns whether the request is valid. The software name and version end up in metric names, so they may contain only
+/// letters, digits, dots and dashes, and must start and end with a letter or digit. The cluster id and node id must be
+/// both present or both absent.
 fn is_valid(request: &ApiVersionsRequest<'_>) -> bool {
     let is_word = |text: &str| {
         let ends = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
@@ -85,7 +86,7 @@ fn describe(context: &Context<'_>) -> ApiVersionsResponse<'static> {
     let image = context.view.image;
     let supported = image.features.supported().into_iter().map(|(name, range)| SupportedFeatureKey {
         name: Cow::Owned(name),
-        // Before version 4 a minimum of 0 could not be read by clients (KAFKA-17011): Kafka leaves those features out.
+        // Before version 4, clients cannot parse a minimum of 0 (KAFKA-17011), so Kafka omits those features.
         min_version: range.min,
         max_version: range.max,
     });
@@ -106,7 +107,7 @@ fn describe(context: &Context<'_>) -> ApiVersionsResponse<'static> {
         api_keys: api_keys.collect(),
         throttle_time_ms: context.head.throttle(),
         supported_features: supported.collect(),
-        // Kafka's epoch of the finalized features is the offset up to which the image goes.
+        // As in Kafka, the epoch of the finalized features is the last offset in the image.
         finalized_features_epoch: image.end.0 - 1,
         finalized_features: finalized_features.into(),
         zk_migration_ready: false,

@@ -1,8 +1,7 @@
-//! Kafka's APIs, served from the parts of a node.
+//! The entry point for all Kafka requests to a node.
 //!
-//! [`Apis::handle`] is the way of every request: its header is read (`request`), the file of its API answers it, and what
-//! must be waited for becomes a future. The futures own what they need, and look up what the broker knows again after they
-//! waited.
+//! [`Apis::handle`] parses the header (`request`) and calls the API's handler. A request that has to wait becomes a
+//! future, which owns its data and takes a fresh view of the broker's state after waiting.
 
 use std::sync::Arc;
 
@@ -29,21 +28,21 @@ use crate::response::Encoded;
 pub struct Apis<F: Files> {
     pub(crate) node: Arc<Node<F>>,
     pub(crate) hooks: Hooks,
-    /// The requests that may have to be handled again when the policy has ruled.
+    /// The requests that may have to be handled again once the policy has ruled.
     pub(crate) undecided: Arc<Backlog>,
 }
 
-/// What the shell decides about requests.
+/// The parts of request handling that the shell provides.
 pub struct Hooks {
-    /// Who may do what.
+    /// Decides authorization checks.
     pub authorizer: Box<dyn Authorizer>,
-    /// The service that decides before the authorizer, except about super users.
+    /// An external service that is consulted before the authorizer, except for super users.
     pub policy: Option<Arc<dyn Policy>>,
-    /// Who is told of that.
+    /// Receives the result of every authorization check.
     pub audit: Box<dyn Audit>,
     /// Checks Kerberos tickets.
     pub kerberos: Box<dyn Acceptor>,
-    /// The least throttle time of every answer. With it, tests see that no API loses the throttle time.
+    /// The minimum throttle time of every response. Tests use it to check that no API drops the throttle time.
     pub throttle_ms_min: u32,
     /// The levels of this process' loggers.
     pub loggers: Box<dyn Loggers>,
@@ -54,7 +53,7 @@ pub struct Hooks {
 }
 
 impl Default for Hooks {
-    /// Requests are authorized as configured, and nothing is logged beside the requests.
+    /// Returns hooks that authorize requests as configured and keep no audit log.
     fn default() -> Hooks {
         Hooks {
             authorizer: Box::new(StandardAuthorizer),
@@ -75,7 +74,7 @@ impl<F: Files> core::fmt::Debug for Apis<F> {
     }
 }
 
-/// What the broker knows at one moment. A request sees nothing newer until it has waited.
+/// A snapshot of the broker's metadata and configuration. A request sees newer state only after it has waited.
 pub(crate) struct Known {
     image: Arc<Image>,
     config: Arc<BrokerConfig>,
@@ -101,12 +100,12 @@ impl Known {
 }
 
 impl<F: Files> Apis<F> {
-    /// The APIs of a node.
+    /// Creates the APIs of a node.
     pub fn new(node: Arc<Node<F>>, hooks: Hooks) -> Arc<Apis<F>> {
         Arc::new(Apis { node, hooks, undecided: Arc::default() })
     }
 
-    /// The node.
+    /// Returns the node.
     pub fn node(&self) -> &Arc<Node<F>> {
         &self.node
     }
@@ -115,7 +114,7 @@ impl<F: Files> Apis<F> {
         Known { image: self.node.image(), config: self.node.config() }
     }
 
-    /// Handles one request of a connection. What must be waited for comes as a future; dropping it gives the request up.
+    /// Handles one request. Returns a future if the request has to wait; dropping the future cancels the request.
     pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Soon<Answer<DescriptorOf<F>>> {
         self.node.count_request();
         let known = self.known();
@@ -126,7 +125,7 @@ impl<F: Files> Apis<F> {
         if known.image.quotas.is_empty() { self.dispatch(&context, body) } else { self.handle_throttled(context, body) }
     }
 
-    /// Answers a request, after asking the policy if one decides about its peer.
+    /// Answers a request, consulting the policy if one applies to the peer.
     pub(crate) fn dispatch<'a>(
         self: &Arc<Self>,
         context: &Context<'a>,
@@ -145,7 +144,7 @@ impl<F: Files> Apis<F> {
             .unwrap_or_else(|failure| Soon::Now(Answer::Close(failure.close(context.head))))
     }
 
-    /// Hears that a connection was closed. A broker that was heard of over it may be gone.
+    /// Handles a closed connection. A broker that sent heartbeats over it may have died.
     pub fn on_closed(&self, peer: &Peer) {
         if peer.listener.role == ListenerRole::Controller {
             let way = peer.address;
@@ -153,7 +152,7 @@ impl<F: Files> Apis<F> {
         }
     }
 
-    /// Answers with a result, at once if it is there.
+    /// Builds the response from `result`, immediately if the result is available.
     pub(crate) fn answer_with<T: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,
@@ -166,7 +165,7 @@ impl<F: Files> Apis<F> {
         }
     }
 
-    /// Answers with a result that is waited for. `answer` sees what the broker knows by then.
+    /// Builds the response once `result` completes. `answer` sees the broker's state at that time.
     pub(crate) fn answer_later<T: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,

@@ -1,5 +1,5 @@
-//! The hook by which verdicts are told to whoever logs and counts them. Text for the log is Kafka's, so that what reads Kafka's
-//! audit log reads this one.
+//! The hook that reports authorization verdicts for logging and metrics. Log lines use Kafka's format, so tools that
+//! parse Kafka's audit log keep working.
 
 use core::fmt;
 
@@ -10,22 +10,22 @@ use crate::authorizer::{Asker, Operation, Resource, Verdict};
 /// The purpose of an authorization check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// To do what is asked. If it is denied, something is refused.
+    /// Guards an operation. A denial fails the operation.
     Access,
-    /// To choose: if it is denied, another right can do as well, or something is left out of a list.
+    /// Selects between alternatives. After a denial, another right may suffice, or an entry is omitted from a list.
     Choice,
-    /// To tell the client what it could do.
+    /// Reports the client's authorized operations.
     Description,
 }
 
-/// A verdict with its circumstances.
+/// An authorization check and its verdict.
 #[derive(Clone, Copy, Debug)]
 pub struct Judged<'a> {
-    /// Who asked.
+    /// The sender of the request.
     pub asker: Asker<'a>,
-    /// For what.
+    /// The operation that was checked.
     pub operation: Operation,
-    /// On what.
+    /// The resource that was checked.
     pub resource: Resource<'a>,
     /// The verdict.
     pub verdict: Verdict<'a>,
@@ -51,13 +51,13 @@ impl fmt::Display for Judged<'_> {
     }
 }
 
-/// Is told of every verdict.
+/// Receives every verdict.
 pub trait Audit: Send + Sync {
-    /// Takes note of a verdict.
+    /// Records a verdict.
     fn note(&self, judged: &Judged<'_>);
 }
 
-/// Takes note of nothing.
+/// Discards all verdicts.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoAudit;
 

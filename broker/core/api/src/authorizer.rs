@@ -1,6 +1,6 @@
-//! Whether somebody may do something: asked in every API, answered by an [`Authorizer`].
+//! The [`Authorizer`], which decides the authorization checks of every API.
 //!
-//! Which API asks for what stands in that API's file. What access rules mean is the crate `authorization`'s matter.
+//! Each API's file lists the rights that it needs. The `authorization` crate interprets the access rules.
 
 use std::net::IpAddr;
 
@@ -10,31 +10,31 @@ use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_vocabulary::{Offset, Principal};
 
-/// Who asks.
+/// The subject of an authorization check.
 #[derive(Clone, Copy, Debug)]
 pub struct Asker<'a> {
-    /// As whom.
+    /// The authenticated principal.
     pub principal: &'a Principal,
-    /// From where.
+    /// The client's address.
     pub host: IpAddr,
-    /// Over which listener.
+    /// The name of the listener.
     pub listener: &'a str,
-    /// By which request.
+    /// The name of the API.
     pub request: &'static str,
 }
 
-/// What the node knows when it is asked.
+/// The node's state on which a verdict is based.
 #[derive(Clone, Copy, Debug)]
 pub struct Grounds<'a> {
-    /// The cluster, with its access rules.
+    /// The cluster metadata, including the access rules.
     pub image: &'a Image,
     /// The node's configuration.
     pub config: &'a BrokerConfig,
 }
 
-/// Decides who may do what.
+/// Decides authorization checks.
 pub trait Authorizer: Send + Sync {
-    /// Judges whether the asker may do this.
+    /// Decides whether the asker may perform the operation on the resource.
     fn judge<'g>(
         &self,
         grounds: Grounds<'g>,
@@ -43,12 +43,12 @@ pub trait Authorizer: Send + Sync {
         resource: Resource<'_>,
     ) -> Verdict<'g>;
 
-    /// Judges whether the asker may do this to any topic at all.
+    /// Decides whether the asker may perform the operation on at least one topic.
     fn judge_any_topic<'g>(&self, grounds: Grounds<'g>, asker: &Asker<'_>, operation: Operation) -> Verdict<'g>;
 }
 
-/// Kafka's StandardAuthorizer: decides by the access rules of the cluster. On a node without `authorizer.class.name`, everyone may
-/// do everything.
+/// Kafka's StandardAuthorizer, which decides by the cluster's access rules. A node without `authorizer.class.name`
+/// allows everything.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StandardAuthorizer;
 
@@ -79,7 +79,7 @@ fn by_rules<'g>(
     judge: impl FnOnce(Settings<'g>) -> Verdict<'g>,
 ) -> Verdict<'g> {
     let Some(config) = &grounds.config.authorization else { return Verdict::Open };
-    // A controller is asked before it has replayed any rule: others must vote for it first.
+    // A controller receives requests, such as votes, before it has replayed any rule.
     if grounds.image.end == Offset::ZERO && !config.super_users.contains(asker.principal) {
         return Verdict::NotReady;
     }

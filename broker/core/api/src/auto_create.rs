@@ -1,5 +1,5 @@
-//! Topics that are created because a client needs them: one that it asks for by Metadata, or the one in which coordinators
-//! keep their state. Kafka's AutoTopicCreationManager.
+//! Automatic topic creation, for topics named in a Metadata request and for the internal topics of coordinators.
+//! Corresponds to Kafka's AutoTopicCreationManager.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -24,10 +24,10 @@ use crate::answer::Failure;
 use crate::apis::Apis;
 use crate::context::Context;
 
-/// How long another controller may take for it.
+/// The timeout of a CreateTopics request to another controller.
 const TIMEOUT_MS: i32 = 30_000;
 
-/// The topic as Kafka creates it: an internal one by its own settings, others by the defaults.
+/// Returns the topic as Kafka would create it: internal topics have their own settings, and others use the defaults.
 pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'static> {
     let (partitions, replication_factor, configs) = match name.as_str() {
         OFFSETS_TOPIC => {
@@ -62,8 +62,8 @@ pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'
     }
 }
 
-/// Creates the topics that a client asked for by Metadata. If the client has a mutation quota, the request is made in its name, so
-/// that the controller charges it.
+/// Creates the topics that a client named in a Metadata request. If the client has a mutation quota, the request is
+/// made on its behalf, so that the controller charges the quota.
 pub(crate) fn create_for_client<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
@@ -81,7 +81,7 @@ pub(crate) fn create_for_client<F: Files>(
     Ok(())
 }
 
-/// Asks whoever decides to create these topics. Nobody waits for that: the client asks again.
+/// Asks the active controller to create these topics, without waiting for the result. The client will retry.
 pub(crate) fn create_soon<F: Files>(node: &Arc<Node<F>>, topics: Vec<CreatableTopic<'static>>) {
     if topics.is_empty() {
         return;
@@ -120,7 +120,7 @@ fn create<F: Files>(
     (Ok(()), controller.append(&decision.records, now))
 }
 
-/// Says why a topic was not created. Two clients may ask at once; the second finds the first one's topic.
+/// Logs why a topic was not created. TOPIC_ALREADY_EXISTS is expected when two clients ask at the same time.
 fn complain(topic: &CreatableTopicResult<'_>) {
     if topic.error_code != 0 && topic.error_code != ErrorCode::TopicAlreadyExists.code() {
         let why = topic.error_message.as_deref().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! The APIs on configurations: describing, altering and listing them. What a key means and which values it takes is the
-//! crate `config`'s matter, how a change becomes records `metadata`'s.
+//! The APIs that describe, alter and list configurations. The `config` crate defines the keys and their valid values,
+//! and `metadata` turns changes into records.
 
 pub(crate) mod alter;
 pub(crate) mod describe;
@@ -24,28 +24,29 @@ pub trait Reports: Send + Sync {
     fn entries(&self) -> Vec<(String, String)>;
 }
 
-/// Checks what only the shell can know of a new configuration: whether the certificates and addresses that it names can be used.
+/// Checks the parts of a new configuration that only the shell can verify: whether its certificates and addresses are
+/// usable.
 pub trait Preflight: Send + Sync {
     /// Checks the settings that differ from those in force, without blocking the calling thread. Changes nothing. The error
     /// says why the configuration could not take effect.
     fn check(&self, current: Arc<BrokerConfig>, changed: BrokerConfig) -> BoxFuture<Result<(), String>>;
 }
 
-/// The levels of a process' loggers, which the shell keeps.
+/// The log levels of the process, which the shell owns.
 pub trait Loggers: Send + Sync {
-    /// Every logger with its level, in Kafka's words, sorted by name.
+    /// Returns every logger with its level (using Kafka's level names), sorted by name.
     fn levels(&self) -> Vec<(String, &'static str)>;
 
-    /// Whether a logger's level can be set to this, or with `None` given back to its parent's.
+    /// Checks that a logger's level can be set. `None` means inheriting the parent's level.
     ///
     /// # Errors
-    /// Says what is wrong with the logger's or the level's name.
+    /// Fails if the logger or the level is unknown.
     fn check(&self, logger: &str, level: Option<&str>) -> Result<(), String>;
 
-    /// Sets a logger's level, or with `None` gives it back to its parent's.
+    /// Sets a logger's level. With `None` the logger inherits its parent's level.
     ///
     /// # Errors
-    /// As [`Loggers::check`], and when it cannot be done.
+    /// Fails like [`Loggers::check`], or if the level cannot be applied.
     fn set(&self, logger: &str, level: Option<&str>) -> Result<(), String>;
 }
 
@@ -67,7 +68,7 @@ impl Loggers for FixedLoggers {
     }
 }
 
-/// Whether the peer may do this to a resource's configuration.
+/// Checks that the peer may perform the operation on a resource's configuration.
 fn check_right(context: &Context<'_>, operation: Operation, kind: ResourceType, name: &str) -> Result<(), ErrorCode> {
     let (resource, code) = match kind {
         ResourceType::TOPIC => (Resource::Topic(name), ErrorCode::TopicAuthorizationFailed),
@@ -77,7 +78,7 @@ fn check_right(context: &Context<'_>, operation: Operation, kind: ResourceType, 
     if context.allows(operation, resource) { Ok(()) } else { Err(code) }
 }
 
-/// A broker's log levels belong to the node that is asked.
+/// Returns whether a resource name is this node's id. A node serves only its own configuration and log levels.
 fn is_own_id(context: &Context<'_>, name: &str) -> bool {
     name.parse() == Ok(context.view.node_id.0)
 }

@@ -1,4 +1,4 @@
-//! What every API is given besides its request: who asks, and what the broker knows.
+//! The input of every handler besides the request: the client's identity and the broker's current state.
 
 use std::sync::Arc;
 
@@ -18,20 +18,20 @@ use crate::inquiry::Inquiry;
 use crate::peer::{ListenerRole, Peer};
 use crate::response::Head;
 
-/// What the broker knows, as of one moment.
+/// The broker's state at one point in time.
 #[derive(Clone, Copy)]
 pub(crate) struct View<'a> {
-    /// The cluster's metadata, committed.
+    /// The committed cluster metadata.
     pub(crate) image: &'a Image,
     /// The broker's configuration.
     pub(crate) config: &'a BrokerConfig,
-    /// Whom to ask what is allowed.
+    /// Decides authorization checks.
     pub(crate) authorizer: &'a dyn Authorizer,
-    /// Whom to tell of that.
+    /// Receives the result of every authorization check.
     pub(crate) audit: &'a dyn Audit,
     /// The quota usage of each client.
     pub(crate) usage: &'a ClientUsage,
-    /// The least throttle time of every answer.
+    /// The minimum throttle time of every response.
     pub(crate) throttle_ms_min: u32,
     /// The levels of this process' loggers.
     pub(crate) loggers: &'a dyn Loggers,
@@ -41,51 +41,51 @@ pub(crate) struct View<'a> {
     pub(crate) cluster_id: &'a str,
     /// This node.
     pub(crate) node_id: NodeId,
-    /// Who leads the metadata log, if somebody does.
+    /// The leader of the metadata log, if there is one.
     pub(crate) controller: Option<NodeId>,
 }
 
-/// One request's circumstances.
+/// The context of one request.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
-    /// When it came.
+    /// The arrival time.
     pub(crate) now: Now,
-    /// Its API, version and number.
+    /// The API, version and correlation id.
     pub(crate) head: Head,
-    /// Who sent it.
+    /// The sender.
     pub(crate) peer: &'a Peer,
-    /// What the client calls itself.
+    /// The client id from the request header.
     pub(crate) client_id: Option<&'a str>,
-    /// What the broker knows.
+    /// The broker's state.
     pub(crate) view: View<'a>,
-    /// The questions to the policy, if one decides about this peer.
+    /// The questions to the external policy, if a policy authorizes this peer.
     pub(crate) inquiry: Option<&'a Arc<Inquiry>>,
     /// Why the shell cannot use the configuration that the request sets for this node.
     pub(crate) veto: Option<&'a str>,
 }
 
-/// Kafka's "not asked for" in fields of authorized operations.
+/// Kafka's value for an authorized-operations field that was not requested.
 pub(crate) const OPERATIONS_NOT_ASKED: i32 = i32::MIN;
 
 impl<'a> Context<'a> {
-    /// The version that is spoken.
+    /// Returns the API version of the request.
     pub(crate) fn version(&self) -> i16 {
         self.head.version
     }
 
-    /// Whether the request came over a controller's listener.
+    /// Returns whether the request arrived on a controller listener.
     pub(crate) fn is_at_controller(&self) -> bool {
         self.peer.listener.role == ListenerRole::Controller
     }
 
-    /// Whether the request came over a listener by which nodes speak to each other.
+    /// Returns whether the request arrived on a controller or inter-broker listener.
     pub(crate) fn is_between_nodes(&self) -> bool {
         self.peer.listener.is_between_nodes(self.view.config)
     }
 
-    /// Returns the quota of a kind that applies to the client, if one does. A controller's listener is for nodes, so there
-    /// only forwarded requests have quotas: muting a broker's connection would delay everything else that it asks.
-    /// Reserved principals have none, so that a default quota for users does not stall the operator.
+    /// Returns the client's quota of this kind, if it has one. On a controller listener only forwarded requests have
+    /// quotas, because muting a broker's connection would delay all of its other requests. Reserved principals have
+    /// none, so that a default user quota does not stall the operator.
     pub(crate) fn quota(&self, kind: Kind) -> Option<Quota<'a>> {
         if self.is_at_controller() && !self.peer.is_forwarded {
             return None;
@@ -95,20 +95,22 @@ impl<'a> Context<'a> {
         quota.filter(|_| !self.view.config.ottla.reserved_principals.contains(principal))
     }
 
-    /// Whether the peer may do this. If not, what it asks for is refused.
+    /// Returns whether the peer is authorized, for checks where a denial fails the operation.
     pub(crate) fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.judge(Purpose::Access, operation, resource)
     }
 
-    /// The same where a denial refuses nothing: another right does as well, or something is left out of a list.
+    /// Like [`Context::allows`], for checks where a denial is not an error: another right may suffice, or an entry is
+    /// omitted from a list.
     pub(crate) fn allows_quietly(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.judge(Purpose::Choice, operation, resource)
     }
 
-    /// Whether the peer may send a request in the name of a node. It needs ClusterAction on the cluster, and a certificate that names no
-    /// other node. Super users are no exception, because all nodes are super users. See decision 0034.
+    /// Returns whether the peer may send a request on behalf of a node. It needs ClusterAction on the cluster, and a
+    /// certificate that names no other node. Super users are no exception, because all nodes are super users. See
+    /// decision 0034.
     pub(crate) fn allows_as_node(&self, node: NodeId) -> bool {
-        // Listeners for clients may trust other authorities, whose word on the ids and principals of nodes does not count.
+        // Client listeners may trust other CAs, which must not be able to vouch for node ids or node principals.
         let is_this_node = if self.is_between_nodes() && !self.peer.node_ids.is_empty() {
             self.peer.node_ids.contains(&node)
         } else {
@@ -121,26 +123,26 @@ impl<'a> Context<'a> {
         self.allows(Operation::ClusterAction, Resource::Cluster)
     }
 
-    /// Whether the peer may do this to some topic.
+    /// Returns whether the peer may perform the operation on at least one topic.
     pub(crate) fn allows_on_any_topic(&self, operation: Operation) -> bool {
         let by_rules = || self.view.authorizer.judge_any_topic(self.grounds(), &self.asker(), operation);
         let Some(verdict) = self.verdict(operation, None, by_rules) else { return false };
         self.note(Purpose::Access, operation, Resource::Topic("*"), verdict)
     }
 
-    /// The operations that the peer may do on a resource, as the bits of answers.
+    /// Returns the operations that the peer may perform on a resource, as the bit field used in responses.
     pub(crate) fn operations_on(&self, resource: Resource<'_>) -> i32 {
         let allowed = resource.operations().iter();
         let allowed = allowed.filter(|operation| self.judge(Purpose::Description, **operation, resource));
         allowed.fold(0, |bits, operation| bits | 1 << *operation as i32)
     }
 
-    /// Asks for a right that is needed after the first effect, so that the policy rules on it before.
+    /// Checks a right that will be needed after the first side effect, so that the policy rules on it in advance.
     pub(crate) fn anticipate(&self, operation: Operation, resource: Resource<'_>) {
         self.judge(Purpose::Description, operation, resource);
     }
 
-    /// Stops a request before its first effect if the policy has yet to rule on a right that it asked for.
+    /// Stops a request before its first side effect if one of its checks still awaits a ruling from the policy.
     pub(crate) fn ensure_decided(&self) -> Result<(), Failure> {
         if self.inquiry.is_some_and(|inquiry| inquiry.has_open_questions()) { Err(Failure::Undecided) } else { Ok(()) }
     }
@@ -165,7 +167,7 @@ impl<'a> Context<'a> {
     fn judge(&self, purpose: Purpose, operation: Operation, resource: Resource<'_>) -> bool {
         let by_rules = || self.view.authorizer.judge(self.grounds(), &self.asker(), operation, resource);
         let Some(mut verdict) = self.verdict(operation, Some(resource), by_rules) else { return false };
-        // A right that only nodes need is worth nothing where clients connect, be it given by mistake.
+        // ClusterAction is not honoured on client listeners, even if it was granted by mistake.
         let is_for_nodes = operation == Operation::ClusterAction && purpose != Purpose::Description;
         if is_for_nodes && verdict.is_allowed() && verdict != Verdict::SuperUser && !self.is_between_nodes() {
             verdict = Verdict::NotBetweenNodes;
@@ -192,21 +194,21 @@ impl<'a> Context<'a> {
     }
 }
 
-/// The context of a request that is answered later, without its frame.
+/// An owned copy of a request's context, for a response that is built later. Does not include the frame.
 #[derive(Clone, Debug)]
 pub(crate) struct Late {
-    /// Its API, version and number.
+    /// The API, version and correlation id.
     pub(crate) head: Head,
-    /// Who sent it.
+    /// The sender.
     pub(crate) peer: Peer,
-    /// What the client calls itself.
+    /// The client id from the request header.
     pub(crate) client_id: Option<String>,
     inquiry: Option<Arc<Inquiry>>,
     veto: Option<String>,
 }
 
 impl Late {
-    /// Keeps what a request that waits needs.
+    /// Copies the parts of the context that a waiting request needs.
     pub(crate) fn of(context: &Context<'_>) -> Late {
         Late {
             head: context.head,
@@ -217,7 +219,7 @@ impl Late {
         }
     }
 
-    /// The context when the request is answered: with what the broker knows then.
+    /// Rebuilds the context with the current time and broker state.
     pub(crate) fn context<'a>(&'a self, now: Now, view: View<'a>) -> Context<'a> {
         Context {
             now,
@@ -231,7 +233,7 @@ impl Late {
     }
 }
 
-/// A time that a request gives in milliseconds; a negative one is none.
+/// Converts a request's milliseconds to a duration. A negative value becomes zero.
 pub(crate) fn millis(time: i32) -> Duration {
     Duration::from_millis(u64::try_from(time).unwrap_or(0))
 }

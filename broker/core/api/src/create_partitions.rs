@@ -1,4 +1,4 @@
-//! CreatePartitions: topics grow. Needs Alter on each topic.
+//! CreatePartitions: adds partitions to topics. Needs Alter on each topic.
 
 use std::borrow::Cow;
 
@@ -17,7 +17,7 @@ use crate::response::{Encoded, Head};
 use crate::throttle::Mutations;
 use crate::topics::{self, Occurrence};
 
-/// From this version on a client over its mutation quota is refused.
+/// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 3;
 
 pub(crate) fn handle<F: Files>(
@@ -61,7 +61,7 @@ pub(crate) fn handle<F: Files>(
     Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &names, &refused, &Err(Refusal::of(code)))))
 }
 
-/// The answer; `decided` is what became of each of `names`, or of all of them.
+/// Encodes the response. `decided` holds the result for each of `names`, or one refusal for all of them.
 fn encode(
     head: Head,
     names: &[String],

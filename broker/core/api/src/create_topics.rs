@@ -1,5 +1,5 @@
-//! CreateTopics. Needs Create on the cluster or on each topic. The configuration of a new topic is told to who has
-//! DescribeConfigs on it.
+//! CreateTopics. Needs Create on the cluster or on each topic. The response includes a new topic's configuration if the
+//! client has DescribeConfigs on it.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -21,11 +21,11 @@ use crate::response::{Encoded, Head};
 use crate::throttle::Mutations;
 use crate::topics::{self, Occurrence};
 
-/// From this version on a client over its mutation quota is refused.
+/// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 6;
 
-/// The configurations of so many new topics are told in one answer, which are some mebibytes: a topic is named by a few bytes
-/// and its configuration told by thousands. The others are created all the same.
+/// The maximum number of topic configurations in one response, which amounts to a few MiB. A topic takes a few bytes to
+/// request and thousands to describe. Further topics are still created.
 const DESCRIBED_MAX: usize = 1000;
 
 pub(crate) fn handle<F: Files>(
@@ -95,7 +95,8 @@ pub(crate) fn handle<F: Files>(
     }))
 }
 
-/// Says of topics whose configuration is left out because there are too many that it is not for a lack of rights.
+/// Corrects the error of topics whose configuration was omitted because of [`DESCRIBED_MAX`] rather than a missing
+/// right.
 fn tell_undescribed(decided: &mut [CreatableTopicResult<'static>], hidden: &BTreeSet<String>) {
     let unseen = ErrorCode::TopicAuthorizationFailed.code();
     let undescribed = decided.iter_mut().filter(|topic| topic.topic_config_error_code == unseen);

@@ -1,6 +1,6 @@
-//! Requests that the controller decides. Each is read and decided on the controller's thread, where nothing else is decided
-//! meanwhile, and answered once the decision is committed and part of the image that requests see here. When another node
-//! decides, the request goes there by [`envelope`].
+//! Requests that the controller decides. They are decoded and decided one at a time on the controller thread, and
+//! answered once the decision is committed and visible in this node's image. If another node is the active controller,
+//! the request is forwarded in an [`envelope`].
 
 use std::sync::Arc;
 
@@ -18,15 +18,15 @@ use crate::envelope;
 use crate::request::{self, Body};
 use crate::response::{Encoded, Head};
 
-/// What the controller's thread made of a request.
+/// The result of handling a request on the controller thread.
 pub(crate) enum Decided<F: Files> {
-    /// A reply that depends on nothing: a refusal, or what only the controller knows.
+    /// A reply that can be sent immediately: a refusal, or state that only the controller has.
     Reply(Reply<DescriptorOf<F>>),
-    /// A reply that depends on a decision.
+    /// A reply that must wait for a decision to take effect.
     Depends(Depending),
 }
 
-/// A reply that is true once a decision takes effect, and the one for when it does not.
+/// The reply for a decision that takes effect, and a fallback for one that does not.
 pub(crate) struct Depending {
     saw: Result<Saw, ErrorCode>,
     /// How long the client waits.
@@ -42,7 +42,7 @@ impl<F: Files> From<Encoded> for Decided<F> {
 }
 
 impl<F: Files> Decided<F> {
-    /// Replies once a decision takes effect. `otherwise` makes the reply for when that fails or takes longer than `timeout`.
+    /// Replies once a decision takes effect. `otherwise` builds the reply if that fails or takes longer than `timeout`.
     pub(crate) fn once(
         saw: Result<Saw, ErrorCode>,
         timeout: Duration,
@@ -54,8 +54,8 @@ impl<F: Files> Decided<F> {
 }
 
 impl<F: Files> Apis<F> {
-    /// Hands a request over to whoever decides about the cluster. Where that is another node, it is told by an envelope; a
-    /// controller that does not lead says so itself.
+    /// Hands a request to the active controller, forwarding it if that is another node. Requests on a controller
+    /// listener are never forwarded: an inactive controller rejects them.
     pub(crate) fn hand_over<'a>(self: &Arc<Self>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
         let is_here = self.node.controller.active() == ActiveController::Here;
         if !is_here && !context.is_at_controller() && envelope::is_forwarded(context.head.api) {
@@ -68,14 +68,14 @@ impl<F: Files> Apis<F> {
         Ok(Soon::Later(Box::pin(deciding)))
     }
 
-    /// Lets this node's controller decide, on whose thread the request is read.
+    /// Decodes and decides the request on this node's controller thread.
     pub(crate) async fn decide_here(
         self: Arc<Self>,
         late: Late,
         frame: Waiting,
         begin: usize,
     ) -> Answer<DescriptorOf<F>> {
-        // What a client has given up before its turn came is not decided any more.
+        // A request that the client abandons while it is queued is not decided.
         let (wanted, frame) = Wanted::new(frame);
         let (deciding, head) = (Arc::clone(&self), late.head);
         let decided = self.node.controller.ask(move |controller, _, now| {

@@ -31,11 +31,11 @@ use crate::decided::Decided;
 use crate::peer::Proof;
 use crate::response::{Encoded, Head};
 
-/// From this version on, responses name the requester of a token.
+/// The first version whose responses include the requester of a token.
 const REQUESTER: i16 = 3;
 
-/// Returns the response to a token request from a client that may send none, and `None` for any other request. This is checked before a
-/// request is forwarded, and again by the controller.
+/// Returns the refusal of a token request from a client that may not manage tokens, and `None` for any other request.
+/// This is checked before a request is forwarded, and again by the controller.
 pub(crate) fn refusal(context: &Context<'_>) -> Option<Result<Encoded, Failure>> {
     const CODE: ErrorCode = ErrorCode::DelegationTokenRequestNotAllowed;
     let refuse: fn(Head) -> Result<Encoded, Failure> = match context.head.api {
@@ -181,7 +181,7 @@ fn expired(head: Head, result: Result<Timestamp, ErrorCode>) -> Result<Encoded, 
 fn code_and_time(result: Result<Timestamp, ErrorCode>) -> (i16, i64) {
     match result {
         Ok(expires) => (ErrorCode::None.code(), expires.0),
-        // Beside an error the time means nothing. These are the values that Kafka sends.
+        // The time is meaningless in an error response. These are the values that Kafka sends.
         Err(code @ ErrorCode::DelegationTokenRequestNotAllowed) => (code.code(), Timestamp::NONE.0),
         Err(code) => (code.code(), 0),
     }

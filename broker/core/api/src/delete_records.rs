@@ -1,4 +1,4 @@
-//! DeleteRecords: moves the start of partitions up, on all replicas. Needs Delete on each topic.
+//! DeleteRecords: advances the log start offset of partitions, on all replicas. Needs Delete on each topic.
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ pub(crate) fn handle<'a, F: Files>(
             let index = PartitionIndex(partition.partition_index);
             let work = known.and_then(|found| {
                 topics::has_partition(found, index)?;
-                // Kafka keeps people from cutting what coordinators still need; the operator's way is the topic's own.
+                // As in Kafka, internal topics are protected, because coordinators still need their records.
                 if found.name.is_internal() {
                     Err(ErrorCode::InvalidTopicException)
                 } else {
@@ -58,7 +58,7 @@ pub(crate) fn handle<'a, F: Files>(
     apis.answer_partitions(context, deleted.collect(), answer)
 }
 
-/// Tells the new start of each log.
+/// Builds the response, with the new log start offset of each partition.
 fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<Offset>>>) -> Result<Encoded, Failure> {
     let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
         let partitions = topic.partitions.into_iter().map(|partition| DeleteRecordsPartitionResult {

@@ -1,5 +1,5 @@
-//! DeleteTopics, by name or from version 6 on by id. Needs Delete on the cluster, or on each topic Delete and, to name it or be
-//! told its name, Describe.
+//! DeleteTopics, by name or (from version 6 on) by id. Needs Delete on the cluster or on each topic. Without the
+//! cluster right, deleting by name or learning a topic's name also needs Describe on the topic.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -19,17 +19,17 @@ use crate::decided::Decided;
 use crate::response::{Encoded, Head};
 use crate::throttle::Mutations;
 
-/// From this version on a client over its mutation quota is refused.
+/// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 5;
 
-/// One topic, with what the answer may say of it.
+/// One requested topic, as the response may show it.
 #[derive(Clone, Debug)]
 struct Named {
-    /// Its name, where it may be told.
+    /// Its name, if the client may see it.
     name: Option<String>,
     /// Its id.
     id: TopicId,
-    /// Why it is not even tried.
+    /// Why it is refused without a decision by the controller.
     refusal: Option<Refusal>,
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn handle<F: Files>(
     let mut place_of = BTreeMap::new();
     let by_name = request.topic_names.iter().map(|name| (Some(name), Uuid::ZERO));
     let by_either = request.topics.iter().map(|topic| (topic.name, topic.topic_id));
-    // One of the two is empty, by the version.
+    // Depending on the version, one of the two lists is empty.
     for (name, id) in by_name.chain(by_either) {
         budget.charge::<Named>(1)?;
         let named = find(context, may_delete_all, name, TopicId(id));
@@ -83,7 +83,7 @@ fn find(context: &Context<'_>, may_delete_all: bool, name: Option<Cow<'_, str>>,
             refuse(Some(name.into_owned()), id, Refusal::new(ErrorCode::InvalidRequest, message))
         }
         Some(name) => {
-            // Without the right to know of the topic, one that is not there looks the same.
+            // Without Describe, a missing topic is indistinguishable from an existing one.
             let code = match may(Operation::Describe, &name).then(|| image.topics.by_text(&name)) {
                 Some(Some(topic)) if may(Operation::Delete, &name) => {
                     return Named { name: Some(name.into_owned()), id: topic.id, refusal: None };
@@ -113,7 +113,8 @@ fn find(context: &Context<'_>, may_delete_all: bool, name: Option<Cow<'_, str>>,
     }
 }
 
-/// The answer; `decided` is what became of each topic that was not refused, or of all of them.
+/// Encodes the response. `decided` holds the result for each topic that was not refused, or one refusal for all of
+/// them.
 fn encode(
     head: Head,
     topics: &[Named],
@@ -126,7 +127,7 @@ fn encode(
             (None, Ok(_)) => each.next().and_then(|result| result.clone().err()),
         };
         let code = refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.code);
-        // Version 3 made it sayable that topics cannot be deleted here.
+        // TOPIC_DELETION_DISABLED was added in version 3.
         let code =
             if code == ErrorCode::TopicDeletionDisabled && head.version < 3 { ErrorCode::InvalidRequest } else { code };
         let name = topic.name.clone().map(Cow::Owned);

@@ -1,7 +1,7 @@
-//! DescribeCluster: the brokers, or on a controller's listener the controllers.
+//! DescribeCluster: lists the brokers, or the controllers on a controller listener.
 //!
-//! Needs nothing on a broker's listener, apart from Describe on the cluster to be told what one may do, and Alter on the
-//! cluster on a controller's.
+//! On a broker listener it needs no right, except Describe on the cluster for the authorized operations. On a
+//! controller listener it needs Alter on the cluster.
 
 use std::borrow::Cow;
 
@@ -15,7 +15,7 @@ use crate::metadata::{any_live_broker, cluster_operations};
 use crate::response::Encoded;
 use crate::topics;
 
-/// Kafka's numbers of what is asked for.
+/// Kafka's endpoint types.
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
@@ -38,7 +38,7 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &DescribeClusterRequest
                 let message = format!(
                     "The request was sent to an endpoint of type {here}, but we wanted an endpoint of type {there}"
                 );
-                // The code came with version 1 (KIP-919).
+                // The error code was added in version 1 (KIP-919).
                 let is_known = 1 <= context.version();
                 refuse(if is_known { ErrorCode::MismatchedEndpointType } else { ErrorCode::InvalidRequest }, message)
             }

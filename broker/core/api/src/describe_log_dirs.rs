@@ -1,6 +1,6 @@
-//! DescribeLogDirs: what lies in this broker's log directories, and how large it is.
+//! DescribeLogDirs: lists the replicas in this broker's log directories, with their sizes.
 //!
-//! Needs Describe on the cluster; who has it not is given an empty list.
+//! Needs Describe on the cluster. Without it the client gets an empty list.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,13 +26,13 @@ pub(crate) fn handle<'a, F: Files>(
     if !context.allows(Operation::Describe, Resource::Cluster) {
         let refused = DescribeLogDirsResponse {
             throttle_time_ms: context.head.throttle(),
-            // Version 3 made the refusal sayable.
+            // The top-level error code was added in version 3.
             error_code: if context.version() < 3 { 0 } else { ErrorCode::ClusterAuthorizationFailed.code() },
             ..DescribeLogDirsResponse::default()
         };
         return context.head.encode(&refused).map(now::<F>);
     }
-    // Without a list, all partitions are asked for.
+    // A null list means all partitions.
     let mut asked = request.topics.as_ref().map(|_| BTreeSet::new());
     for topic in request.topics.iter().flatten() {
         budget.charge::<[(TopicName, PartitionIndex); 2]>(topic.partitions.len())?;

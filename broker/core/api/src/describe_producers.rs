@@ -1,6 +1,6 @@
-//! DescribeProducers: who writes to partitions with idempotence or transactions. Needs Read on each topic.
+//! DescribeProducers: lists the idempotent and transactional producers of partitions. Needs Read on each topic.
 //!
-//! A partition that is named twice is answered once: a few bytes would else bring all of its producers each time.
+//! A repeated partition is described once. Otherwise a few request bytes would return all of its producers each time.
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! DescribeQuorum: who votes on the metadata log, and how far each has it. Needs Describe on the cluster.
+//! DescribeQuorum: lists the replicas of the metadata log and their progress. Needs Describe on the cluster.
 
 use std::borrow::Cow;
 
@@ -28,7 +28,7 @@ pub(crate) fn handle<F: Files>(
         let refused = DescribeQuorumResponse { error_code: code.code(), ..DescribeQuorumResponse::default() };
         return head.encode(&refused).map(Decided::from);
     }
-    // Kafka answers only who asks for just this partition.
+    // Kafka answers only requests for exactly this one partition.
     let is_known = request.topics.len() == 1
         && request.topics.iter().all(|topic| {
             topic.topic_name == METADATA_TOPIC && topic.partitions.iter().map(|one| one.partition_index).eq([0])
@@ -82,7 +82,7 @@ fn describe(version: i16, quorum: &Description) -> PartitionData<'static> {
     }
 }
 
-/// Where the controllers among the replicas are reached.
+/// Returns the endpoints of the voters.
 fn nodes_of<'a>(image: &'a Image, quorum: &Description) -> Vec<Node<'a>> {
     let voters = quorum.voters.iter().filter_map(|voter| image.cluster.controllers.get(&voter.key.id));
     let told = voters.map(|controller| {

@@ -1,5 +1,5 @@
-//! DescribeTopicPartitions: topics with their partitions in pages, so that a client with many topics needs no memory for
-//! all. Needs Describe on each topic.
+//! DescribeTopicPartitions: describes topics and their partitions in pages, so that a client need not hold them all in
+//! memory. Needs Describe on each topic.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -40,7 +40,7 @@ pub(crate) fn handle<'a>(
         let code = ErrorCode::InvalidRequest;
         return refuse(context, code, &names);
     }
-    // Kafka's bound on a page: `max.request.partition.size.limit`.
+    // Kafka's page size limit: `max.request.partition.size.limit`.
     let limit_max = context.view.config.network.request_partitions_max.max(1) as usize;
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, limit_max);
     let mut left = limit;
@@ -100,7 +100,8 @@ fn failed<'a>(code: ErrorCode, name: &Cow<'a, str>) -> DescribeTopicPartitionsRe
     }
 }
 
-/// A topic from a partition on, at most so many of them, and which comes next.
+/// Describes up to `count_max` partitions of a topic, starting at `first`. Also returns the index of the next
+/// partition, if any.
 fn describe<'a>(
     context: &Context<'a>,
     topic: &'a Topic,
@@ -112,7 +113,7 @@ fn describe<'a>(
     for (index, partition) in rest.by_ref().take(count_max) {
         let leader = partition.leader.filter(|leader| topics::endpoint(context, *leader).is_some());
         partitions.push(DescribeTopicPartitionsResponsePartition {
-            // Unlike in Metadata, a partition without a leader is no error.
+            // Unlike in Metadata, a partition without a leader is not an error.
             error_code: ErrorCode::None.code(),
             partition_index: index.0,
             leader_id: leader.unwrap_or(NodeId::NONE).0,

@@ -16,7 +16,7 @@ use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head};
 
-/// Limit for the partitions that one request can name. Their results must fit into the memory that every request may take.
+/// The maximum number of partitions in one request. Their results must fit into the minimum memory budget of a request.
 const PARTITIONS_MAX: usize = 20_000;
 
 /// The partitions that a request names, by topic.
@@ -65,7 +65,7 @@ pub(crate) fn handle<F: Files>(
     Ok(Decided::once(saw, timeout, reply, move |code| refuse(head, &Refusal::of(code), &named.unwrap_or_default())))
 }
 
-/// The answer to a request that is refused as a whole, which tells it of each partition too.
+/// Builds the response to a request that is refused as a whole. The error is repeated for each partition.
 fn refuse(head: Head, refusal: &Refusal, named: &[(String, Vec<PartitionIndex>)]) -> Result<Encoded, Failure> {
     let elections = named.iter().map(|(topic, partitions)| {
         (topic.clone(), partitions.iter().map(|index| (*index, Err(refusal.clone()))).collect())
@@ -88,7 +88,7 @@ fn encode(head: Head, code: ErrorCode, elections: Elections) -> Result<Encoded, 
     });
     head.encode(&ElectLeadersResponse {
         throttle_time_ms: head.throttle(),
-        // Version 0 tells errors of partitions only.
+        // Version 0 has no top-level error code.
         error_code: if 1 <= head.version { code.code() } else { 0 },
         replica_election_results: results.collect(),
     })

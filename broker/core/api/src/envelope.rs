@@ -25,10 +25,10 @@ use crate::response::Head;
 /// How long a broker waits before it retries.
 const BACKOFF: Duration = Duration::from_millis(50);
 
-/// The version of a principal's data.
+/// The version of `DefaultPrincipalData`.
 const PRINCIPAL_VERSION: i16 = 0;
 
-/// Whether requests of this API are forwarded: clients send them to brokers, and only the active controller can answer them.
+/// Returns whether the API is forwarded: clients send it to brokers, but only the active controller can answer it.
 pub(crate) fn is_forwarded(api: ApiKey) -> bool {
     matches!(
         api,
@@ -56,7 +56,9 @@ pub(crate) fn is_forwarded(api: ApiKey) -> bool {
     )
 }
 
-/// Forwards the request in `frame`, whose body begins at `begin`, and returns its response. Retries until `request.timeout.ms`; a request that took effect twice reports that.
+/// Forwards the request in `frame`, whose body starts at `begin`, and returns its response. Retries until
+/// `request.timeout.ms`. If an earlier attempt took effect, the client gets the result of the repeated one, such as
+/// TOPIC_ALREADY_EXISTS.
 pub(crate) fn forward<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
@@ -102,7 +104,7 @@ fn sealed<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
     };
     let mut request_principal = PRINCIPAL_VERSION.to_be_bytes().to_vec();
     request_principal.extend(principal.to_bytes(PRINCIPAL_VERSION).expect("its version has all of its fields"));
-    // The controller asks Keycloak with the client's token. Kafka leaves the format of a principal to plug-ins.
+    // The controller queries Keycloak with the client's token. Kafka leaves the format of a principal to plug-ins.
     if let Proof::AccessToken(token) = &client.proof {
         request_principal.extend(token.reveal().as_bytes());
     }
@@ -117,7 +119,7 @@ fn sealed<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
     }
 }
 
-/// Unwraps the response; `None` if the other node is not the active controller any more.
+/// Unwraps the response. Returns `None` if the other node is no longer the active controller.
 fn opened<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
     match (ErrorCode::from_code(response.error_code), &response.response_data) {
         (ErrorCode::NotController, _) => None,
@@ -144,13 +146,13 @@ fn merge_throttle(head: Head, response: &mut [u8]) -> u32 {
     head.throttle_ms
 }
 
-/// Returns where the response of a forwarded API has its throttle time.
+/// Returns the position of the throttle time in the response of a forwarded API.
 fn throttle_position(head: Head, response: &[u8]) -> Option<usize> {
     let mut reader = Reader::new(response);
     ResponseHeader::read_frame(&mut reader, head.api, head.version).ok()?;
     match head.api {
         ApiKey::DescribeQuorum => None,
-        // These have it last. From version 2 on an empty list of tagged fields follows.
+        // In these responses it is the last field. From version 2 on, an empty list of tagged fields follows.
         ApiKey::CreateDelegationToken | ApiKey::RenewDelegationToken | ApiKey::ExpireDelegationToken => {
             response.len().checked_sub(size_of::<i32>() + usize::from(2 <= head.version))
         }

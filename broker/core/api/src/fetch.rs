@@ -1,8 +1,8 @@
-//! Fetch: records of several partitions, from an offset on.
+//! Fetch: reads records from several partitions, each starting at an offset.
 //!
-//! Needs Read on each topic; a follower, and whoever reads the metadata log, needs ClusterAction on the cluster. A fetch reads
-//! the partitions of its session (KIP-227) until there is enough, or its wait is over. Each time it has waited it looks up
-//! again what it may read. Over a controller's listener the metadata log is read, without sessions.
+//! Needs Read on each topic. Followers and readers of the metadata log need ClusterAction on the cluster. A fetch reads
+//! the partitions of its session (KIP-227) until it has enough bytes or its wait time is over, and is authorized again
+//! after each wait. On a controller listener it reads the metadata log, without sessions.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -32,29 +32,29 @@ use crate::quorum::{Sender, refusal};
 use crate::response::Encoded;
 use crate::{throttle, topics};
 
-/// From this version on consumers read from followers, too.
+/// The first version in which consumers may read from followers.
 const ANY_REPLICA: i16 = 11;
-/// From this version on answers say who leads, where a follower's log parts from the leader's, and which snapshot to take.
+/// The first version whose responses include the current leader, the diverging epoch and the snapshot id.
 const LEADERS: i16 = 12;
-/// From this version on topics are named by their ids.
+/// The first version that identifies topics by id.
 const BY_ID: i16 = 13;
-/// From this version on a follower sends its broker epoch with its id.
+/// The first version in which a follower sends its broker epoch with its id.
 const REPLICA_STATE: i16 = 15;
-/// From this version on answers say where leaders are reached.
+/// The first version whose responses include the endpoints of leaders.
 const ENDPOINTS: i16 = 16;
 
-/// How long a fetch waits for a disk that has records for it, however short its own wait is.
+/// How long a fetch waits for a disk read that will return records, even if its own wait time is shorter.
 const READ_MAX: Duration = Duration::from_secs(5);
 
-/// What a fetch wants of all partitions together. It outlives the request's frame.
+/// The parameters that apply to all partitions of a fetch. Does not borrow the request's frame.
 #[derive(Clone, Debug)]
 struct Fetch {
     limits: Limits,
-    /// From how many bytes on the answer goes out at once.
+    /// The number of bytes at which the response is sent without further waiting.
     bytes_min: u64,
-    /// How long to wait for them.
+    /// How long to wait for `bytes_min`.
     wait_max: Duration,
-    /// The rack of a consumer that should read from a replica there.
+    /// The consumer's rack, if it should read from a replica in that rack.
     rack: Option<String>,
 }
 
@@ -95,7 +95,7 @@ pub(crate) fn handle<F: Files>(
     let (apis, late, began) = (Arc::clone(apis), Late::of(context), context.now.instant);
     Ok(Soon::Later(Box::pin(async move {
         let runtime = apis.node.runtime();
-        // A disk that is reading records is waited for longer than the client asks.
+        // While a disk is reading records, the fetch may wait longer than the client asked.
         let (deadline, patience) = (began + fetch.wait_max, began + fetch.wait_max.max(READ_MAX));
         let mut is_reading = progress.is_reading;
         loop {
@@ -114,7 +114,7 @@ pub(crate) fn handle<F: Files>(
     })))
 }
 
-/// Returns the node that fetches; negative for a consumer.
+/// Returns the id of the fetching node; negative for a consumer.
 pub(crate) fn replica_id(version: i16, request: &FetchRequest<'_>) -> i32 {
     if REPLICA_STATE <= version { request.replica_state.replica_id } else { request.replica_id }
 }
@@ -128,7 +128,7 @@ impl Fetch {
         // Only a single batch may exceed the quota's burst.
         let quota = (replica < 0).then(|| context.quota(Kind::Fetch)).flatten();
         let bytes_max = quota.map_or(bytes_max, |quota| bytes_max.min(quota.burst() as u32));
-        // A follower that is not registered sends -1, which is no broker's epoch.
+        // An unregistered follower sends -1, which matches no broker epoch.
         let epoch = says_epoch.then_some(BrokerEpoch(request.replica_state.replica_epoch));
         let follower = (0 <= replica).then_some(Follower { node: NodeId(replica), epoch });
         let isolation = match follower {
@@ -146,7 +146,7 @@ impl Fetch {
         }
     }
 
-    /// The node whose replica fetches; [`NodeId::NONE`] for a consumer.
+    /// Returns the fetching follower; [`NodeId::NONE`] for a consumer.
     fn replica(&self) -> NodeId {
         self.limits.follower.map_or(NodeId::NONE, |follower| follower.node)
     }
@@ -155,14 +155,15 @@ impl Fetch {
         self.limits.follower.is_some()
     }
 
-    /// Reads what may have something new.
+    /// Reads the partitions that may have changed.
     fn read<F: Files>(&self, apis: &Apis<F>, context: &Context<'_>, session: &mut BorrowedSession<F>) -> Progress {
         let resolve = |place: &Place| self.resolve(context, place);
         let near = self.near(context);
         session.read(&apis.node.replicas, context.view.image.end, self.limits, &near, resolve)
     }
 
-    /// Answers with what was read. A consumer over a quota gets only its throttle time, and asks for the same records again.
+    /// Builds the reply from the data read. A consumer over its quota gets only the throttle time, and fetches the same
+    /// records again.
     fn reply<F: Files>(
         &self,
         apis: &Apis<F>,
@@ -180,19 +181,19 @@ impl Fetch {
         }
         let reply = answer(context, session.id, session.answer(&apis.node.replicas), None)?;
         if let Some(quota) = context.quota(Kind::Fetch) {
-            // What surrounds the records counts too.
+            // The bytes around the records count too.
             quota.add(reply.bytes.len() as f64, context.now.instant);
         }
         Ok(reply)
     }
 
-    /// The brokers in the rack of a consumer that should read there.
+    /// Returns the live brokers in the consumer's rack.
     fn near(&self, context: &Context<'_>) -> Vec<NodeId> {
         let Some(rack) = &self.rack else { return Vec::new() };
         topics::live_brokers(context).filter(|broker| broker.rack == Some(rack)).map(|broker| broker.node).collect()
     }
 
-    /// Asks for the right that [`Fetch::resolve`] needs once the session has moved on to its next epoch.
+    /// Checks in advance the right that [`Fetch::resolve`] needs after the session has moved to its next epoch.
     fn anticipate(&self, context: &Context<'_>, topic: &TopicKey) {
         match topic {
             _ if self.is_follower() => context.anticipate(Operation::ClusterAction, Resource::Cluster),
@@ -205,7 +206,7 @@ impl Fetch {
         }
     }
 
-    /// The topic of a partition, for who may read it.
+    /// Returns the topic id of a partition, if the peer may read it.
     fn resolve(&self, context: &Context<'_>, place: &Place) -> Result<TopicId, ErrorCode> {
         if self.is_follower() && !context.allows_as_node(self.replica()) {
             return Err(ErrorCode::TopicAuthorizationFailed);
@@ -232,8 +233,8 @@ impl Fetch {
     }
 }
 
-/// Reads the metadata log for other controllers and for brokers. Needs ClusterAction on the cluster. Waits for new records, or
-/// for a higher high watermark than the reader knows (KIP-1166).
+/// Serves the metadata log to other controllers and to brokers. Needs ClusterAction on the cluster. Waits for new
+/// records, or for a high watermark above the one that the reader knows (KIP-1166).
 pub(crate) fn handle_metadata<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
@@ -279,13 +280,12 @@ pub(crate) fn handle_metadata<F: Files>(
     })))
 }
 
-/// Whether the answer must go out at once.
+/// Returns whether the response must be sent immediately.
 fn has_news(read: &Read) -> bool {
     read.code != ErrorCode::None || 0 < read.length || read.diverging.is_some() || read.snapshot.is_some()
 }
 
-/// The partitions that a request names. One that is named twice is read once; so it is by Kafka, which takes the last of the
-/// two.
+/// Returns the requested partitions. Of a partition that is listed twice, the first entry is used; Kafka uses the last.
 fn asked_partitions(
     context: &Context<'_>,
     request: &FetchRequest<'_>,
@@ -300,7 +300,7 @@ fn asked_partitions(
             offset: Offset(partition.fetch_offset),
             log_start: Offset(partition.log_start_offset),
             bytes_max: u32::try_from(partition.partition_max_bytes).unwrap_or(0),
-            // Any negative epoch stands for none.
+            // Any negative epoch means "none".
             current_epoch: LeaderEpoch(partition.current_leader_epoch).max(LeaderEpoch::NONE),
             last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch).max(LeaderEpoch::NONE),
         }));
@@ -308,7 +308,7 @@ fn asked_partitions(
     Ok(topics::once(asked, |one: &PartitionRequest, other| one.place.cmp(&other.place), budget)?)
 }
 
-/// The partitions that the session shall forget.
+/// Returns the partitions to remove from the session.
 fn forgotten(context: &Context<'_>, request: &FetchRequest<'_>, budget: &mut Budget) -> Result<Vec<Place>, Failure> {
     let mut forgotten = Vec::new();
     for topic in &request.forgotten_topics_data {
@@ -320,8 +320,8 @@ fn forgotten(context: &Context<'_>, request: &FetchRequest<'_>, budget: &mut Bud
     Ok(forgotten)
 }
 
-/// Returns the key of a topic. A name is compared and authorized for each partition, so one that is too long for any topic is charged
-/// that often.
+/// Returns the key of a topic. A name is compared and authorized once per partition, so the excess length of an
+/// overlong name is charged once per partition too.
 fn key_of(
     context: &Context<'_>,
     id: Uuid,
@@ -333,7 +333,7 @@ fn key_of(
     Ok(if BY_ID <= context.version() { TopicKey::Id(id) } else { TopicKey::Name(name.into()) })
 }
 
-/// The answer to a request that is wrong as a whole.
+/// Builds a response with a top-level error.
 fn refuse(context: &Context<'_>, code: ErrorCode) -> Result<Encoded, Failure> {
     let throttle_time_ms = context.head.throttle();
     context.head.encode(&FetchResponse { throttle_time_ms, error_code: code.code(), ..FetchResponse::default() })
@@ -395,7 +395,7 @@ fn answer<F: Files>(
     Ok(encoded.with_spans::<F>(spans))
 }
 
-/// `tag` names the records' span to [`Encoded::with_spans`].
+/// Builds one partition of the response. `tag` identifies the span of its records for [`Encoded::with_spans`].
 fn partition_data(version: i16, index: PartitionIndex, read: Read, tag: u32) -> PartitionData<'static> {
     let epoch_end = |(epoch, offset): (LeaderEpoch, Offset)| EpochEndOffset { epoch: epoch.0, end_offset: offset.0 };
     let knows_leaders = LEADERS <= version;
@@ -421,7 +421,7 @@ fn partition_data(version: i16, index: PartitionIndex, read: Read, tag: u32) -> 
             .map_or_else(SnapshotId::default, |(epoch, offset)| SnapshotId { end_offset: offset.0, epoch: epoch.0 }),
         aborted_transactions: aborted,
         preferred_read_replica: read.preferred.unwrap_or(NodeId::NONE).0,
-        // Empty, never null: librdkafka takes null for an error.
+        // Empty, never null: librdkafka treats null as an error.
         records: Some(match read.length {
             0 => Records::Bytes(&[]),
             length => Records::Elsewhere { length, tag },

@@ -1,7 +1,7 @@
-//! FindCoordinator: which broker keeps a group or a transactional id. Needs Describe on it. The topic that it is kept in is
-//! created when the first client asks.
+//! FindCoordinator: finds the broker that coordinates a group or a transactional id. Needs Describe on that resource.
+//! The first request creates the coordinator's internal topic.
 //!
-//! Nobody keeps the partitions of share groups yet.
+//! Share coordinators are not supported yet.
 
 use std::borrow::Cow;
 
@@ -20,13 +20,13 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::{auto_create, topics};
 
-/// Kafka's numbers of what is looked for.
+/// Kafka's key types.
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 /// Not served yet.
 const SHARE: i8 = 2;
 
-/// From this version on one request asks for many.
+/// The first version with several keys per request.
 const MANY: i16 = 4;
 
 pub(crate) fn handle<'a, F: Files>(
@@ -75,7 +75,7 @@ fn find<'a>(
         node_id: -1,
         port: -1,
         error_code: code.code(),
-        // Where many are asked for, Kafka leaves the text out, unless the type is none.
+        // In batched versions Kafka omits the message, unless the key type is unknown.
         error_message: Some(Cow::Borrowed(if context.version() < MANY || !(GROUP..=SHARE).contains(&key_type) {
             code.message()
         } else {

@@ -11,7 +11,7 @@ pub trait Acceptor: Send + Sync {
     /// Begins a login on a listener with these settings.
     ///
     /// # Errors
-    /// Why the listener cannot check tickets.
+    /// Fails if the listener cannot verify tickets.
     fn begin(&self, config: &KerberosConfig) -> Result<Box<dyn Negotiation>, String>;
 }
 
@@ -20,7 +20,7 @@ pub trait Negotiation: Debug + Send + Sync {
     /// Handles the client's next message.
     ///
     /// # Errors
-    /// Why the client is refused.
+    /// Fails with the reason why the client is refused.
     fn step(&mut self, message: &[u8], now: Timestamp, random: [u8; 16]) -> Result<Negotiated, String>;
 }
 
@@ -29,7 +29,7 @@ pub trait Negotiation: Debug + Send + Sync {
 pub enum Negotiated {
     /// The login continues after this message to the client.
     Challenge(Vec<u8>),
-    /// The client is the user with this name.
+    /// The client has authenticated as this user.
     User(String),
 }
 

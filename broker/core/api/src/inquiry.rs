@@ -1,8 +1,9 @@
-//! Authorization by a [`Policy`] outside the node, without a thread that waits for it.
+//! Authorization by an external [`Policy`], without blocking a thread.
 //!
-//! APIs ask for rights synchronously. A right that the policy has not ruled on counts as denied and is noted as an open question.
-//! If a request ends with open questions, its answer is discarded, the policy is asked, and the request is handled again. An API
-//! whose effects must not happen twice calls [`Context::ensure_decided`] before the first effect. See decision 0038.
+//! Handlers check rights synchronously. A right that the policy has not ruled on counts as denied and is recorded as an
+//! open question. If a request ends with open questions, its answer is discarded, the policy is asked, and the request
+//! is handled again. A handler whose side effects must not happen twice calls [`Context::ensure_decided`] before the
+//! first of them. See decision 0038.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,9 +18,10 @@ use crate::apis::Apis;
 use crate::context::{Context, Late};
 use crate::request::Body;
 
-/// How often a request is handled. Each round reveals the questions behind a granted right; no API has more than four levels.
+/// The maximum number of times a request is handled. Each round reveals the checks behind a granted right; no API nests
+/// more than four.
 const ROUNDS_MAX: usize = 8;
-/// The number of questions of one request: enough for all operations on 25,000 topics.
+/// The maximum number of questions per request: enough for all operations on 25,000 topics.
 const QUESTIONS_MAX: usize = 200_000;
 /// No other lock is taken while an inquiry's is held.
 const RANK: Rank = Rank(u8::MAX);
@@ -60,12 +62,12 @@ impl Inquiry {
         self.questions.with(|questions| !questions.open.is_empty())
     }
 
-    /// Returns whether the service has failed, so that some rulings may not be its own.
+    /// Returns whether the service has failed, in which case some rulings are the fallback.
     pub(crate) fn has_failed(&self) -> bool {
         self.questions.with(|questions| questions.fallback.is_some())
     }
 
-    /// Asks one question after the other, so that a large request does not crowd out the others.
+    /// Asks the open questions one at a time, so that a large request does not starve others.
     async fn ask(&self, caller: &Caller<'_>) {
         for action in self.questions.with(|questions| std::mem::take(&mut questions.open)) {
             let answer = match self.policy.cached(caller, &action) {
@@ -98,7 +100,7 @@ impl<F: Files> Apis<F> {
             Arc::new(Inquiry { policy: Arc::clone(policy), questions: Lock::new(RANK, Questions::default()) });
         let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
         let mut answer = self.answer(&context, Body::new(body.frame, begin));
-        // A produce needs no further right after it has waited, so its records need no copy.
+        // A produce checks no rights after it has waited, so its records need not be copied.
         let may_ask_later = matches!(answer, Soon::Later(_)) && context.head.api != ApiKey::Produce;
         if !may_ask_later && !inquiry.has_open_questions() {
             return answer;

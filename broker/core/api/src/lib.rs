@@ -1,15 +1,17 @@
-//! One file for each Kafka API: authorize, check, ask the parts of the node, answer.
+//! One file per Kafka API. Each handler authorizes and validates its request, calls the node, and builds the response.
 //!
-//! [`Apis::handle`] takes a frame and gives an [`Answer`], at once or as a future. A file reads from top to bottom, and what
-//! it is given shows who has the answer: the context alone (what the broker knows), the [`Apis`] with the parts of the node,
-//! or the controller, on whose thread the request is then decided. Deliberately not here: how a part does its work (`node`),
-//! reading and writing messages (`wire`), deciding what becomes of the cluster (`metadata`).
+//! [`Apis::handle`] takes a frame and returns an [`Answer`], immediately or as a future. A handler's arguments show
+//! where the answer comes from: the request context alone, the [`Apis`] (which gives access to the node), or the
+//! controller, in which case the handler runs on the controller thread. The work itself is in `node`, message encoding
+//! in `wire`, and decisions about the cluster in `metadata`.
 //!
-//! To add an API: a file like its neighbours, a line in [`served`], a line in a table of `request`.
+//! To add an API, write a file like its neighbours, and add one line each to [`served`] and to a dispatch table in
+//! `request`.
 //!
-//! Reading order: `apis` the way of a request, `request` the tables, `context` what every API is given, [`answer`] what
-//! becomes of it; [`sasl`] the login before the first request; `describe_cluster` is answered from the context, `list_offsets` by
-//! partitions, `group/heartbeat` by a coordinator, `create_partitions` by the controller, `fetch` waits.
+//! Reading order: `apis` (entry point), `request` (dispatch), `context` (input of every handler), [`answer`] (output),
+//! [`sasl`] (the login before the first request). Typical handlers: `describe_cluster` answers from the context,
+//! `list_offsets` calls partitions, `group/heartbeat` calls a coordinator, `create_partitions` runs on the controller,
+//! and `fetch` waits.
 
 pub mod answer;
 pub mod audit;

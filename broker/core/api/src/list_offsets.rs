@@ -1,4 +1,4 @@
-//! ListOffsets: the offset of a point in time, or of an end of the log.
+//! ListOffsets: looks up the offset for a timestamp, or the start or end of a log.
 //!
 //! Needs Describe on each topic.
 
@@ -19,10 +19,10 @@ use crate::response::Encoded;
 use crate::topics;
 use crate::work::{Job, PartitionWork, TopicWork};
 
-/// From here on answers tell the epoch of what is found.
+/// The first version whose responses include the leader epoch.
 const EPOCHS: i16 = 4;
 
-/// What is asked of a partition: the leader epoch that the client knows, and which offset.
+/// The query for one partition: the client's current leader epoch, and the offset to look up.
 type Question = (LeaderEpoch, OffsetSpec);
 
 pub(crate) fn handle<'a, F: Files>(
@@ -64,7 +64,8 @@ pub(crate) fn handle<'a, F: Files>(
     apis.ask_partitions(context, topics, look_up, answer)
 }
 
-/// Negative numbers have meanings from certain versions on; another one, or one too early, is refused.
+/// Interprets a requested timestamp. Negative values have special meanings, each from a certain version on; any other
+/// negative value is refused.
 fn spec_of(version: i16, timestamp: i64) -> Result<OffsetSpec, ErrorCode> {
     let (spec, since) = match timestamp {
         -1 => (OffsetSpec::Latest, 0),

@@ -53,7 +53,7 @@ pub(crate) fn handle<F: Files>(
         }
     });
     let reply = encode(head, Ok(found.ok_or(Failure::NoController)?))?;
-    // The answer may tell of what is not committed yet.
+    // The response may reflect uncommitted state, so it waits for the commit.
     let saw = controller.append(&[], context.now);
     Ok(Decided::once(saw, millis(request.timeout_ms), reply, refuse))
 }

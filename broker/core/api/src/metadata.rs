@@ -1,7 +1,8 @@
-//! Metadata: the brokers, and topics with their leaders. What clients ask first and again whenever a leader moved.
+//! Metadata: lists the brokers, and topics with their leaders. Clients send it at startup and whenever a leader has
+//! moved.
 //!
-//! Needs Describe on each topic. One that does not exist is created, where that is configured and the peer may (Create on the
-//! cluster or on the topic).
+//! Needs Describe on each topic. A missing topic is created if auto-creation is enabled and the peer has Create on the
+//! cluster or on the topic.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -21,10 +22,10 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, OPERATIONS_NOT_ASKED};
 use crate::{auto_create, topics};
 
-/// More topics than this are not created for one request: the client asks again for the rest.
+/// The maximum number of topics that one request creates. The client's retry creates the rest.
 const CREATED_MAX: usize = 1000;
 
-/// Topics that are to be created.
+/// The topics to create.
 type Missing = Vec<CreatableTopic<'static>>;
 
 pub(crate) fn handle<'a, F: Files>(
@@ -38,7 +39,7 @@ pub(crate) fn handle<'a, F: Files>(
     let mut missing = Vec::new();
     let mut answered: Vec<MetadataResponseTopic<'a>> = Vec::new();
     let asked = match &request.topics {
-        // Version 0 had no null: none named meant all.
+        // Version 0 has no null, so an empty list means all topics.
         Some(asked) if version == 0 && asked.is_empty() => None,
         asked => asked.as_ref(),
     };
@@ -49,7 +50,7 @@ pub(crate) fn handle<'a, F: Files>(
             answered.extend(all.map(|topic| describe(context, topic, with_operations)));
         }
         Some(asked) => {
-            // Kafka makes a set of them.
+            // Kafka removes duplicates too.
             let wishes = topics::once(asked.collect(budget)?, by_topic, budget)?;
             for wish in wishes {
                 budget.charge::<MetadataResponseTopic<'_>>(1)?;
@@ -74,7 +75,7 @@ pub(crate) fn handle<'a, F: Files>(
                     },
                     (_, id) => match topics::of_id(context, Operation::Describe, TopicId(id)) {
                         Ok(topic) => describe(context, topic, with_operations),
-                        // Whoever may not see the topic is not told its name.
+                        // A client that may not describe the topic must not learn its name.
                         Err(code) => failed(version, code, None, TopicId(id)),
                     },
                 });
@@ -103,13 +104,14 @@ pub(crate) fn handle<'a, F: Files>(
     Ok(now::<F>(encoded))
 }
 
-/// Whom clients are to send what only a controller decides: any broker hands it on (KIP-590). Kafka draws one by lot.
+/// Returns the broker to advertise as the controller. Any broker will do, because all forward requests (KIP-590). Kafka
+/// picks one at random.
 pub(crate) fn any_live_broker(context: &Context<'_>) -> NodeId {
     let own = context.view.image.cluster.is_active(context.view.node_id).then_some(context.view.node_id);
     own.or_else(|| topics::live_brokers(context).next().map(|broker| broker.node)).unwrap_or(NodeId::NONE)
 }
 
-/// Who may not describe the cluster is told so by no operations at all.
+/// Returns the peer's authorized operations on the cluster; none if it may not describe the cluster.
 pub(crate) fn cluster_operations(context: &Context<'_>) -> i32 {
     let may_see = context.allows_quietly(Operation::Describe, Resource::Cluster);
     if may_see { context.operations_on(Resource::Cluster) } else { 0 }
@@ -123,10 +125,10 @@ fn may_see(context: &Context<'_>, name: &str) -> bool {
     context.allows_quietly(Operation::Describe, Resource::Topic(name))
 }
 
-/// What to say of a topic that is not there, and whether to make it.
+/// Returns the error for a missing topic, and adds the topic to `missing` if it should be created.
 fn wanted(context: &Context<'_>, request: &MetadataRequest<'_>, name: &str, missing: &mut Missing) -> ErrorCode {
     let Ok(topic) = TopicName::new(name) else { return ErrorCode::InvalidTopicException };
-    // Version 0 to 3 cannot say whether they want it; they do.
+    // Versions 0 to 3 have no flag and always request auto-creation.
     let is_wanted = request.allow_auto_topic_creation || context.version() < 4;
     if !is_wanted || !context.view.config.topics.auto_create {
         return ErrorCode::UnknownTopicOrPartition;
@@ -139,11 +141,11 @@ fn wanted(context: &Context<'_>, request: &MetadataRequest<'_>, name: &str, miss
     if missing.len() < CREATED_MAX && !missing.iter().any(|other| other.name == name) {
         missing.push(auto_create::topic(context.view.config, &topic));
     }
-    // Kafka's answer while the topic is being made: unknown, which clients ask again about.
+    // Kafka sends this error while the topic is being created, and clients retry.
     ErrorCode::UnknownTopicOrPartition
 }
 
-/// A topic that is not described. Only from version 12 on can its name be unknown.
+/// Builds the entry for a topic with an error. The name is nullable only from version 12 on.
 fn failed<'a>(version: i16, code: ErrorCode, name: Option<Cow<'a, str>>, id: TopicId) -> MetadataResponseTopic<'a> {
     let is_internal = name.as_deref().and_then(|name| TopicName::new(name).ok()).is_some_and(|name| name.is_internal());
     MetadataResponseTopic {
@@ -195,7 +197,7 @@ pub(crate) fn ids(nodes: &[NodeId]) -> Array<'static, i32> {
     nodes.iter().map(|node| node.0).collect()
 }
 
-/// The replicas whose broker is away, or without the directory that they lie in.
+/// Returns the replicas whose broker is fenced or unregistered, or whose log directory is offline.
 pub(crate) fn offline(context: &Context<'_>, partition: &Partition) -> Array<'static, i32> {
     let is_online = |node: NodeId| {
         let Some(broker) = context.view.image.cluster.broker(node) else { return false };

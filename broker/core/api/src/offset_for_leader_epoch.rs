@@ -1,4 +1,4 @@
-//! OffsetForLeaderEpoch: where an epoch ended, by which a consumer or a follower notices that the log was truncated.
+//! OffsetForLeaderEpoch: returns the end offset of an epoch. Consumers and followers use it to detect log truncation.
 //!
 //! Needs ClusterAction on the cluster, or Describe on each topic.
 
@@ -17,7 +17,7 @@ use crate::response::Encoded;
 use crate::topics;
 use crate::work::{Job, PartitionWork, TopicWork};
 
-/// What is asked of a partition: the leader epoch that the client knows, and the epoch whose end is looked up.
+/// The query for one partition: the client's current leader epoch, and the epoch whose end to look up.
 type Question = (LeaderEpoch, LeaderEpoch);
 
 pub(crate) fn handle<'a, F: Files>(
@@ -54,7 +54,8 @@ pub(crate) fn handle<'a, F: Files>(
     apis.ask_partitions(context, topics, |partition, (known, epoch)| partition.epoch_end(known, epoch), answer)
 }
 
-/// The largest epoch that is not above the one asked for, and where it ended; `None` for an epoch before all.
+/// The largest epoch up to the requested one, and its end offset; `None` if the requested epoch precedes all known
+/// ones.
 type EpochEnd = Option<(LeaderEpoch, Offset)>;
 
 fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<EpochEnd>>>) -> Result<Encoded, Failure> {

@@ -1,4 +1,4 @@
-//! Who is at the other end of a connection, and over which listener.
+//! The remote end of a connection, and the listener that accepted it.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -9,30 +9,30 @@ use ottla_vocabulary::{NodeId, Principal, Secret};
 
 use crate::response::Head;
 
-/// How much is kept of the name and the version of a client's software. They arrive before the login.
+/// The limit for the stored name and version of a client's software, which arrive before authentication.
 const SOFTWARE_CHARS_MAX: usize = 100;
 
-/// A party that sends requests.
+/// A client or node that sends requests.
 #[derive(Clone, Debug)]
 pub struct Peer {
-    /// Whom its requests are authorized as.
+    /// The principal that its requests are authorized as.
     pub principal: Principal,
-    /// Where it connects from.
+    /// Its remote address.
     pub address: SocketAddr,
-    /// Over which listener.
+    /// The listener that it connected to.
     pub listener: Arc<Listener>,
     /// How it authenticated.
     pub proof: Proof,
-    /// The node ids that its certificate names.
+    /// The node ids in its certificate.
     pub node_ids: Arc<[NodeId]>,
-    /// Whether its request came in an envelope, by way of a broker.
+    /// Whether a broker forwarded the request in an envelope.
     pub is_forwarded: bool,
-    /// The name and the version of its software, from its first ApiVersions request. The copies of a peer share them.
+    /// The name and version of its software, from its first ApiVersions request. Shared between clones.
     pub software: Arc<OnceLock<[String; 2]>>,
 }
 
 impl Peer {
-    /// Returns a peer of which only the principal is known.
+    /// Creates a peer with no credentials beyond its principal.
     pub fn new(principal: Principal, address: SocketAddr, listener: Arc<Listener>) -> Peer {
         Peer {
             principal,
@@ -82,9 +82,9 @@ pub enum Proof {
 /// A listener of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listener {
-    /// Its name, `PLAINTEXT` or what the configuration gave: answers name the endpoints of the same name.
+    /// The configured name, such as `PLAINTEXT`. Responses advertise the endpoints with the same name.
     pub name: String,
-    /// What it serves.
+    /// The kind of requests that it serves.
     pub role: ListenerRole,
 }
 
@@ -95,7 +95,7 @@ impl Listener {
     }
 }
 
-/// What a listener serves.
+/// The kind of requests that a listener serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ListenerRole {
     /// Clients and other brokers.

@@ -1,8 +1,8 @@
-//! Produce: append one batch to each of several partitions.
+//! Produce: appends one batch to each of several partitions.
 //!
-//! Needs Write on each topic, and for transactional batches on the transactional id.
-//! The batches stay in the request's frame until they are written to their files. With acks 0
-//! nothing is answered: a failure closes the connection.
+//! Needs Write on each topic, and for transactional batches also on the transactional id. The batches stay in the
+//! request's frame until they are written to their files. With acks=0 there is no response, and a failure closes the
+//! connection.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -26,25 +26,25 @@ use crate::response::Encoded;
 use crate::topics;
 use crate::work::{Job, PartitionWork, TopicWork, all_results};
 
-/// From this version on answers say who leads, and where that one is reached.
+/// The first version whose responses include the current leader and its endpoint.
 const LEADERS: i16 = 10;
 
-/// From this version on topics are named by their ids.
+/// The first version that identifies topics by id.
 const BY_ID: i16 = 13;
 
-/// One answer tells of so many records, of all its batches, what is wrong with each: some two hundred bytes of text where a
-/// compressed record is one or two. For a batch that is refused without them, clients take all its records to be refused for
-/// the batch's reason.
+/// The maximum number of per-record errors in one response, across all batches. An error takes about 200 bytes, while a
+/// compressed record can take one or two. If a rejected batch has no record errors, clients apply the batch's error to
+/// all of its records.
 const RECORDS_TOLD_MAX: usize = 1000;
 
-/// What became of a batch.
+/// The result of appending a batch.
 type Outcome = Result<Written, NotWritten>;
 
 /// Returns whether a frame is a produce with acks 0. Its client may disconnect at once, which does not cancel the request.
 pub fn expects_no_answer(frame: &[u8]) -> bool {
     let mut reader = Reader::new(frame);
     let Ok((ApiKey::Produce, header)) = RequestHeader::read_frame(&mut reader) else { return false };
-    // Every waiting produce comes here, so only its first two fields are read: the transactional id and the acks.
+    // This runs for every waiting produce, so it reads only the first two fields: the transactional id and acks.
     let transactional_id =
         ProduceRequest::form(header.request_api_version).and_then(|form| reader.nullable_string(form));
     transactional_id.and_then(|_| reader.int16()).is_ok_and(|acks| acks == 0)
@@ -110,7 +110,7 @@ pub(crate) fn handle<'a, F: Files>(
     }
 }
 
-/// Writes the batches of a request that has transactional ones.
+/// Appends the batches of a request in which at least one batch is transactional.
 fn in_transaction<F: Files>(
     apis: &Apis<F>,
     transactional_id: &str,
@@ -156,7 +156,7 @@ fn batches<'a>(
             let index = PartitionIndex(partition.index);
             let records = match partition.records {
                 Some(Records::Bytes(bytes)) => Ok(bytes),
-                // A record set elsewhere is ours alone to write.
+                // `Elsewhere` occurs only in messages that the broker builds itself.
                 Some(Records::Elsewhere { .. }) | None => Err(ErrorCode::InvalidRecord),
             };
             let work = known.and_then(|found| {
@@ -171,7 +171,7 @@ fn batches<'a>(
     Ok(topics)
 }
 
-/// Whether any batch is part of a transaction, which a transactional id must be allowed for.
+/// Returns whether any batch is transactional, in which case the transactional id must be authorized.
 fn has_transactional_batch(request: &ProduceRequest<'_>) -> bool {
     let mut topics = request.topic_data.iter();
     topics.any(|topic| {
@@ -183,18 +183,18 @@ fn has_transactional_batch(request: &ProduceRequest<'_>) -> bool {
     })
 }
 
-/// What is no whole batch is refused when it is checked.
+/// Returns false for a malformed batch, which validation rejects later.
 fn is_transactional(bytes: &[u8]) -> bool {
     BatchView::parse(bytes).is_ok_and(|batch| batch.header().attributes.is_transactional())
 }
 
-/// With acks 0 no answer is due, and a failure closes the connection.
+/// Returns the outcome of a produce with acks=0: no response, or a closed connection if any partition failed.
 fn unanswered<D>(written: &[TopicWork<'_, Outcome>], throttle_ms: u32) -> Answer<D> {
     let has_failed = written.iter().any(|topic| topic.partitions.iter().any(|partition| partition.work.is_err()));
     if has_failed { Answer::Close(Close::UnacknowledgedProduce) } else { Answer::Silent { mute_ms: throttle_ms } }
 }
 
-/// Truncates what is told of records to [`RECORDS_TOLD_MAX`].
+/// Truncates the per-record errors to [`RECORDS_TOLD_MAX`] in total.
 fn bound(written: &mut [TopicWork<'_, Outcome>]) {
     let mut left = RECORDS_TOLD_MAX;
     let partitions = written.iter_mut().flat_map(|topic| &mut topic.partitions);

@@ -18,7 +18,8 @@ use crate::context::Context;
 use crate::decided::Decided;
 use crate::response::{Encoded, Head};
 
-/// The most bytes of names that the records of one request may hold. Each record repeats its entity, and all must fit in one batch.
+/// The limit on the total size of entity names in one request's records. Each record repeats its entity, and all must
+/// fit in one batch.
 const NAME_BYTES_MAX: usize = 4 << 20;
 
 pub(crate) fn describe(context: &Context<'_>, request: &DescribeClientQuotasRequest<'_>) -> Result<Encoded, Failure> {
@@ -83,7 +84,7 @@ pub(crate) fn alter<F: Files>(
     let reply = encode(head, &decision.reply)?;
     let saw = controller.append(&decision.records, context.now);
     Ok(Decided::once(saw, context.view.config.network.request_timeout, reply, move |code| {
-        // An entity that was refused anyway keeps that answer.
+        // An entity that was already refused keeps its error.
         let results = decision.reply.into_iter().map(|(entity, result)| (entity, result.and(Err(Refusal::of(code)))));
         encode(head, &results.collect())
     }))

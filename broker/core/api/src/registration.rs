@@ -1,5 +1,6 @@
-//! BrokerRegistration, BrokerHeartbeat, AssignReplicasToDirs, AllocateProducerIds and ControllerRegistration: what other
-//! nodes ask of the active controller. All need ClusterAction on the cluster. Its own node asks it directly.
+//! BrokerRegistration, BrokerHeartbeat, AssignReplicasToDirs, AllocateProducerIds and ControllerRegistration: the
+//! requests that other nodes send to the active controller. All need ClusterAction on the cluster. The controller's own
+//! node calls it directly instead.
 
 use ottla_commit_log::Files;
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
@@ -81,7 +82,7 @@ pub(crate) fn allocate<F: Files>(
     })
 }
 
-/// Lets the controller decide for a broker. `response` makes the answer of its reply, or of a refusal.
+/// Authorizes the sending node and lets the controller decide. `response` builds the response from the result.
 fn reply<F: Files, T: 'static, M: Message<'static> + 'static>(
     controller: &mut Controller<F>,
     context: &Context<'_>,
@@ -103,7 +104,7 @@ fn reply<F: Files, T: 'static, M: Message<'static> + 'static>(
     Ok(Decided::once(saw, timeout, reply, move |code| head.encode(&response(Err(Refusal::of(code))))))
 }
 
-/// The answer to a registration.
+/// Builds the BrokerRegistration response.
 fn registered(decided: Result<BrokerEpoch, Refusal>) -> BrokerRegistrationResponse {
     match decided {
         Ok(epoch) => BrokerRegistrationResponse { broker_epoch: epoch.0, ..BrokerRegistrationResponse::default() },
@@ -115,7 +116,7 @@ fn registered(decided: Result<BrokerEpoch, Refusal>) -> BrokerRegistrationRespon
     }
 }
 
-/// The answer to a controller's registration.
+/// Builds the ControllerRegistration response.
 fn controller_registered(decided: Result<(), Refusal>) -> ControllerRegistrationResponse<'static> {
     let refusal = decided.err();
     ControllerRegistrationResponse {
@@ -125,7 +126,7 @@ fn controller_registered(decided: Result<(), Refusal>) -> ControllerRegistration
     }
 }
 
-/// The answer to a heartbeat.
+/// Builds the BrokerHeartbeat response.
 fn heard(decided: Result<HeartbeatReply, Refusal>) -> BrokerHeartbeatResponse {
     match decided {
         Ok(reply) => BrokerHeartbeatResponse {
@@ -140,7 +141,7 @@ fn heard(decided: Result<HeartbeatReply, Refusal>) -> BrokerHeartbeatResponse {
     }
 }
 
-/// The answer to a broker that says where its replicas lie.
+/// Builds the AssignReplicasToDirs response.
 fn directories_assigned(
     decided: Result<AssignReplicasToDirsResponse<'static>, Refusal>,
 ) -> AssignReplicasToDirsResponse<'static> {
@@ -150,7 +151,7 @@ fn directories_assigned(
     })
 }
 
-/// The answer to a wish for producer ids.
+/// Builds the AllocateProducerIds response.
 fn allocated(decided: Result<ProducerIdBlock, Refusal>) -> AllocateProducerIdsResponse {
     match decided {
         Ok(block) => AllocateProducerIdsResponse {

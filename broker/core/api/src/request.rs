@@ -1,7 +1,7 @@
-//! The way of a request to the file of its API: its header is read, then its body, and the file answers it.
+//! Request dispatch: parses the header and the body, and calls the handler of the API.
 //!
-//! There are three tables, by who has the answer, and what a file is given shows which one it is in: the context alone when
-//! the broker knows the answer, the [`Apis`] with the node when its parts are asked, the [`Controller`] when that decides.
+//! There are three dispatch tables, one for each source of answers: the context alone, the node (through [`Apis`]), and
+//! the [`Controller`].
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use crate::{
     quorum, quotas, registration, sasl, scram_credentials, telemetry, transaction, unregister, update_features,
 };
 
-/// A request's body, and the memory that reading it may take.
+/// A request's body, and the memory budget for decoding it.
 pub(crate) struct Body<'a> {
     pub(crate) frame: &'a [u8],
     reader: Reader<'a>,
@@ -34,19 +34,19 @@ pub(crate) struct Body<'a> {
 }
 
 impl<'a> Body<'a> {
-    /// The body that begins at this byte of a frame.
+    /// Creates a body that starts at byte `begin` of the frame.
     pub(crate) fn new(frame: &'a [u8], begin: usize) -> Body<'a> {
         let mut reader = Reader::new(frame);
         reader.take(begin).expect("a header is part of its frame");
         Body { frame, reader, budget: Budget::for_frame(frame.len()) }
     }
 
-    /// What has not been read yet.
+    /// Returns the reader over the unread bytes.
     pub(crate) fn reader(&mut self) -> &mut Reader<'a> {
         &mut self.reader
     }
 
-    /// Where the body begins, as long as nothing of it was read.
+    /// Returns the offset of the body in the frame. Valid only before anything has been read.
     pub(crate) fn begin(&self) -> usize {
         self.reader.position()
     }
@@ -55,7 +55,7 @@ impl<'a> Body<'a> {
 /// Reads the header of a request.
 ///
 /// # Errors
-/// When the header cannot be read, or the API or version is not served here. Only ApiVersions answers any version.
+/// Fails if the header is malformed, or if the API or version is not served here. ApiVersions accepts any version.
 pub(crate) fn receive<'a>(
     now: Now,
     peer: &'a Peer,
@@ -68,7 +68,7 @@ pub(crate) fn receive<'a>(
     let version = header.request_api_version;
     let client_id = match header.client_id {
         Some(Cow::Borrowed(id)) => Some(id),
-        // A reader only ever borrows.
+        // A reader always borrows.
         Some(Cow::Owned(_)) | None => None,
     };
     let answers_any_version = api == ApiKey::ApiVersions;
@@ -83,7 +83,7 @@ fn read<'a, M: Message<'a>>(context: &Context<'a>, reader: &mut Reader<'a>) -> R
     M::read(reader, context.version())
 }
 
-/// Answers a request with what the broker knows, or lets the parts of the node be asked.
+/// Dispatches the APIs that are answered from the context alone, and passes all others to [`ask`].
 pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
     if let Some(refusal) = delegation_tokens::refusal(context) {
         return refusal.map(now::<F>);
@@ -109,7 +109,7 @@ pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, m
     encoded.map(now::<F>)
 }
 
-/// Asks the parts of the node, or hands the request over to the controller.
+/// Dispatches the APIs that call the node, and hands all others to the controller.
 fn ask<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
@@ -172,7 +172,7 @@ pub(crate) fn forward<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, 
     }
 }
 
-/// Lets the controller decide, on its thread.
+/// Dispatches the APIs that the controller decides. Runs on the controller thread.
 pub(crate) fn decide<'a, F: Files>(
     controller: &mut Controller<F>,
     context: &Context<'a>,

@@ -1,54 +1,55 @@
-//! Encodes an answer, once: length, header with the correlation id, message.
+//! Encodes a response frame: length, header with the correlation id, and message.
 
 use ottla_wire::frame::response_frame;
 use ottla_wire::{ApiKey, Message, Splice};
 
 use crate::answer::Failure;
 
-/// The part of a request's header that its answer needs. It outlives the frame, so an answer may come late.
+/// The fields of a request header that the response needs. It does not borrow the frame, so the response can be built
+/// later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Head {
     /// The API.
     pub(crate) api: ApiKey,
-    /// The version that is spoken.
+    /// The API version.
     pub(crate) version: i16,
-    /// The client's number of the request.
+    /// The correlation id.
     pub(crate) correlation_id: i32,
-    /// The throttle time: sent in the answer, and enforced by not reading from the connection for so long.
+    /// The throttle time. It is sent in the response, and enforced by muting the connection for that long.
     pub(crate) throttle_ms: u32,
 }
 
-/// A whole answer, the four bytes of its length included.
+/// A complete response, including its four-byte length prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Encoded {
-    /// Everything apart from records that lie in files.
+    /// All bytes except records that are sent from files.
     pub(crate) bytes: Vec<u8>,
-    /// Where those belong.
+    /// The positions at which those records are inserted.
     pub(crate) splices: Vec<Splice>,
-    /// How long the connection shall not be read from afterwards.
+    /// How long the connection is muted afterwards.
     pub(crate) mute_ms: u32,
 }
 
 impl Head {
-    /// `throttle_time_ms` as answers carry it.
+    /// Returns the value of the response's `throttle_time_ms` field.
     pub(crate) fn throttle(&self) -> i32 {
         i32::try_from(self.throttle_ms).unwrap_or(i32::MAX)
     }
 
-    /// Returns the head with at least this throttle time. Of several quotas, the one that is exceeded most decides.
+    /// Returns the head with at least this throttle time. If several quotas are exceeded, the longest time applies.
     pub(crate) fn throttled(self, throttle_ms: u32) -> Head {
         Head { throttle_ms: self.throttle_ms.max(throttle_ms), ..self }
     }
 
-    /// Encodes the answer.
+    /// Encodes the response.
     ///
     /// # Errors
-    /// When the answer has something that this version cannot carry: a defect of the API's file, shown by its tests.
+    /// Fails if the response contains a value that this version cannot represent, which is a bug in the handler.
     pub(crate) fn encode<'m, M: Message<'m>>(&self, answer: &M) -> Result<Encoded, Failure> {
         self.encode_in(answer, self.version)
     }
 
-    /// Encodes the answer in another version than the request's: ApiVersions answers one it does not know in version 0.
+    /// Encodes the response in a version other than the request's. ApiVersions answers unknown versions in version 0.
     pub(crate) fn encode_in<'m, M: Message<'m>>(&self, answer: &M, version: i16) -> Result<Encoded, Failure> {
         let frame = response_frame(answer, version, self.correlation_id).map_err(Failure::Unwritable)?;
         let (bytes, splices) = frame.into_parts();

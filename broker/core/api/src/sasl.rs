@@ -1,9 +1,9 @@
-//! Logins: SaslHandshake chooses a mechanism, SaslAuthenticate carries its messages. Before a client has logged in, only these two
-//! and ApiVersions are answered; anything else ends the connection.
+//! SASL logins: SaslHandshake selects a mechanism, and SaslAuthenticate carries its messages. Before the login only
+//! these two and ApiVersions are answered; any other request closes the connection.
 //!
-//! [`PendingLogin`] is the state of one login, which [`Apis::log_in`] takes on by one frame after the other. What comes of it is a
-//! [`Session`], which the client can renew on the same connection (KIP-368). Refusals do not tell which users exist: neither by
-//! their text, nor by when they come. Deliberately not here: deadlines, and the delay of refusals, which the shell keeps.
+//! [`PendingLogin`] is the state of one login, which [`Apis::log_in`] advances frame by frame. The result is a
+//! [`Session`], which the client can renew on the same connection (KIP-368). Neither the text nor the timing of a
+//! refusal reveals which users exist. The shell enforces deadlines and delays refusals.
 
 mod oauth;
 
@@ -31,29 +31,30 @@ use crate::peer::{Peer, Proof};
 use crate::request::{self, Body, receive};
 use crate::response::Encoded;
 
-/// How often a client may ask for the versions before it logs in: once more for each version of the question that it has to try.
+/// The maximum number of ApiVersions requests before a login. A client repeats the request for each version that it has
+/// to try.
 const INTRODUCTIONS_MAX: u32 = 8;
-/// A session is renewed no more often than this, as in Kafka.
+/// The minimum interval between renewals of a session, as in Kafka.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of one login.
 #[derive(Debug, Default)]
 pub struct PendingLogin {
     state: State,
-    /// The session that this login is to renew.
+    /// The session that this login renews.
     renews: Option<Session>,
     validated: Option<Result<Validated, String>>,
 }
 
 #[derive(Debug)]
 enum State {
-    /// A mechanism is to be chosen. ApiVersions may be asked before.
+    /// Waiting for the handshake, which ApiVersions requests may precede.
     Begun { introductions: u32 },
-    /// The client's first message is awaited.
+    /// Waiting for the client's first message.
     Chosen(Exchange),
-    /// The client's proof is awaited.
+    /// Waiting for the client's SCRAM proof.
     Challenged(Exchange, String, Challenged),
-    /// The client's next GSSAPI message is awaited.
+    /// Waiting for the client's next GSSAPI message.
     Negotiating(Exchange, Box<dyn Negotiation>),
 }
 
@@ -67,11 +68,11 @@ impl Default for State {
 #[derive(Clone, Copy, Debug)]
 struct Exchange {
     mechanism: SaslMechanism,
-    /// Messages come without a request around them: after version 0 of SaslHandshake.
+    /// Whether messages are sent without Kafka request headers, as they are after SaslHandshake version 0.
     is_bare: bool,
 }
 
-/// A client that has logged in.
+/// The session of an authenticated client.
 #[derive(Clone, Debug)]
 pub struct Session {
     principal: Principal,
@@ -84,12 +85,12 @@ pub struct Session {
 }
 
 impl Session {
-    /// The principal that the client's requests are authorized as.
+    /// Returns the principal that the client's requests are authorized as.
     pub fn principal(&self) -> &Principal {
         &self.principal
     }
 
-    /// How the client authenticated.
+    /// Returns how the client authenticated.
     pub fn proof(&self) -> Proof {
         if self.delegation_token.is_some() {
             Proof::DelegationToken
@@ -98,18 +99,17 @@ impl Session {
         }
     }
 
-    /// Whether the session ends some time unless the client renews it.
+    /// Returns whether the session expires unless the client renews it.
     pub fn is_limited(&self) -> bool {
         self.ends.is_some()
     }
 
-    /// Whether the client should have renewed the session by now.
+    /// Returns whether the session has expired.
     pub fn has_ended(&self, now: Instant) -> bool {
         self.ends.is_some_and(|ends| ends <= now)
     }
 
-    /// Returns the login by which the client renews its session, if that is what this request begins. A session that does not end
-    /// is not renewed.
+    /// Returns a new login if this frame starts a re-authentication. A session that never expires cannot be renewed.
     pub fn renewal(&self, now: Instant, frame: &[u8]) -> Option<PendingLogin> {
         let is_handshake = frame.first_chunk() == Some(&ApiKey::SaslHandshake.key().to_be_bytes());
         let may_begin = self.ends.is_some() && self.began + RENEWAL_INTERVAL <= now;
@@ -117,20 +117,20 @@ impl Session {
     }
 }
 
-/// What becomes of a login by one frame.
+/// The result of passing one frame to a login.
 #[derive(Debug)]
 pub enum Step<D> {
-    /// The login goes on after this answer.
+    /// Send this reply; the login continues.
     Next(Reply<D>),
-    /// The same frame is to be passed again after [`PendingLogin::on_validated`].
+    /// Validate these credentials, call [`PendingLogin::on_validated`], and pass the same frame again.
     Validate(Unvalidated),
-    /// The client is logged in. It is told by this answer.
+    /// Send this reply; the client is logged in.
     Done(Reply<D>, Session),
-    /// The connection is to be closed, after the answer if there is one.
+    /// Send the reply, if there is one, and close the connection.
     Refused(Option<Reply<D>>, String),
 }
 
-/// What a mechanism makes of a client's message.
+/// The result of passing a client's message to a mechanism.
 enum Progress {
     Challenge(Vec<u8>, State),
     Done(Vec<u8>, Identity),
@@ -151,14 +151,14 @@ impl Identity {
     }
 }
 
-/// Why a message is refused: what the client is told, and what the log says.
+/// Why a message is refused: the text for the client, and the text for the log.
 struct Refusal {
     told: String,
     why: String,
 }
 
 impl<F: Files> Apis<F> {
-    /// Takes a login on by the next frame. The random bytes must be new each time.
+    /// Advances a login by one frame. `random` must be fresh for each call.
     pub fn log_in(
         self: &Arc<Self>,
         now: Now,
@@ -236,7 +236,7 @@ impl<F: Files> Apis<F> {
     }
 }
 
-/// What one step of a login is decided by.
+/// The inputs of one step of a login.
 struct Attempt<'a> {
     now: Instant,
     sasl: &'a SaslConfig,
@@ -307,7 +307,7 @@ impl Attempt<'_> {
         }
     }
 
-    /// Handles a message without a request around it. A refusal has no answer then.
+    /// Handles a message that has no request header. A refusal gets no response in this mode.
     fn bare<D>(&self, login: &mut PendingLogin, exchange: Exchange, frame: &[u8]) -> Step<D> {
         if let Some(credentials) = self.unvalidated(login, exchange.mechanism, frame) {
             return Step::Validate(credentials);
@@ -319,7 +319,7 @@ impl Attempt<'_> {
         };
         match self.advance(login, exchange, frame) {
             Ok((message, None)) => Step::Next(answer(message)),
-            // GSSAPI ends with the client's message, and not even an empty one follows.
+            // GSSAPI ends with the client's message; the server sends nothing after it, not even an empty message.
             Ok((_, Some(session))) if exchange.mechanism == SaslMechanism::Gssapi => {
                 Step::Done(Reply { bytes: Vec::new(), splices: Vec::new(), mute_ms: 0 }, session)
             }
@@ -328,7 +328,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Hands a message to the mechanism; returns the mechanism's own, and the session once the client is logged in.
+    /// Passes a message to the mechanism. Returns the mechanism's response, and the session once the client is logged
+    /// in.
     fn advance(
         &self,
         login: &mut PendingLogin,
@@ -401,7 +402,7 @@ impl Attempt<'_> {
         Ok(Progress::Challenge(challenge, State::Challenged(exchange, user, challenged)))
     }
 
-    /// Handles a message of GSSAPI.
+    /// Handles a GSSAPI message.
     fn negotiate(
         &self,
         state: State,
@@ -422,7 +423,7 @@ impl Attempt<'_> {
         })
     }
 
-    /// Checks the last message of SCRAM.
+    /// Verifies the client's final SCRAM message.
     fn verify(&self, user: &String, challenged: Challenged, message: &[u8]) -> Result<Progress, SaslError> {
         let uses_token = challenged.uses_token();
         let signature = challenged.verify(message)?;
@@ -446,7 +447,8 @@ fn check_password(enabled: &MechanismConfig, message: &[u8]) -> Result<Progress,
     }
 }
 
-/// Says why a login failed: to the client in Kafka's words, which are the same for an unknown user and a wrong password.
+/// Builds the refusal of a login. The client gets Kafka's message, which is the same for an unknown user and a wrong
+/// password.
 fn refuse(mechanism: SaslMechanism, is_renewal: bool, user: Option<String>, error: &SaslError) -> Refusal {
     let told = match (error, mechanism) {
         (SaslError::OtherIdentity, _) => {
@@ -482,12 +484,12 @@ fn illegal_message(context: &Context<'_>, why: &'static str) -> Result<Encoded, 
     })
 }
 
-/// Answers a handshake of a client that has logged in and cannot renew its session now, or that need not log in.
+/// Answers a SaslHandshake from a client that needs no login, or that is logged in and cannot renew its session now.
 pub(crate) fn handshake_is_over(context: &Context<'_>, _: &SaslHandshakeRequest<'_>) -> Result<Encoded, Failure> {
     illegal_handshake(context)
 }
 
-/// Answers a message of a client that has logged in or need not.
+/// Answers a SaslAuthenticate from a client that needs no login or is already logged in.
 pub(crate) fn login_is_over(context: &Context<'_>, _: &SaslAuthenticateRequest<'_>) -> Result<Encoded, Failure> {
     illegal_message(context, "SaslAuthenticate request received after successful authentication")
 }

@@ -44,7 +44,7 @@ pub(crate) fn describe<'a>(
     let results = match named {
         None => known.into_iter().map(|(user, credentials)| described(user.into(), credentials)).collect(),
         Some(users) => {
-            // How often each is named: what is named twice is not described.
+            // Count the occurrences of each user, because a repeated user is refused.
             let mut counts: BTreeMap<Cow<'a, str>, usize> = BTreeMap::new();
             budget.charge::<(Cow<'a, str>, usize)>(users.len())?;
             users.iter().for_each(|user| *counts.entry(user.name).or_default() += 1);
@@ -113,7 +113,7 @@ pub(crate) fn alter<F: Files>(
     let saw = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
     Ok(Decided::once(saw, timeout, reply, move |code| {
-        // Who was refused anyway keeps that answer.
+        // A user that was already refused keeps its error.
         let results = decision.reply.into_iter().map(|(user, result)| (user, result.and(Err(Refusal::of(code)))));
         encode(head, results.collect())
     }))

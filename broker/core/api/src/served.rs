@@ -1,12 +1,12 @@
-//! Which APIs this broker serves, in one table: what ApiVersions advertises and what is dispatched are both read from it.
+//! The table of served APIs, which drives both the ApiVersions response and dispatch.
 //!
-//! The versions are Kafka 4.4's (`wire` knows them). An API stands here from the day it is whole.
+//! The versions are those of Kafka 4.4, as defined in `wire`. An API is listed only once it is fully implemented.
 
 use ottla_wire::ApiKey;
 
 use crate::peer::ListenerRole;
 
-/// Everything that is served, by rising key. The listeners of each are those on which Kafka serves it.
+/// All served APIs, in ascending key order. Each is served on the same listeners as in Kafka.
 pub const SERVED: &[ApiKey] = &[
     ApiKey::Produce,
     ApiKey::Fetch,
@@ -86,7 +86,7 @@ pub const SERVED: &[ApiKey] = &[
     ApiKey::UnregisterController,
 ];
 
-/// Whether a listener of this role serves this API at all.
+/// Returns whether a listener with this role serves the API in any version.
 pub fn is_served(api: ApiKey, role: ListenerRole) -> bool {
     let facts = api.facts();
     let here = match role {
@@ -96,7 +96,8 @@ pub fn is_served(api: ApiKey, role: ListenerRole) -> bool {
     here && SERVED.contains(&api)
 }
 
-/// Whether this version may be used: what is advertised, and of Produce only what can still be read.
+/// Returns whether the version is served. These are the advertised versions, except for old Produce versions that can
+/// no longer be decoded.
 pub fn is_version_served(api: ApiKey, version: i16) -> bool {
     api.serves(version) && version <= api.advertised_max()
 }

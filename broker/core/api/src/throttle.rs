@@ -23,7 +23,7 @@ use crate::response::Head;
 use crate::{fetch, produce};
 
 impl<F: Files> Apis<F> {
-    /// Handles a request while some quota is set.
+    /// Handles a request in a cluster that has at least one quota.
     pub(crate) fn handle_throttled<'a>(
         self: &Arc<Self>,
         mut context: Context<'a>,
@@ -44,7 +44,7 @@ impl<F: Files> Apis<F> {
         account.charge(arrival);
         let Soon::Later(mut answer) = answer else { return answer };
         let runtime = Arc::clone(self.node.runtime());
-        // Only the time in which the request runs counts, not the time in which it waits.
+        // Only running time is charged, not waiting time.
         Soon::Later(Box::pin(poll_fn(move |task| {
             let resumed = runtime.now().instant;
             let polled = Account::within(Some(&account), || answer.as_mut().poll(task));
@@ -66,14 +66,14 @@ impl<F: Files> Apis<F> {
     }
 }
 
-/// Returns whether a request is free of the request quota: a produce without acknowledgement, as in Kafka, and whatever brokers ask
-/// each other. A default quota must not be able to stop replication.
+/// Returns whether a request is exempt from the request quota: a produce with acks=0 (as in Kafka), and inter-broker
+/// requests. A default quota must not be able to stop replication.
 fn is_exempt(context: &Context<'_>, body: &Body<'_>) -> bool {
     match context.head.api {
         ApiKey::Produce => produce::expects_no_answer(body.frame),
         _ if !context.is_between_nodes() => false,
         ApiKey::ApiVersions | ApiKey::WriteTxnMarkers => true,
-        // From this version on only brokers send it.
+        // From version 4 on, only brokers send it.
         ApiKey::AddPartitionsToTxn => 4 <= context.version(),
         ApiKey::Fetch => FetchRequest::read(&mut Reader::new(&body.frame[body.begin()..]), context.version())
             .is_ok_and(|request| 0 <= fetch::replica_id(context.version(), &request)),
@@ -84,14 +84,15 @@ fn is_exempt(context: &Context<'_>, body: &Body<'_>) -> bool {
 /// The controller mutation quota during one request (KIP-599).
 pub(crate) struct Mutations<'a> {
     quota: Option<Quota<'a>>,
-    /// Whether the client knows THROTTLING_QUOTA_EXCEEDED. An older one gets what it asks for, and is muted afterwards.
+    /// Whether the client knows THROTTLING_QUOTA_EXCEEDED. An older client's request succeeds, and the client is muted
+    /// afterwards.
     is_strict: bool,
     now: Instant,
     head: Head,
 }
 
 impl<'a> Mutations<'a> {
-    /// `strict_since` is the version of the API that brought the error code.
+    /// Looks up the client's quota. `strict_since` is the API version that introduced the error code.
     pub(crate) fn of(context: &Context<'a>, strict_since: i16) -> Mutations<'a> {
         Mutations {
             quota: context.quota(Kind::Mutation),
@@ -123,7 +124,7 @@ impl<'a> Mutations<'a> {
 /// Charges the records of a consumer's fetch, unless the consumer is over its byte rate or its request quota.
 ///
 /// # Errors
-/// The throttle time in milliseconds; the response must be empty then.
+/// Returns the throttle time in milliseconds, in which case the response must be empty.
 pub(crate) fn admit_fetch(context: &Context<'_>, record_bytes: u64) -> Result<(), u32> {
     let is_over_request_quota = context.view.throttle_ms_min < context.head.throttle_ms;
     if is_over_request_quota {

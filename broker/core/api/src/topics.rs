@@ -1,6 +1,6 @@
-//! Finding what a request names in the image: topics by name or id, partitions, the endpoints of brokers.
+//! Looks up the topics, partitions and broker endpoints that a request refers to.
 //!
-//! A topic that the peer may not know of looks alike whether it exists or not: the right is asked for before the image.
+//! Authorization comes before the lookup, so an unauthorized peer cannot tell whether a topic name exists.
 
 use std::cmp::Ordering;
 use std::iter::Peekable;
@@ -13,10 +13,10 @@ use ottla_wire::{Array, Budget, ErrorCode, WireError};
 use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 
-/// A topic of the image, or why it is not given.
+/// A topic of the image, or the error to return for it.
 pub(crate) type Found<'a> = Result<&'a Arc<Topic>, ErrorCode>;
 
-/// The topic of a name, for who may do this to it.
+/// Looks up a topic by name, if the peer may perform the operation on it.
 pub(crate) fn of_name<'a>(context: &Context<'a>, operation: Operation, name: &str) -> Found<'a> {
     if !context.allows(operation, Resource::Topic(name)) {
         return Err(ErrorCode::TopicAuthorizationFailed);
@@ -24,12 +24,12 @@ pub(crate) fn of_name<'a>(context: &Context<'a>, operation: Operation, name: &st
     find(context, name)
 }
 
-/// The topic of a name, whoever asks.
+/// Looks up a topic by name, without authorization.
 pub(crate) fn find<'a>(context: &Context<'a>, name: &str) -> Found<'a> {
     context.view.image.topics.by_text(name).ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// The topic of an id, for who may do this to it.
+/// Looks up a topic by id, if the peer may perform the operation on it.
 pub(crate) fn of_id<'a>(context: &Context<'a>, operation: Operation, id: TopicId) -> Found<'a> {
     let topic = context.view.image.topics.get(id).ok_or(ErrorCode::UnknownTopicId)?;
     if context.allows(operation, Resource::Topic(topic.name.as_str())) {
@@ -39,12 +39,12 @@ pub(crate) fn of_id<'a>(context: &Context<'a>, operation: Operation, id: TopicId
     }
 }
 
-/// Whether a topic has a partition.
+/// Checks that the topic has the partition.
 pub(crate) fn has_partition(topic: &Topic, index: PartitionIndex) -> Result<(), ErrorCode> {
     topic.partition(index).map(|_| ()).ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// How a name comes in a request.
+/// Whether a name is repeated in a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Occurrence {
     Only,
@@ -52,8 +52,8 @@ pub(crate) enum Occurrence {
     Again,
 }
 
-/// How each of these names comes among them. Sorted places instead of a set: a request may name very many, and what it
-/// may take of memory is little more than its own size.
+/// Classifies each name as unique or repeated. Sorts indexes instead of building a set, because a request can list very
+/// many names and its memory budget is little more than its own size.
 pub(crate) fn occurrences<T>(
     all: &[T],
     name: impl Fn(&T) -> &str,
@@ -64,7 +64,7 @@ pub(crate) fn occurrences<T>(
     places.sort_by(|a, b| name(&all[*a]).cmp(name(&all[*b])));
     let mut found = vec![Occurrence::Only; all.len()];
     for same in places.chunk_by(|a, b| name(&all[*a]) == name(&all[*b])) {
-        // The sort is stable, so the first of them came first.
+        // The sort is stable, so `first` is the earliest occurrence.
         if let [first, again @ ..] = same
             && !again.is_empty()
         {
@@ -75,8 +75,8 @@ pub(crate) fn occurrences<T>(
     Ok(found)
 }
 
-/// The same without what came before among them: what is named twice is answered once. A name is a few bytes and what is
-/// told of it may be very many, so that an answer to names that repeat would grow with the square of the request.
+/// Removes repeated elements, keeping the first of each in order. A name takes a few bytes and its description can be
+/// large, so answering repeats would make the response quadratic in the size of the request.
 pub(crate) fn once<T>(
     mut all: Vec<T>,
     compare: impl Fn(&T, &T) -> Ordering,
@@ -89,14 +89,14 @@ pub(crate) fn once<T>(
     Ok(all)
 }
 
-/// Which of them came before.
+/// Returns, for each element, whether an equal one precedes it.
 pub(crate) fn repeated<T>(
     all: &[T],
     compare: impl Fn(&T, &T) -> Ordering,
     budget: &mut Budget,
 ) -> Result<Vec<bool>, WireError> {
     budget.charge::<[u8; size_of::<u32>() + size_of::<bool>()]>(all.len())?;
-    // As a frame is of less than two gibibytes, so many fit.
+    // A frame is smaller than 2 GiB, so the count fits.
     let mut places: Vec<u32> = (0..all.len() as u32).collect();
     let order = |a: &u32, b: &u32| compare(&all[*a as usize], &all[*b as usize]);
     places.sort_unstable_by(|a, b| order(a, b).then(a.cmp(b)));
@@ -107,32 +107,33 @@ pub(crate) fn repeated<T>(
     Ok(is_again)
 }
 
-/// The partitions that a request names, each with the place of its topic.
+/// The partitions of a request, each with the position of its topic in the request.
 #[derive(Debug)]
 pub(crate) struct Asked {
     all: Vec<(u32, i32)>,
 }
 
 impl Asked {
-    /// With room for so many.
+    /// Creates an empty list with room for `count` partitions.
     pub(crate) fn with_capacity(count: usize, budget: &mut Budget) -> Result<Asked, WireError> {
         budget.charge::<(u32, i32)>(count)?;
         Ok(Asked { all: Vec::with_capacity(count) })
     }
 
-    /// Adds those of one topic.
+    /// Adds the partitions of one topic.
     pub(crate) fn add(&mut self, topic: usize, partitions: &Array<'_, i32>) {
-        // As a frame is of less than two gibibytes, so many topics fit.
+        // A frame is smaller than 2 GiB, so the position fits.
         self.all.extend(partitions.iter().map(|index| (topic as u32, index)));
     }
 
-    /// All without those that came before, also where their topic is named twice: which `compare` tells of two places.
+    /// Removes repeated partitions, including those under a repeated topic. `compare` orders the topics at two
+    /// positions.
     pub(crate) fn once(
         self,
         compare: impl Fn(usize, usize) -> Ordering,
         budget: &mut Budget,
     ) -> Result<AskedOnce, WireError> {
-        // Names can have 32 KiB, so topics are ranked first instead of being compared for each partition.
+        // Names can be 32 KiB long, so topics are ranked first instead of being compared for each partition.
         let mut places: Vec<usize> = self.all.chunk_by(|a, b| a.0 == b.0).map(|same| same[0].0 as usize).collect();
         places.sort_unstable_by(|a, b| compare(*a, *b));
         let mut ranks = vec![0_usize; places.iter().max().map_or(0, |last| last + 1)];
@@ -144,24 +145,24 @@ impl Asked {
     }
 }
 
-/// The same, each once; to be taken topic by topic.
+/// The distinct partitions of a request, to be consumed topic by topic.
 #[derive(Debug)]
 pub(crate) struct AskedOnce {
     left: Peekable<std::vec::IntoIter<(u32, i32)>>,
 }
 
 impl AskedOnce {
-    /// Those of the topic at this place, which comes after the places that were asked for before.
+    /// Takes the partitions of the topic at this position. Positions must be passed in ascending order.
     pub(crate) fn of_topic(&mut self, place: usize) -> impl Iterator<Item = PartitionIndex> {
         std::iter::from_fn(move || self.left.next_if(|(topic, _)| *topic as usize == place))
             .map(|(_, index)| PartitionIndex(index))
     }
 }
 
-/// The client id by which Kafka's own administration may write to internal topics.
+/// The client id with which Kafka's own tools may write to internal topics.
 const ADMIN_CLIENT: &str = "__admin_client";
 
-/// Whether clients may write to a topic: not to those that coordinators keep their state in.
+/// Checks that the client may write to the topic. Internal topics are reserved for coordinators.
 pub(crate) fn is_writable(context: &Context<'_>, topic: &Topic) -> Result<(), ErrorCode> {
     if topic.name.is_internal() && context.client_id != Some(ADMIN_CLIENT) {
         Err(ErrorCode::InvalidTopicException)
@@ -170,7 +171,7 @@ pub(crate) fn is_writable(context: &Context<'_>, topic: &Topic) -> Result<(), Er
     }
 }
 
-/// Where a client reaches a broker.
+/// The endpoint at which a client reaches a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Reached<'a> {
     pub(crate) node: NodeId,
@@ -179,13 +180,13 @@ pub(crate) struct Reached<'a> {
     pub(crate) rack: Option<&'a str>,
 }
 
-/// Where this peer reaches a broker: by the listener of the same name as the one over which it asks.
+/// Returns a broker's endpoint for the listener that the peer is connected to.
 pub(crate) fn endpoint<'a>(context: &Context<'a>, node: NodeId) -> Option<Reached<'a>> {
     let broker = context.view.image.cluster.broker(node)?;
     endpoint_of(context, broker)
 }
 
-/// The same of a registration.
+/// Like [`endpoint`], for a broker's registration.
 pub(crate) fn endpoint_of<'a>(context: &Context<'a>, broker: &'a Broker) -> Option<Reached<'a>> {
     let listener = &context.peer.listener.name;
     let endpoint = broker.endpoints.iter().find(|endpoint| endpoint.listener == *listener)?;
@@ -193,7 +194,7 @@ pub(crate) fn endpoint_of<'a>(context: &Context<'a>, broker: &'a Broker) -> Opti
     Some(Reached { node: broker.id, host: &endpoint.host, port: i32::from(endpoint.port), rack })
 }
 
-/// Every broker that clients may know of, where this peer reaches it. Who is fenced is hidden.
+/// Returns the endpoints of all unfenced brokers for the peer's listener.
 pub(crate) fn live_brokers<'a>(context: &Context<'a>) -> impl Iterator<Item = Reached<'a>> {
     let context = *context;
     let brokers = context.view.image.cluster.brokers.values().filter(|broker| !broker.fenced);

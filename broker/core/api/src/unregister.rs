@@ -1,4 +1,4 @@
-//! UnregisterBroker and UnregisterController: the cluster forgets a node that will not come back. Both need Alter on the
+//! UnregisterBroker and UnregisterController: remove a node from the cluster permanently. Both need Alter on the
 //! cluster.
 
 use ottla_commit_log::Files;

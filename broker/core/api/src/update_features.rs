@@ -26,7 +26,7 @@ pub(crate) fn handle<F: Files>(
         return encode(context.head, &[], Some(&refusal)).map(Decided::from);
     }
     let updates = request.feature_updates.collect(budget)?.into_iter().map(|update| {
-        // Version 0 could only say whether a downgrade was allowed.
+        // Version 0 has only a flag that allows downgrades.
         let upgrade = match (context.version(), update.allow_downgrade) {
             (0, true) => UpgradeType::SafeDowngrade,
             (0, false) => UpgradeType::Upgrade,
@@ -54,7 +54,8 @@ pub(crate) fn handle<F: Files>(
     Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &names, Some(&Refusal::of(code)))))
 }
 
-/// A refusal is the request's as a whole; only a success is told feature by feature, and only before version 2.
+/// Encodes the response. Errors apply to the whole request; per-feature results are sent only on success and before
+/// version 2.
 fn encode(head: Head, names: &[String], refusal: Option<&Refusal>) -> Result<Encoded, Failure> {
     let results = names.iter().filter(|_| refusal.is_none() && head.version < 2).map(|name| UpdatableFeatureResult {
         feature: Cow::Borrowed(name),

@@ -1,7 +1,7 @@
-//! Work on partitions, in the order and grouping of the request that asks for it.
+//! Per-partition work, kept in the order and grouping of the request.
 //!
-//! An API gives each partition either a job or the error that it can tell without the partition. The partitions do their
-//! jobs where that may wait for their disks, the results take the jobs' places, and the API makes the answer of that.
+//! A handler gives each partition either a job or an error that is already known. The jobs run where they may block on
+//! their disks, each result replaces its job, and the handler builds the response from the results.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -20,15 +20,15 @@ use crate::response::Encoded;
 /// One topic of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TopicWork<'a, T> {
-    /// The name as the client wrote it; empty where the version has none.
+    /// The name as the client sent it; empty in versions that use topic ids.
     pub(crate) name: Cow<'a, str>,
-    /// The topic's id; zero where it is not known.
+    /// The topic's id; zero if unknown.
     pub(crate) id: TopicId,
     /// Its partitions.
     pub(crate) partitions: Vec<PartitionWork<T>>,
 }
 
-/// One partition of it.
+/// One partition of a [`TopicWork`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PartitionWork<T> {
     pub(crate) index: PartitionIndex,
@@ -36,11 +36,11 @@ pub(crate) struct PartitionWork<T> {
     pub(crate) work: T,
 }
 
-/// A job or its result, or why it cannot be done.
+/// A job, its result, or the error that prevents it.
 pub(crate) type Job<T> = Result<T, ErrorCode>;
 
 impl<'a, T> TopicWork<'a, T> {
-    /// The topic with each partition's work done.
+    /// Applies `act` to the work of each partition.
     pub(crate) fn map<U>(self, mut act: impl FnMut(TopicId, PartitionIndex, T) -> U) -> TopicWork<'a, U> {
         let TopicWork { name, id, partitions } = self;
         let partitions = partitions
@@ -51,11 +51,11 @@ impl<'a, T> TopicWork<'a, T> {
     }
 }
 
-/// Makes the answer of the results of all partitions.
+/// Builds the response from the results of all partitions.
 type AnswerOf<R> = fn(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure>;
 
 impl<F: Files> Apis<F> {
-    /// Lets each partition do its job, and answers with the results of all.
+    /// Runs each partition's job, and answers with all results.
     pub(crate) fn ask_partitions<T: Send + 'static, U: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,
@@ -75,7 +75,7 @@ impl<F: Files> Apis<F> {
         self.answer_partitions(context, results.collect(), answer)
     }
 
-    /// Answers with the results of all partitions, once they are there.
+    /// Answers once the results of all partitions are available.
     pub(crate) fn answer_partitions<U: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,
@@ -89,7 +89,7 @@ impl<F: Files> Apis<F> {
     }
 }
 
-/// The results, if all are there; otherwise they come later, and borrow nothing of the request.
+/// Returns the results if all are available, and otherwise a future of them that does not borrow the request.
 pub(crate) fn all_results<'a, R: Send + 'static>(
     results: Vec<TopicWork<'a, Soon<R>>>,
 ) -> Result<Vec<TopicWork<'a, R>>, BoxFuture<Vec<TopicWork<'static, R>>>> {

@@ -1,4 +1,4 @@
-//! CreateAcls: new access rules. Needs Alter on the cluster.
+//! CreateAcls: adds access rules. Needs Alter on the cluster.
 
 use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_commit_log::Files;
@@ -51,7 +51,7 @@ fn rule(creation: AclCreation<'_>) -> Rule {
     }
 }
 
-/// The answer; `decided` has the result for each rule, or why the whole request is refused.
+/// Encodes the response. `decided` holds the result for each rule, or the refusal of the whole request.
 fn encode(head: Head, count: usize, decided: &Result<Vec<Result<(), Refusal>>, Refusal>) -> Result<Encoded, Failure> {
     let results = (0..count).map(|place| {
         let refusal = match decided {

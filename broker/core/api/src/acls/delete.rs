@@ -1,4 +1,4 @@
-//! DeleteAcls: removes the access rules that filters select. Needs Alter on the cluster.
+//! DeleteAcls: removes the access rules that match filters. Needs Alter on the cluster.
 
 use ottla_authorization::{Code, Filter, Operation, PatternType, Permission, ResourceType, Rule};
 use ottla_commit_log::Files;
@@ -24,7 +24,7 @@ pub(crate) fn handle<F: Files>(
     let (head, count) = (context.head, request.filters.len());
     budget.charge::<(Filter, DeleteAclsFilterResult<'_>)>(count)?;
     let refusal = refusal(context, Operation::Alter).or_else(|| {
-        // Each of them can mean a look at every rule, and nothing else is decided meanwhile.
+        // Each filter can scan all rules, and blocks the controller while it does.
         let message = format!("A request can have at most {RECORDS_MAX} filters.");
         (RECORDS_MAX < count).then(|| Refusal::new(ErrorCode::PolicyViolation, message))
     });
@@ -53,7 +53,7 @@ fn filter(filter: DeleteAclsFilter<'_>) -> Filter {
     }
 }
 
-/// The answer; `decided` has the rules that each filter selected, or why the whole request is refused.
+/// Encodes the response. `decided` holds the rules that each filter matched, or the refusal of the whole request.
 fn encode(head: Head, count: usize, decided: &Result<Vec<Selected>, Refusal>) -> Result<Encoded, Failure> {
     let results = (0..count).map(|place| {
         let selected = match decided {

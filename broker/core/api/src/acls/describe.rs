@@ -1,4 +1,4 @@
-//! DescribeAcls: the access rules that a filter selects. Needs Describe on the cluster.
+//! DescribeAcls: lists the access rules that match a filter. Needs Describe on the cluster.
 
 use ottla_authorization::{Code, Filter, Operation, PatternType, Permission, ResourceType};
 use ottla_metadata::decide::Refusal;
@@ -42,7 +42,7 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &DescribeAclsRequest<'a
     context.head.encode(&answer)
 }
 
-/// The rules, grouped by the resources that they are for.
+/// Returns the matching rules, grouped by resource pattern.
 fn select<'a>(context: &Context<'a>, filter: &Filter) -> Vec<DescribeAclsResource<'a>> {
     let selected = context.view.image.access_rules.matching(filter);
     let by_pattern = selected.chunk_by(|(_, one), (_, other)| one.pattern == other.pattern);

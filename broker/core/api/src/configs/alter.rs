@@ -1,9 +1,9 @@
-//! IncrementalAlterConfigs, and AlterConfigs that replaces everything. Needs AlterConfigs on the topic, on the group, or on
-//! the cluster.
+//! IncrementalAlterConfigs, and AlterConfigs, which replaces a resource's whole configuration. Needs AlterConfigs on
+//! the topic, the group or the cluster.
 //!
-//! What is set for topics, brokers, groups and subscriptions becomes records at the controller. A broker's own settings
-//! are checked here first, as the broker would read them with all that it has besides; if another node decides, before the
-//! request is forwarded. Log levels change in this process alone.
+//! The controller turns changes to topics, brokers, groups and metrics subscriptions into records. A broker first
+//! validates its own settings against the rest of its configuration, before the request is decided or forwarded. Log
+//! levels change only in this process.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -33,8 +33,8 @@ use crate::response::{Encoded, Head};
 
 type Checked<T> = Result<T, Refusal>;
 
-/// The resources that the controller decides about, each with its changes, and those that are done with. A success is a refusal
-/// without an error.
+/// The resources that go to the controller, each with its changes, and those that already have a result. A successful
+/// result is a `Refusal` with `ErrorCode::None`.
 pub(super) type Sorted<T> = (Vec<(Resource, T)>, Vec<(Resource, Refusal)>);
 
 pub(crate) fn handle_incremental<F: Files>(
@@ -50,7 +50,7 @@ pub(crate) fn handle_incremental<F: Files>(
     conclude(controller, context, recorded, refused, decision)
 }
 
-/// Checks each resource, and changes log levels.
+/// Validates each resource, and applies changes to log levels.
 pub(super) fn sort_incremental(
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
@@ -92,7 +92,7 @@ pub(crate) fn handle<F: Files>(
     conclude(controller, context, recorded, refused, decision)
 }
 
-/// Checks each resource.
+/// Validates each resource.
 pub(super) fn sort(
     context: &Context<'_>,
     request: &AlterConfigsRequest<'_>,
@@ -108,7 +108,7 @@ pub(super) fn sort(
     for (resource, settings) in once_each(&mut refused, asked) {
         let checked = settings.and_then(|settings| {
             if resource.kind == ResourceType::BROKER_LOGGER {
-                // Log levels change by the incremental request alone.
+                // Only IncrementalAlterConfigs can change log levels.
                 return Err(unknown_type(resource.kind));
             }
             check(context, &resource, || Ok(properties(&settings)))?;
@@ -123,7 +123,7 @@ pub(super) fn sort(
     Ok((recorded, refused))
 }
 
-/// Appends what was decided about `tried` resources, and answers for them and for the refused ones.
+/// Appends the records for the `tried` resources, and answers for both those and the refused ones.
 fn conclude<F: Files, T>(
     controller: &mut Controller<F>,
     context: &Context<'_>,
@@ -179,7 +179,7 @@ fn change(operation: i8, name: &str, value: Option<&str>) -> Checked<ConfigChang
     Ok(ConfigChange { name: name.to_owned(), operation })
 }
 
-/// A resource that comes twice is altered not at all.
+/// Refuses every resource that is listed more than once, and returns the others.
 fn once_each<T>(refused: &mut Vec<(Resource, Refusal)>, asked: Vec<(Resource, T)>) -> Vec<(Resource, T)> {
     let mut seen = BTreeSet::new();
     let twice: BTreeSet<Resource> =
@@ -189,7 +189,7 @@ fn once_each<T>(refused: &mut Vec<(Resource, Refusal)>, asked: Vec<(Resource, T)
     asked.into_iter().filter(|(resource, _)| !twice.contains(resource)).collect()
 }
 
-/// A name that comes twice would be two values at once.
+/// Checks that no configuration key is listed twice.
 fn distinct<'n>(mut names: impl Iterator<Item = &'n str>) -> Checked<()> {
     let mut seen = BTreeSet::new();
     if names.all(|name| seen.insert(name)) {
@@ -198,7 +198,7 @@ fn distinct<'n>(mut names: impl Iterator<Item = &'n str>) -> Checked<()> {
     Err(Refusal::new(ErrorCode::InvalidRequest, "Error due to duplicate config keys"))
 }
 
-/// What a resource would set after these changes.
+/// Returns the properties that a resource would have after these changes.
 pub(super) fn changed(context: &Context<'_>, resource: &Resource, changes: &[ConfigChange]) -> Checked<Properties> {
     let before = context.view.image.configs.properties(resource);
     let mut after = before.clone();
@@ -217,7 +217,8 @@ pub(super) fn properties(settings: &Settings) -> Properties {
     properties
 }
 
-/// In the words of a broker, which are not the controller's.
+/// Builds the error for appending to or subtracting from a key that is not a list. A Kafka broker's message differs
+/// from the controller's.
 fn no_list(change: &ConfigChange) -> Refusal {
     let verb = if matches!(change.operation, Change::Append(_)) { "append" } else { "subtract" };
     let message = format!("Config value {verb} is not allowed for config key: {}", change.name);
@@ -230,7 +231,7 @@ fn check(context: &Context<'_>, resource: &Resource, after: impl FnOnce() -> Che
         ResourceType::BROKER if resource.name.is_empty() => {
             check_broker(context, resource, Scope::Cluster, after()?).map(drop)
         }
-        // Another broker forwarded this about itself, after it had checked that the values fit its file.
+        // Another broker forwarded its own settings, after validating them against its configuration file.
         ResourceType::BROKER if context.is_at_controller() && check_own(context, &resource.name).is_err() => {
             let refuse = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
             validate_dynamic_configs(&after()?, Scope::Broker).map_err(|complaint| refuse(complaint.message))
@@ -250,7 +251,7 @@ fn unknown_type(kind: ResourceType) -> Refusal {
     Refusal::new(ErrorCode::InvalidRequest, format!("Unknown resource type {}", kind.0))
 }
 
-/// A broker can say only of itself what it can take up.
+/// Checks that `name` is this node's id. A broker can validate only its own settings.
 fn check_own(context: &Context<'_>, name: &str) -> Checked<()> {
     let own = context.view.node_id;
     let message = match name.parse::<i32>() {
@@ -261,11 +262,11 @@ fn check_own(context: &Context<'_>, name: &str) -> Checked<()> {
     Err(Refusal::new(ErrorCode::InvalidRequest, message))
 }
 
-/// A running broker takes up only what can change while it runs, only values that it can read, and only those that
-/// stand beside what its file and the other layer set: what passes here must also be in force after a restart.
+/// Validates a broker's new dynamic settings, and returns the configuration that would be in force. Each key must be
+/// changeable at run time, and each value must parse and be consistent with the file and the other dynamic layer, so
+/// that it is still in force after a restart.
 ///
-/// What was set before and is not in force, such as a directory that is gone since, is no fault of this change.
-/// Returns the configuration that would be in force.
+/// Earlier settings that are not in force, such as a directory that no longer exists, do not fail this change.
 pub(super) fn check_broker(
     context: &Context<'_>,
     resource: &Resource,
@@ -296,7 +297,7 @@ pub(super) fn check_broker(
     Ok(changed)
 }
 
-/// The answer; `tried` are the resources that were tried, with what became of each.
+/// Encodes the response. `tried` holds the resources that reached the controller, each with its result.
 pub(super) fn encode(
     head: Head,
     tried: &[(Resource, Checked<()>)],

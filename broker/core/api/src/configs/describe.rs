@@ -1,5 +1,5 @@
-//! DescribeConfigs: what is set for topics, brokers, loggers, groups and metrics subscriptions, where it comes from, and
-//! what it would be otherwise (all of which the crate `config` knows). Needs DescribeConfigs on the topic, on the group, or on the cluster.
+//! DescribeConfigs: the settings of topics, brokers, loggers, groups and metrics subscriptions, with their sources and
+//! synonyms from the `config` crate. Needs DescribeConfigs on the topic, the group or the cluster.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -21,11 +21,12 @@ use crate::authorizer::Operation;
 use crate::context::Context;
 use crate::response::Encoded;
 
-/// Kafka's number for the type of a key that nobody knows.
+/// Kafka's type code for an unknown key.
 const KIND_UNKNOWN: i8 = 0;
-/// What an answer may take in memory apart from topics, each of which is told of once: those are as many as there are. Any
-/// other resource is named by a few bytes and told of by thousands, be it one that need not exist, such as a group, or one
-/// that is named again. So much tells every text of 1,000 groups; beyond it the connection ends.
+/// The memory limit for a response, not counting the first description of each existing topic, since the cluster's size
+/// bounds those. Any other resource, such as a group (which need not exist) or a repeated topic, takes a few bytes to
+/// request and thousands to describe. The limit is enough for 1,000 groups with documentation. Exceeding it closes the
+/// connection.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
 
 type Described<'a> = DescribeConfigsResourceResult<'a>;
@@ -46,7 +47,7 @@ pub(crate) fn handle<'a>(
             charge(&mut room, &described)?;
         }
         let (code, message, configs) = match described {
-            // Kafka's "no message" is an empty one here.
+            // Kafka sends an empty message here, not null.
             Ok(configs) => (ErrorCode::None, Some("".into()), configs),
             Err((code, message)) => (code, Some(message.into()), Vec::new()),
         };
@@ -63,7 +64,7 @@ pub(crate) fn handle<'a>(
     context.head.encode(&answer)
 }
 
-/// Which names of a resource are wanted, and what of each.
+/// The requested keys of a resource, and which details to include.
 struct Selection<'r> {
     names: Option<Vec<Cow<'r, str>>>,
     synonyms: bool,
@@ -82,7 +83,7 @@ fn describe_selected<'a>(
     resource: &DescribeConfigsResource<'a>,
     budget: &mut Budget,
 ) -> Result<Result<Vec<Described<'a>>, Undescribed>, WireError> {
-    // An empty list asks for all keys, like none: some clients cannot send null.
+    // An empty list means all keys, like null, because some clients cannot send null.
     let keys = resource.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
     let selection = Selection {
         names: keys.map(|keys| keys.collect(budget)).transpose()?,
@@ -93,15 +94,15 @@ fn describe_selected<'a>(
     Ok(describe_one(context, &selection, kind, &resource.resource_name))
 }
 
-/// Whether this names a topic that exists and that it has not named before.
+/// Returns whether the resource is an existing topic that the request has not listed before.
 fn is_new_topic(context: &Context<'_>, resource: &DescribeConfigsResource<'_>, told: &mut BTreeSet<TopicId>) -> bool {
     ResourceType(resource.resource_type) == ResourceType::TOPIC
         && context.view.image.topics.by_text(&resource.resource_name).is_some_and(|topic| told.insert(topic.id))
 }
 
-/// Charges what is told of a resource: what holds it, and its texts.
+/// Charges the description of a resource: its structs and their strings.
 fn charge(room: &mut Budget, told: &Result<Vec<Described<'_>>, Undescribed>) -> Result<(), WireError> {
-    // A short text of its own takes as much as one of this length.
+    // Allocating a shorter string costs about this much.
     const TEXT_BYTES_MIN: usize = 32;
     let text = |text: Option<&str>| text.map_or(0, |text| text.len().max(TEXT_BYTES_MIN));
     let of_entry = |entry: &Described<'_>| {
@@ -147,7 +148,8 @@ fn describe_one<'a>(
         ResourceType::BROKER if name.is_empty() => Ok(told(selection, describe::describe_cluster_default(config))),
         ResourceType::BROKER if is_own_id(context, name) => {
             let mut described = describe::describe_broker(config);
-            // Only for those who name them: tools that list or copy a broker's configuration see Kafka's keys alone.
+            // Included only when requested by name, so that tools that list or copy a broker's configuration see only
+            // Kafka's keys.
             if selection.names.is_some() {
                 described.extend(of_reports(context));
             }
@@ -166,7 +168,7 @@ fn describe_one<'a>(
     }
 }
 
-/// What the table of keys says, in the words of the wire.
+/// Converts the selected entries to their wire form.
 fn told<'a>(selection: &Selection<'_>, described: Vec<describe::Described>) -> Vec<Described<'a>> {
     let wanted = described.into_iter().filter(|entry| selection.includes(&entry.name));
     let told = wanted.map(|entry| {
@@ -190,7 +192,7 @@ fn told<'a>(selection: &Selection<'_>, described: Vec<describe::Described>) -> V
     told.collect()
 }
 
-/// The state that the shell reports.
+/// Returns the state that the shell reports, as read-only entries.
 fn of_reports(context: &Context<'_>) -> impl Iterator<Item = describe::Described> {
     let entries = context.view.reports.map(|reports| reports.entries()).unwrap_or_default();
     entries.into_iter().map(|(name, value)| describe::Described {

@@ -1,7 +1,7 @@
-//! IncrementalAlterConfigs and AlterConfigs at a broker while another node decides.
+//! IncrementalAlterConfigs and AlterConfigs on a broker that is not the active controller.
 //!
-//! Only a broker itself knows its file and its log levels. So it checks what is set for it, answers what is refused, and forwards
-//! the rest to the controller.
+//! Only the broker knows its configuration file and log levels. It therefore validates its own settings, answers for
+//! the refused resources, and forwards the rest to the controller.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -57,7 +57,7 @@ fn named(kind: i8, name: &str) -> Resource {
     Resource::new(ResourceType(kind), name)
 }
 
-/// Forwards what is left of a request. The response also has what this broker has `answered`.
+/// Forwards the remaining resources. The response also includes those that this broker has already `answered`.
 fn forward<'m, F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
@@ -84,7 +84,7 @@ fn forward<'m, F: Files>(
     })))
 }
 
-/// Adds results to those of the controller.
+/// Merges this broker's results into the controller's response.
 fn together(head: Head, frame: &[u8], mut answered: Vec<(Resource, Refusal)>) -> Result<Encoded, Failure> {
     let mut reader = Reader::new(frame);
     ResponseHeader::read_frame(&mut reader, head.api, head.version)?;

@@ -1,4 +1,4 @@
-//! ListConfigResources: what has a configuration. Needs DescribeConfigs on the cluster.
+//! ListConfigResources: lists the resources that have a configuration. Needs DescribeConfigs on the cluster.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Log levels: they change in this process, at once, and become no records.
+//! Changes to log levels. They apply immediately, to this process only, and produce no records.
 
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::configs::{ConfigChange, Operation};
@@ -7,15 +7,15 @@ use ottla_wire::ErrorCode;
 
 use super::Loggers;
 
-/// Changes log levels, by the name of this node's resource, and returns what became of each resource. A success is a refusal
-/// without an error.
+/// Changes log levels, and returns the result for each resource. A successful result is a `Refusal` with
+/// `ErrorCode::None`.
 pub(super) fn alter(
     loggers: &dyn Loggers,
     resources: Vec<(String, Vec<ConfigChange>)>,
     validate_only: bool,
 ) -> impl Iterator<Item = (Resource, Refusal)> {
     resources.into_iter().map(move |(name, changes)| {
-        // All or nothing: what is refused for one logger is not done for the others before it.
+        // All or nothing: every change is validated before the first is applied.
         let checked = changes.iter().try_for_each(|change| check(loggers, change));
         let done = checked.and_then(|()| match validate_only {
             true => Ok(()),
@@ -45,7 +45,7 @@ fn set(loggers: &dyn Loggers, change: &ConfigChange) -> Result<(), Refusal> {
     loggers.set(&change.name, level(change)).map_err(invalid)
 }
 
-/// Kafka's name for the logger above all others: it has no parent to take its level from.
+/// Kafka's name for the root logger, which has no parent to inherit a level from.
 const ROOT: &str = "root";
 
 fn invalid(message: String) -> Refusal {

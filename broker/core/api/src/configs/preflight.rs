@@ -1,7 +1,8 @@
-//! The first step of AlterConfigs and IncrementalAlterConfigs: the shell tries out what a request sets for this node.
+//! The first step of AlterConfigs and IncrementalAlterConfigs: the shell tests the settings that a request makes for
+//! this node.
 //!
-//! That reads files and binds sockets, so it is over before the request reaches the controller's thread. The result travels on as
-//! the `veto` of the request's context. Deliberately not here: refusing a change, which `alter` does.
+//! The test reads files and binds sockets, so it must finish before the request reaches the controller thread. Its
+//! result is passed on as the `veto` of the request's context, and `alter` then refuses the change.
 
 use std::sync::Arc;
 

@@ -62,7 +62,7 @@ pub(crate) fn handle<F: Files>(
 fn authorize(context: &Context<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> Result<(), Refusal> {
     check_consumer_groups(context)?;
     may(context, Operation::Read, &request.group_id)?;
-    // All topics are judged, so that a policy is asked about all of them in one round.
+    // Every topic is checked, so that a policy is asked about all of them in one round.
     let topics = request.subscribed_topic_names.iter().flatten();
     let denied = topics.filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic))).count();
     if denied == 0 { Ok(()) } else { Err(ErrorCode::TopicAuthorizationFailed.into()) }
@@ -145,7 +145,8 @@ fn resolve(
     })?;
     let (visible, hidden): (Vec<String>, Vec<String>) =
         matching.into_iter().partition(|topic| context.allows_quietly(Operation::Describe, Resource::Topic(topic)));
-    // The result holds for the whole group until its next refresh, long after the policy's service is back. So the client retries.
+    // The result would apply to the whole group until its next refresh, long after the policy service has recovered.
+    // Make the client retry instead.
     if !hidden.is_empty() && context.inquiry.is_some_and(|inquiry| inquiry.has_failed()) {
         return Err(ErrorCode::CoordinatorLoadInProgress.into());
     }

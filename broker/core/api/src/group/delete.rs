@@ -1,4 +1,4 @@
-//! DeleteGroups: an administrator forgets groups without members. Needs Delete on each group.
+//! DeleteGroups: deletes groups that have no members. Needs Delete on each group.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! DescribeGroups: who is in groups. Needs Describe on each group.
+//! DescribeGroups: describes classic groups and their members. Needs Describe on each group.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, OPERATIONS_NOT_ASKED};
 use crate::response::Encoded;
 
-/// From here on a group that is not there is an error; before, it was a dead group.
+/// The first version in which a missing group is an error. Earlier versions report it as Dead.
 const GROUP_NOT_FOUND: i16 = 6;
 
 pub(crate) fn handle<F: Files>(

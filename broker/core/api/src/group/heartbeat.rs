@@ -1,4 +1,4 @@
-//! Heartbeat: a member is still here. Needs Read on the group.
+//! Heartbeat: keeps a member of a classic group alive. Needs Read on the group.
 
 use std::sync::Arc;
 
@@ -36,7 +36,7 @@ pub(crate) fn handle<F: Files>(
 fn answer(context: &Context<'_>, reply: GroupReply) -> Result<Encoded, Failure> {
     let code = reply.map_or_else(
         |code| match code {
-            // As in Kafka: while the groups are read, members are taken for alive.
+            // As in Kafka, members are assumed to be alive while the coordinator is loading.
             ErrorCode::CoordinatorLoadInProgress => ErrorCode::None,
             code => code,
         },

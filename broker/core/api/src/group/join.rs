@@ -1,4 +1,4 @@
-//! JoinGroup: a member comes, or comes back. Needs Read on the group.
+//! JoinGroup: a member joins or rejoins a classic group. Needs Read on the group.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub(crate) fn handle<F: Files>(
     budget.charge::<Protocol>(request.protocols.len())?;
     let protocols = request.protocols.iter();
     let protocols = protocols.map(|one| Protocol { name: one.name.into_owned(), metadata: one.metadata.into_owned() });
-    // Version 0 had one time for both.
+    // Version 0 uses the session timeout for both.
     let rebalance_timeout =
         if context.version() == 0 { request.session_timeout_ms } else { request.rebalance_timeout_ms };
     let group = GroupId::new(&request.group_id);
@@ -65,7 +65,7 @@ fn answer(context: &Context<'_>, member: MemberId, reply: GroupReply) -> Result<
         group_instance_id: member.instance.map(Into::into),
         metadata: member.metadata.into(),
     });
-    // Null has been allowed since version 7 only.
+    // The name is nullable only from version 7 on.
     let protocol_name = joined.protocol_name.or((context.version() < 7).then(String::new));
     context.head.encode(&JoinGroupResponse {
         throttle_time_ms: context.head.throttle(),

@@ -1,4 +1,4 @@
-//! LeaveGroup: members go, or are removed by an administrator. Needs Read on the group.
+//! LeaveGroup: members leave a group, or an administrator removes them. Needs Read on the group.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::authorizer::Operation;
 use crate::context::Context;
 use crate::response::Encoded;
 
-/// From here on a request names many members, and each has its own answer.
+/// The first version with several members per request, each with its own result.
 const MANY_MEMBERS: i16 = 3;
 
 pub(crate) fn handle<F: Files>(

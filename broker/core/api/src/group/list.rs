@@ -1,4 +1,4 @@
-//! ListGroups: which groups there are. Whoever may Describe the cluster sees all, others those that they may Describe.
+//! ListGroups. A client with Describe on the cluster sees all groups; others see the groups that they may Describe.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::response::Encoded;
 
-/// What the list is filtered by, in lower case; empty for no filter.
+/// The requested states and types, in lower case. An empty list matches everything.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Filter {
     states: Vec<String>,
@@ -44,7 +44,7 @@ pub(super) fn answer(context: &Context<'_>, filter: &Filter, replies: Vec<GroupR
     for reply in replies {
         match reply {
             Ok(Reply::List(listed)) => groups.extend(listed),
-            // Its groups are elsewhere by now, where they are listed too.
+            // The shard has moved to another broker, which lists its groups.
             Err(ErrorCode::NotCoordinator) => {}
             Ok(_) => error = ErrorCode::UnknownServerError,
             Err(code) => error = code,

@@ -1,8 +1,8 @@
-//! The APIs of groups: each file reads and authorizes its request, asks the coordinator of the group, and makes the answer of
-//! the reply.
+//! The group APIs. Each handler authorizes its request, calls the group's coordinator, and builds the response from the
+//! reply.
 //!
-//! OffsetFetch and the requests of administrators may name many groups, which have several coordinators. A coordinator may
-//! reply minutes later (a join waits for the other members), so what is needed for the answer is owned.
+//! OffsetFetch and the administrative requests can name many groups with different coordinators. A coordinator may
+//! reply minutes later (a join waits for the other members), so handlers own the data that the response needs.
 
 pub(crate) mod consumer_describe;
 pub(crate) mod consumer_heartbeat;
@@ -41,7 +41,7 @@ use crate::topics;
 type GroupReply = Result<Reply, ErrorCode>;
 
 impl<F: Files> Apis<F> {
-    /// Asks the coordinator of a group, and answers with its reply.
+    /// Sends a request to a group's coordinator, and answers with its reply.
     fn ask_group(
         self: &Arc<Self>,
         context: &Context<'_>,
@@ -53,8 +53,8 @@ impl<F: Files> Apis<F> {
         Ok(self.answer_later(context, async move { groups.ask(partition, request).await }, answer))
     }
 
-    /// Asks the coordinators of several groups, and answers with their replies, which are in the order of the questions. Each
-    /// question is made when it is asked: there may be very many.
+    /// Sends requests to the coordinators of several groups, and answers with their replies in the same order. The
+    /// requests are built lazily, because there may be very many.
     fn ask_groups(
         self: &Arc<Self>,
         context: &Context<'_>,
@@ -67,18 +67,19 @@ impl<F: Files> Apis<F> {
     }
 }
 
-/// Finds the partition of `__consumer_offsets` that keeps a group; none while the topic does not exist.
+/// Returns a function that maps a group to its partition of `__consumer_offsets`, or to `None` while that topic does
+/// not exist.
 fn partitions(image: &Image) -> impl Fn(&GroupId) -> Option<PartitionIndex> + Send + use<> {
     let count = image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| i32::try_from(topic.partitions.len()).ok());
     let count = count.filter(|count| 0 < *count);
     move |group| count.map(|count| coordinator_partition(group.as_str(), count))
 }
 
-/// The groups that a request names, each refused here or asked about.
+/// The groups of a request, each with its error if it was refused before reaching the coordinator.
 type Groups = Vec<(String, Option<ErrorCode>)>;
 
-/// Reads the groups that a request names, and gives those to ask about too. One that is named twice counts once, as in Kafka:
-/// its members may be many.
+/// Returns all groups of a request, and separately the authorized ones. As in Kafka, a repeated group counts once; its
+/// description can be large.
 fn named(
     context: &Context<'_>,
     operation: Operation,
@@ -97,7 +98,7 @@ fn named(
     Ok((groups, asked))
 }
 
-/// Whether the peer may do this to a group.
+/// Checks that the peer may perform the operation on a group.
 pub(crate) fn may(context: &Context<'_>, operation: Operation, group: &str) -> Result<(), ErrorCode> {
     if context.allows(operation, Resource::Group(group)) { Ok(()) } else { Err(ErrorCode::GroupAuthorizationFailed) }
 }
@@ -109,7 +110,7 @@ fn check_consumer_groups(context: &Context<'_>) -> Result<(), ErrorCode> {
     if is_enabled { Ok(()) } else { Err(ErrorCode::UnsupportedVersion) }
 }
 
-/// Cuts an error message that quotes the request to the length of a string in Kafka's protocol.
+/// Truncates an error message that quotes the request to the maximum string length of Kafka's protocol.
 fn shortened<'a>(mut message: String) -> Cow<'a, str> {
     message.truncate(message.floor_char_boundary(i16::MAX as usize));
     message.into()

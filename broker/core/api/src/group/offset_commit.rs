@@ -1,4 +1,4 @@
-//! OffsetCommit: how far a group has read. Needs Read on the group, and Read on each topic.
+//! OffsetCommit: stores a group's offsets. Needs Read on the group and on each topic.
 
 use std::sync::Arc;
 
@@ -17,17 +17,17 @@ use crate::context::Context;
 use crate::response::Encoded;
 use crate::topics::{has_partition, of_id, of_name};
 
-/// From here on topics are named by their ids.
+/// The first version that identifies topics by id.
 const BY_ID: i16 = 10;
-/// From here on a group that is not there has a code of its own.
+/// The first version that knows GROUP_ID_NOT_FOUND.
 const GROUP_NOT_FOUND: i16 = 9;
 
-/// A topic of the request, with what is known of each partition without the coordinator.
+/// A topic of the request, with the errors that are known without the coordinator.
 #[derive(Clone, Debug)]
 pub(super) struct Topic {
     name: String,
     id: Uuid,
-    /// Refused here, or to be told by the shard in the order in which they were asked.
+    /// Each partition with its error. For those without one, the coordinator replies in the same order.
     partitions: Vec<(PartitionIndex, Option<ErrorCode>)>,
 }
 
@@ -35,7 +35,7 @@ pub(super) struct Topic {
 pub(super) struct Offsets {
     /// The reason why all are refused, if any.
     allowed: Result<(), ErrorCode>,
-    /// Whether topics are named by their ids.
+    /// Whether topics are identified by id.
     by_id: bool,
     topics: Vec<Topic>,
     accepted: Vec<(Partition, Commit)>,
@@ -119,7 +119,7 @@ pub(crate) fn handle<F: Files>(
     apis.ask_group(context, &group, Request::OffsetCommit(commit), |context, reply| answer(context, topics, reply))
 }
 
-/// How long the offsets are to be kept; what is negative leaves it to the broker.
+/// Returns how long to retain the offsets. A negative value selects the broker's default.
 fn retention(millis: i64) -> Option<Duration> {
     u64::try_from(millis).ok().map(Duration::from_millis)
 }

@@ -1,4 +1,4 @@
-//! OffsetDelete: an administrator forgets how far a group has read. Needs Delete on the group, and Read on each topic.
+//! OffsetDelete: deletes a group's committed offsets. Needs Delete on the group, and Read on each topic.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::context::Context;
 use crate::response::Encoded;
 use crate::topics::{has_partition, of_name};
 
-/// The request's topics, with what is known of each partition without the coordinator.
+/// The request's topics, with the errors that are known without the coordinator.
 type Topics = Vec<(String, Vec<(PartitionIndex, Option<ErrorCode>)>)>;
 
 pub(crate) fn handle<F: Files>(
@@ -58,7 +58,7 @@ fn answer(context: &Context<'_>, topics: Topics, reply: GroupReply) -> Result<En
         Ok(_) => (ErrorCode::UnknownServerError, Vec::new()),
     };
     let mut codes = answers.into_iter().map(|(_, code)| code);
-    // A refusal as a whole names no topics.
+    // A response with a top-level error lists no topics.
     let topics = topics.into_iter().filter(|(_, partitions)| code == ErrorCode::None && !partitions.is_empty());
     let topics = topics.map(|(name, partitions)| {
         let partitions = partitions.into_iter().map(|(index, refusal)| {

@@ -1,5 +1,5 @@
-//! OffsetFetch: how far groups have read. Needs Describe on each group, and Describe on each topic; when all of a group's
-//! offsets are asked for, those of other topics are left out.
+//! OffsetFetch: returns the committed offsets of groups. Needs Describe on each group and on each topic. A request for
+//! all of a group's offsets omits the topics that the client may not describe.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -22,16 +22,16 @@ use crate::context::Context;
 use crate::response::Encoded;
 use crate::topics::{self, Asked};
 
-/// From here on an answer has a place for what is wrong as a whole.
+/// The first version with a top-level error code.
 const TOP_LEVEL_ERROR: i16 = 2;
-/// From here on a request names many groups.
+/// The first version with several groups per request.
 const MANY_GROUPS: i16 = 8;
-/// From here on topics are named by their ids.
+/// The first version that identifies topics by id.
 const BY_ID: i16 = 10;
 /// Kafka's offset for "nothing is committed".
 const NOTHING: i64 = -1;
 
-/// What a coordinator is asked. It is kept small, because a request may name very many groups with a few bytes each.
+/// The query for one coordinator. It is kept small, because a request can name very many groups with a few bytes each.
 pub(super) struct Question {
     group: GroupId,
     /// `None` for everything that the group has committed.
@@ -45,13 +45,13 @@ type Asker = (Option<MemberId>, i32);
 
 const ADMINISTRATOR: Asker = (None, -1);
 
-/// A group of the request, with what is known without its coordinator.
+/// A group of the request, with the errors that are known without its coordinator.
 #[derive(Clone, Debug)]
 pub(super) struct Group {
     id: String,
-    /// Why the group is not asked about; none when a reply is to come.
+    /// Why the group was refused; `None` if the coordinator will reply.
     refusal: Option<ErrorCode>,
-    /// What was asked for; none for everything.
+    /// The requested topics; `None` for all.
     topics: Option<Vec<Topic>>,
 }
 
@@ -81,7 +81,7 @@ pub(crate) fn handle<F: Files>(
     apis.ask_groups(context, questions, |context, replies| answer(context, groups, replies))
 }
 
-/// The groups of the request, and the questions about those that the peer may know of.
+/// Returns the groups of the request, and the queries for those that the peer may describe.
 pub(super) fn read(
     context: &Context<'_>,
     request: &OffsetFetchRequest<'_>,
@@ -96,7 +96,7 @@ pub(super) fn read(
     } else {
         budget.charge::<Cow<'_, str>>(request.groups.len())?;
         let ids: Vec<Cow<'_, str>> = request.groups.iter().map(|group| group.group_id).collect();
-        // A group that is named twice is answered once: what it has committed may be much.
+        // A repeated group is answered once, because it can have many offsets.
         let is_again = topics::repeated(&ids, Ord::cmp, budget)?;
         for (group, is_again) in request.groups.iter().zip(is_again) {
             if is_again {
@@ -113,7 +113,7 @@ pub(super) fn read(
     Ok((groups, questions))
 }
 
-/// Reads what is asked about one group, and adds the question.
+/// Reads the part of the request for one group, and adds its query to `questions`.
 fn ask<'a>(
     context: &Context<'_>,
     id: &str,
@@ -132,7 +132,7 @@ fn ask<'a>(
         asked.add(place, &partitions);
         topics.push(Topic { name: name.into_owned(), id, refusal: None, partitions: Vec::new() });
     }
-    // What is committed for a partition can be a thousand times the bytes that name it: it is told once.
+    // A committed offset with its metadata can be a thousand times larger than its request, so each is returned once.
     let by_topic = |one: usize, other: usize| {
         let (one, other): (&Topic, &Topic) = (&topics[one], &topics[other]);
         (one.id, &one.name).cmp(&(other.id, &other.name))
@@ -161,7 +161,7 @@ fn ask<'a>(
     Ok(Group { id: id.to_owned(), refusal, topics: (!is_everything).then_some(topics) })
 }
 
-/// The topic that a request means. A name need not exist: offsets may be there of a topic that is gone.
+/// Resolves a requested topic. A named topic need not exist, because offsets can outlive their topic.
 fn find(context: &Context<'_>, name: &str, id: Uuid) -> Result<(TopicName, TopicId), ErrorCode> {
     if BY_ID <= context.version() {
         let topic = topics::of_id(context, Operation::Describe, TopicId(id))?;
@@ -170,12 +170,12 @@ fn find(context: &Context<'_>, name: &str, id: Uuid) -> Result<(TopicName, Topic
     if !context.allows(Operation::Describe, Resource::Topic(name)) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
-    // No offset can have been committed under an invalid name, which for Kafka is no error.
+    // No offset can exist under an invalid name, and Kafka does not treat that as an error.
     let name = TopicName::new(name).map_err(|_| ErrorCode::None)?;
     Ok((name, TopicId::default()))
 }
 
-/// One partition of the answer, whatever the version calls it.
+/// One partition of the response, independent of the version.
 struct ToldPartition {
     index: PartitionIndex,
     committed: Option<Committed>,
@@ -189,7 +189,7 @@ impl ToldPartition {
     }
 }
 
-/// One topic of the answer.
+/// One topic of the response.
 struct ToldTopic {
     name: String,
     id: Uuid,
@@ -234,7 +234,7 @@ pub(super) fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<Gro
     })
 }
 
-/// What is answered about one group: the topics as they were asked for, or all that there are.
+/// Returns the response topics of one group: the requested ones, or all that have offsets.
 fn tell(
     context: &Context<'_>,
     asked: Option<Vec<Topic>>,
@@ -253,7 +253,7 @@ fn tell(
     Ok(topics.collect())
 }
 
-/// What is wrong as a whole, said of every partition: else an old client would take it for "nothing is committed".
+/// Repeats a top-level error for every partition. Otherwise an old client would conclude that nothing is committed.
 fn refuse_each(asked: Option<Vec<Topic>>, code: ErrorCode) -> Vec<ToldTopic> {
     let topics = asked.into_iter().flatten().map(|topic| {
         let partitions = topic.partitions.into_iter().map(|index| ToldPartition { index, committed: None, code });
@@ -270,7 +270,7 @@ fn tell_everything(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) ->
             continue;
         }
         let known = context.view.image.topics.by_text(name).map(|topic| topic.id.0);
-        // A topic that is gone has no id to be named by.
+        // A deleted topic has no id to identify it by.
         if BY_ID <= context.version() && known.is_none() {
             continue;
         }

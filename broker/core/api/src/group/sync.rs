@@ -1,4 +1,4 @@
-//! SyncGroup: the leader hands over what each member gets, and each member gets it. Needs Read on the group.
+//! SyncGroup: the group leader submits the assignments, and each member receives its own. Needs Read on the group.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ pub(crate) fn handle<F: Files>(
     request: &SyncGroupRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    // KIP-559: from version 5 on a member says what it believes the group to be.
+    // From version 5 on, a member must send the protocol type and name that it expects (KIP-559).
     let lacks_protocol = 5 <= context.version() && (request.protocol_type.is_none() || request.protocol_name.is_none());
     let refusal = if lacks_protocol {
         Err(ErrorCode::InconsistentGroupProtocol)

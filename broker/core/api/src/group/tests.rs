@@ -1,7 +1,6 @@
-//! Answers that no shard gave as they go out: what becomes of the errors of coordinators, in every version that has a place
-//! for them and in those that have none.
+//! Tests how coordinator errors appear in responses, in versions with and without a top-level error code.
 
-// A test: what cannot be read is a failure.
+// In tests, a decoding error should panic.
 #![allow(clippy::unwrap_used)]
 
 use std::sync::Arc;
@@ -21,7 +20,7 @@ use crate::context::View;
 use crate::response::Head;
 use crate::{Authorizer, FixedLoggers, Listener, ListenerRole, NoAudit, Peer, StandardAuthorizer};
 
-/// Nobody may do anything.
+/// Denies everything.
 struct AllowNothing;
 
 impl Authorizer for AllowNothing {
@@ -65,7 +64,7 @@ fn read<'a, M: Message<'a>>(encoded: &'a Encoded, api: ApiKey, version: i16) -> 
     M::read(&mut reader, version).unwrap()
 }
 
-/// What a fetch of two partitions comes to: the code as a whole, and those of the partitions.
+/// Fetches the offsets of two partitions, and returns the top-level error and the result of each partition.
 fn fetch(version: i16, authorizer: &dyn Authorizer, told: ErrorCode) -> (ErrorCode, Vec<(i32, i64, ErrorCode)>) {
     let topic = OffsetFetchRequestTopic { name: "t".into(), partition_indexes: vec![0, 7].into() };
     let request =
@@ -95,7 +94,7 @@ fn an_old_offset_fetch_is_told_an_error_in_every_partition() {
     assert_eq!(fetch(7, &AllowNothing, moved), (refused, vec![]));
 }
 
-/// The code and the names that a list comes to.
+/// Returns the error code and the group names of a ListGroups response.
 fn list(replies: Vec<GroupReply>) -> (ErrorCode, Vec<String>) {
     let encoded = with_context(ApiKey::ListGroups, 5, &StandardAuthorizer, |context| {
         list::answer(context, &list::Filter::default(), replies).unwrap()

@@ -1,4 +1,4 @@
-//! BeginQuorumEpoch: a controller says that it leads.
+//! BeginQuorumEpoch: a newly elected leader announces its epoch.
 
 use ottla_commit_log::Files;
 use ottla_node::METADATA_TOPIC;

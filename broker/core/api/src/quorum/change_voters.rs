@@ -1,5 +1,6 @@
-//! AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter: change the voters of the metadata quorum (KIP-853). The first two need Alter on
-//! the cluster. By the last a controller tells where it is reached now, and needs ClusterAction.
+//! AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter: change the voters of the metadata quorum (KIP-853). The first two
+//! need Alter on the cluster. UpdateRaftVoter, with which a controller reports its current endpoints, needs
+//! ClusterAction.
 
 use std::borrow::Cow;
 
@@ -86,7 +87,7 @@ pub(crate) fn remove<F: Files>(
     decide(controller, context, (Sender::Administrator, request.cluster_id.as_deref()), &change, timeout, encode)
 }
 
-/// Changes the voters. Replies once the change is committed, or with no timeout as soon as it is in the log.
+/// Changes the voters. Replies once the change is committed or, if `timeout` is `None`, as soon as it is appended.
 fn decide<F: Files>(
     controller: &mut Controller<F>,
     context: &Context<'_>,

@@ -1,4 +1,4 @@
-//! EndQuorumEpoch: a leader goes, and says who should follow it.
+//! EndQuorumEpoch: a leader resigns and names its preferred successors.
 
 use ottla_commit_log::Files;
 use ottla_node::METADATA_TOPIC;
@@ -34,7 +34,7 @@ pub(crate) fn handle<F: Files>(
     let candidates = asked.preferred_candidates.iter();
     let mut successors: Vec<ReplicaKey> =
         candidates.map(|one| ReplicaKey::new(NodeId(one.candidate_id), one.candidate_directory_id)).collect();
-    // Version 0 names them without their directories.
+    // Version 0 lists them without directory ids.
     successors.extend(asked.preferred_successors.iter().map(|id| ReplicaKey::new(NodeId(id), Uuid::ZERO)));
     let (leader, epoch) = (NodeId(asked.leader_id), LeaderEpoch(asked.leader_epoch));
     let event = Event::EndEpochRequest { leader, epoch, successors };

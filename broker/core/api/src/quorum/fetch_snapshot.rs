@@ -1,4 +1,4 @@
-//! FetchSnapshot: a replica needs what is no longer in the metadata log (KIP-630).
+//! FetchSnapshot: sends a snapshot to a replica whose next offset is no longer in the metadata log (KIP-630).
 
 use ottla_commit_log::Files;
 use ottla_metadata::SnapshotId;

@@ -59,12 +59,13 @@ fn only<T>(mut elements: impl Iterator<Item = T>) -> Option<T> {
     elements.next().filter(|_| elements.next().is_none())
 }
 
-/// Returns the leader and its address, by which a node whose list of voters is stale finds it. Version 0 cannot carry them.
+/// Returns the leader and its address, so that a node with a stale voter list can find it. Version 0 has no field for
+/// them.
 fn leader_endpoint<F: Files>(controller: &Controller<F>, context: &Context<'_>) -> Option<(NodeId, Address)> {
     controller.leader_endpoint().filter(|_| 1 <= context.version())
 }
 
-/// Returns leader and epoch in the form of the responses.
+/// Returns the leader id and epoch in their wire form.
 fn told(standing: Standing) -> (i32, i32) {
     (standing.leader.unwrap_or(NodeId::NONE).0, standing.epoch.0)
 }

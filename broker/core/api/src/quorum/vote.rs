@@ -1,4 +1,4 @@
-//! Vote: a controller wants to lead, or asks whether it could (KIP-996).
+//! Vote: a candidate requests a vote or a pre-vote (KIP-996).
 
 use ottla_commit_log::Files;
 use ottla_node::METADATA_TOPIC;

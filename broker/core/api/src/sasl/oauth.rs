@@ -52,7 +52,7 @@ impl Attempt<'_> {
         is_due.then(|| read(mechanism, message).ok())?
     }
 
-    /// Ends a login by the result of the validation.
+    /// Completes a login with the result of the validation.
     pub(super) fn conclude(
         &self,
         validated: Option<Result<Validated, String>>,
@@ -63,7 +63,7 @@ impl Attempt<'_> {
         let validated = validated.unwrap_or_else(|| Err("the token was not validated".to_owned()));
         let Validated { user, expires, token } = validated.map_err(|why| (named, SaslError::Token(why)))?;
         let left = Duration::from_millis(u64::try_from(expires.0.saturating_sub(self.wall.0)).unwrap_or(0));
-        // A client would have to renew a shorter session sooner than it may.
+        // A shorter session would expire before the client is allowed to renew it.
         let lifetime = Some(left.max(2 * RENEWAL_INTERVAL));
         Ok(Progress::Done(
             Vec::new(),

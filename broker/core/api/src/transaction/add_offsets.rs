@@ -1,5 +1,5 @@
-//! AddOffsetsToTxn: add a group's partition of `__consumer_offsets` to a transaction. Needs Write on the transactional id and Read
-//! on the group.
+//! AddOffsetsToTxn: adds a group's partition of `__consumer_offsets` to a transaction. Needs Write on the transactional
+//! id and Read on the group.
 
 use std::sync::Arc;
 
@@ -36,7 +36,8 @@ pub(crate) fn handle<F: Files>(
     apis.ask_transaction(context, &request.transactional_id, add, answer)
 }
 
-/// Returns the partition that keeps a group. Its topic may be created only afterwards, when the producer looks for the group.
+/// Returns the group's partition of `__consumer_offsets`. The topic may not exist until the producer looks up the
+/// group's coordinator.
 fn partition_of(context: &Context<'_>, group: &str) -> TopicPartition {
     let existing = context.view.image.topics.by_text(OFFSETS_TOPIC).map(|topic| topic.partitions.len());
     let count = existing.unwrap_or(context.view.config.offsets.partitions as usize);

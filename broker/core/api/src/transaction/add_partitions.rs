@@ -1,4 +1,4 @@
-//! AddPartitionsToTxn: add partitions to a transaction, or verify that they are part of it.
+//! AddPartitionsToTxn: adds partitions to a transaction, or verifies that they are part of it.
 //!
 //! Up to version 3 it comes from a producer, which needs Write on the transactional id and on each topic. Later versions come from
 //! brokers, for many transactions at once, and need ClusterAction. A transaction gets all of its partitions or none.
@@ -80,7 +80,7 @@ impl Asked {
     }
 }
 
-/// Checks the partitions of a transaction, and returns the question for its coordinator unless one of them is refused.
+/// Checks the partitions of a transaction, and returns the request for its coordinator unless a partition is refused.
 fn check(
     context: &Context<'_>,
     transaction: &AddPartitionsToTxnTransaction<'_>,

@@ -1,6 +1,7 @@
-//! DescribeTransactions: the state of transactional ids. Needs Describe on each; topics that the peer may not Describe are left out.
+//! DescribeTransactions: describes transactional ids. Needs Describe on each. Topics that the peer may not Describe are
+//! omitted.
 //!
-//! An id that is named twice is answered once: a few bytes would else bring all of its partitions each time.
+//! A repeated id is described once. Otherwise a few request bytes would return all of its partitions each time.
 
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ use crate::context::Context;
 use crate::response::Encoded;
 use crate::topics;
 
-/// An id of the request, with the reason why its coordinator is not asked, if any.
+/// A requested id, with its error if it was refused before reaching the coordinator.
 type Named = (TransactionalId, Option<ErrorCode>);
 
 pub(crate) fn handle<F: Files>(

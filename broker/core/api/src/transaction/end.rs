@@ -1,6 +1,6 @@
-//! EndTxn: commit or abort a transaction. Needs Write on the transactional id.
+//! EndTxn: commits or aborts a transaction. Needs Write on the transactional id.
 //!
-//! The answer comes when the outcome is committed to the coordinator's log. The markers follow.
+//! The response is sent once the outcome is committed to the coordinator's log. The markers are written afterwards.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! InitProducerId: an id and an epoch for an idempotent or transactional producer.
+//! InitProducerId: assigns an id and an epoch to an idempotent or transactional producer.
 //!
 //! Needs Write on the transactional id. Without one it needs IdempotentWrite on the cluster, or Write on any topic.
 
@@ -28,7 +28,7 @@ pub(crate) fn handle<F: Files>(
         let request = may(context, Operation::Write, id).and_then(|()| transactional(context, id, request));
         return apis.ask_transaction(context, id, request, answer);
     }
-    // An idempotent producer gets a new id whatever it had.
+    // An idempotent producer always gets a new id, even if it already has one.
     let checked = if may_write(context) { resumes(request) } else { Err(ErrorCode::ClusterAuthorizationFailed) };
     let id = checked.map_or_else(|code| Soon::Now(Err(code)), |_| apis.node.new_producer_id());
     apis.answer_with(context, id, |context, id| answer(context, id.map(|id| Producer::new(id.0, 0))))
@@ -45,7 +45,7 @@ fn transactional(context: &Context<'_>, id: &str, request: &InitProducerIdReques
     Ok(Request::Init { timeout_ms, resumes })
 }
 
-/// Returns the id and epoch that the producer had. It must name both or neither.
+/// Returns the producer's previous id and epoch. The request must contain both or neither.
 fn resumes(request: &InitProducerIdRequest<'_>) -> Result<Option<Producer>, ErrorCode> {
     match (request.producer_id, request.producer_epoch) {
         (-1, -1) => Ok(None),

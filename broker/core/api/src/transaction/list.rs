@@ -17,12 +17,12 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::response::Encoded;
 
-/// States that Kafka knows as filters, though it never lists an id in them.
+/// States that Kafka accepts as filters, although it never lists an id in them.
 const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 
-/// The largest program for ids that are not ASCII.
+/// The size limit for the compiled regular expression that matches non-ASCII ids.
 const PROGRAM_BYTES_MAX: usize = 64 << 10;
-/// Bounds the work for those ids, in bytes of the program times bytes of ids, to a few tenths of a second.
+/// Limits the work for those ids (program size times total id length) to a few tenths of a second.
 const WORK_MAX: usize = 1 << 30;
 
 type Listed = (TransactionalId, ProducerId, State);
@@ -68,12 +68,12 @@ impl IdPattern {
         Some(IdPattern { ascii: Pattern::compile(text).ok()?, text: text.to_owned() })
     }
 
-    /// Returns the entries whose ids match, or `None` if matching is too much work.
+    /// Returns the entries whose ids match, or `None` if matching would be too expensive.
     fn select(&self, listed: &[Listed]) -> Option<Vec<Listed>> {
         let (ascii, others): (Vec<&str>, Vec<&str>) =
             listed.iter().map(|(id, ..)| id.as_str()).partition(|id| id.is_ascii());
         let mut matching: BTreeSet<&str> = self.ascii.select(ascii.into_iter()).ok()?.into_iter().collect();
-        // The matcher of topic names knows only ASCII. The others need a slower one.
+        // The matcher for topic names supports only ASCII, so other ids need a slower one.
         if let Some(room) = WORK_MAX.checked_div(others.iter().map(|id| id.len()).sum()) {
             let whole = format!("^(?:{})$", self.text);
             let slow = RegexBuilder::new(&whole).size_limit(room.min(PROGRAM_BYTES_MAX)).build().ok()?;
@@ -83,7 +83,7 @@ impl IdPattern {
     }
 }
 
-/// Matches the pattern here, where no coordinator's lock is held.
+/// Builds the response. The pattern is matched here because no coordinator lock is held.
 fn answer(
     context: &Context<'_>,
     unknown_states: Vec<String>,

@@ -1,6 +1,7 @@
-//! The APIs of transactions: each file reads and authorizes its request, asks the node's transactions, and makes the answer.
+//! The transaction APIs. Each handler authorizes its request, calls the node's transaction coordinator, and builds the
+//! response.
 //!
-//! TxnOffsetCommit goes to the coordinator of a group, and is among the APIs of groups.
+//! TxnOffsetCommit goes to the group coordinator, so it is in `group`.
 
 pub(crate) mod add_offsets;
 pub(crate) mod add_partitions;
@@ -23,7 +24,8 @@ use crate::context::Context;
 use crate::response::Encoded;
 
 impl<F: Files> Apis<F> {
-    /// Asks the coordinator of a transactional id, unless the request is refused already, and answers with the reply.
+    /// Sends a request to the coordinator of a transactional id, unless it is already refused, and answers with the
+    /// reply.
     fn ask_transaction(
         self: &Arc<Self>,
         context: &Context<'_>,
@@ -43,13 +45,14 @@ impl<F: Files> Apis<F> {
     }
 }
 
-/// Checks that the peer may do this to a transactional id.
+/// Checks that the peer may perform the operation on a transactional id.
 pub(crate) fn may(context: &Context<'_>, operation: Operation, id: &str) -> Result<(), ErrorCode> {
     let is_allowed = context.allows(operation, Resource::TransactionalId(id));
     if is_allowed { Ok(()) } else { Err(ErrorCode::TransactionalIdAuthorizationFailed) }
 }
 
-/// Returns the number of an error code. Versions before `producer_fenced_from` have INVALID_PRODUCER_EPOCH for a fenced producer.
+/// Returns the numeric error code. Versions before `producer_fenced_from` report a fenced producer as
+/// INVALID_PRODUCER_EPOCH.
 fn code_for(context: &Context<'_>, code: ErrorCode, producer_fenced_from: i16) -> i16 {
     match code {
         ErrorCode::ProducerFenced if context.version() < producer_fenced_from => ErrorCode::InvalidProducerEpoch.code(),

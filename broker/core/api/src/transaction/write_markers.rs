@@ -1,7 +1,7 @@
-//! WriteTxnMarkers: end transactions in partitions that are led here.
+//! WriteTxnMarkers: ends transactions in partitions that this broker leads.
 //!
-//! It comes from a coordinator, which needs ClusterAction, or from an administrator who aborts a hanging transaction and needs Alter on
-//! the cluster (KIP-664). Only the latter right counts on listeners for clients (decision 0025).
+//! The sender is a coordinator, which needs ClusterAction, or an administrator aborting a hanging transaction, who
+//! needs Alter on the cluster (KIP-664). On client listeners only Alter is honoured (decision 0025).
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::context::Context;
 use crate::response::Encoded;
 use crate::topics;
 
-/// A topic of a marker, with the reason why its partitions are not asked, if any.
+/// A topic of a marker, with its error if it was refused before reaching the partitions.
 struct Topic {
     name: String,
     refusal: Option<ErrorCode>,

@@ -1,4 +1,4 @@
-//! Access rules in force: who may do what follows from what administrators have created, from the moment on when they are told.
+//! Enforcement of access rules, which apply from the moment their creation is acknowledged.
 
 use std::sync::Arc;
 
@@ -17,12 +17,12 @@ use crate::world::{Came, World, batch, read, values};
 const AUTHORIZED: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
                           super.users=User:admin;User:node-1";
 
-/// Who asks from now on.
+/// Sets the principal of all further requests.
 fn speak_as(world: &mut World, name: &str) {
     world.peer.principal = Principal::new("User", name);
 }
 
-/// A rule for a topic, or for the cluster without a name.
+/// Returns a rule for a topic, or for the cluster if `topic` is empty.
 fn creation(principal: &'static str, operation: i8, topic: &'static str, permission_type: i8) -> AclCreation<'static> {
     AclCreation {
         resource_type: if topic.is_empty() { 4 } else { 2 },
@@ -43,7 +43,7 @@ fn create(world: &mut World, creations: Vec<AclCreation<'static>>) -> Vec<(Error
     results.map(|result| (ErrorCode::from_code(result.error_code), message(result.error_message))).collect()
 }
 
-/// Numbers of the operations, ALLOW and DENY in Kafka's protocol.
+/// Kafka's codes for operations and permissions.
 const READ: i8 = 3;
 const WRITE: i8 = 4;
 const CLUSTER_ACTION: i8 = 9;
@@ -72,7 +72,7 @@ fn a_rule_is_in_force_once_its_creation_is_answered() {
     assert_eq!(create(&mut world, vec![creation("User:*", WRITE, "flights", DENY)]), fine);
     assert_eq!(produce(&mut world, "alice"), ErrorCode::TopicAuthorizationFailed);
 
-    // Rules survive a restart, and go when they are deleted.
+    // Rules survive a restart, and stop applying once they are deleted.
     drop(world);
     let mut world = World::new(folder.path(), AUTHORIZED);
     assert_eq!(produce(&mut world, "alice"), ErrorCode::TopicAuthorizationFailed);
@@ -134,7 +134,7 @@ fn the_right_of_nodes_is_worth_nothing_where_clients_connect() {
     assert_eq!(world.create("flights", 1), 0);
     create(&mut world, vec![creation("User:node-2", CLUSTER_ACTION, "", ALLOW)]);
     let (refused, unknown) = (ErrorCode::TopicAuthorizationFailed, ErrorCode::UnknownTopicOrPartition);
-    // Who is let in is told that it has no replica of this.
+    // An authorized broker learns that it has no replica of this partition.
     for (name, listener, expected) in [
         ("node-2", "PLAINTEXT", unknown),
         ("node-2", "CLIENTS", refused),

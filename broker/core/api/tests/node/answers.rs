@@ -1,5 +1,5 @@
-//! An answer grows with what there is to tell, not with how often a request names it: a name is a few bytes, what is told
-//! of it may be thousands. What is named twice is told once, and where names need not exist an answer has an end.
+//! Limits on the size of responses. A name takes a few bytes and its description can take thousands, so repeated names
+//! are answered once, and responses about resources that need not exist are capped.
 
 use ottla_records::{BatchBuilder, BatchOptions, Codec, Compression};
 use ottla_vocabulary::Timestamp;
@@ -17,7 +17,7 @@ use ottla_wire::*;
 
 use crate::world::{Came, World, batch, read};
 
-/// The reply to a request that coordinators may answer later.
+/// Sends a request, and returns its reply.
 fn told<'q, M: Message<'q>>(world: &mut World, request: &M, version: i16) -> Vec<u8> {
     match world.send(request, version) {
         Came::Reply(bytes) => bytes,

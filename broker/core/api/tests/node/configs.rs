@@ -1,4 +1,4 @@
-//! What may be configured while a node runs, and what of it holds after a restart with another file.
+//! Dynamic configuration: which changes are accepted, and which stay in force after a restart with a different file.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -103,7 +103,7 @@ fn a_brokers_change_that_contradicts_what_else_is_set_is_refused() {
         "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
     );
     assert!(is_fine(&replace(&mut world, BROKER, "", &[in_sync])));
-    // The two layers stand beside each other: one broker's value leans on the cluster's.
+    // The two layers are validated together: this broker's value depends on the cluster's.
     assert!(is_fine(&alter(&mut world, BROKER, "", &[some])));
     assert!(is_fine(&alter(&mut world, BROKER, "1", &[zero])));
     assert_eq!(alter(&mut world, BROKER, "", &[("max.connections.per.ip.overrides", DELETE, "")]), refused);
@@ -112,7 +112,7 @@ fn a_brokers_change_that_contradicts_what_else_is_set_is_refused() {
     assert_eq!(told.1, "Config value append is not allowed for config key: log.retention.ms");
 }
 
-/// A shell that cannot use one value.
+/// A shell whose check hangs for one value and rejects another.
 struct Picky;
 
 impl Preflight for Picky {
@@ -257,14 +257,14 @@ fn a_broker_alters_no_other_broker() {
     let none = refused("Node id must be an integer, but it is: one");
     assert_eq!(alter(&mut world, BROKER, "one", &[("log.retention.ms", SET, "7")]), none);
     assert!(is_fine(&alter(&mut world, BROKER, "1", &[("log.retention.ms", SET, "7000")])));
-    // Forwarded requests come by the controller's listener.
+    // Forwarded requests arrive on the controller listener.
     let other = Other::begin(&mut world, 2);
     other.register(&mut world, vec![listener("PLAINTEXT".to_owned(), "h".to_owned())]);
     assert!(is_fine(&alter(&mut world, BROKER, "2", &[("log.retention.ms", SET, "7000")])));
     assert_eq!(alter(&mut world, BROKER, "2", &[("log.retention.ms", SET, "seven")]).0, ErrorCode::InvalidRequest);
 }
 
-/// Two loggers, and what they were set to.
+/// Two loggers that record their levels.
 #[derive(Clone, Default)]
 struct TwoLoggers(Arc<Mutex<BTreeMap<String, Option<String>>>>);
 

@@ -33,7 +33,7 @@ impl Authorizer for HidesSecrets {
     }
 }
 
-/// Has cached that everything about the group `g` is allowed, and cannot reach its service.
+/// A policy that has cached "allow" for the group `g`, and cannot reach its service.
 struct Unreachable;
 
 impl Policy for Unreachable {

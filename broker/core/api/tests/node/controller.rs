@@ -1,4 +1,4 @@
-//! Decisions that cannot be written are refused, and refusing harms nobody else.
+//! The controller refuses decisions that cannot be written, without affecting other requests.
 
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use ottla_wire::{
 
 use crate::world::{World, read};
 
-/// Segments as small as they may be: no batch of records is larger than one.
+/// The minimum segment size, which also limits the size of a batch.
 const SMALL: &str = "metadata.log.segment.bytes=8388608";
 
-/// Sets so many keys of nobody's for all brokers, which makes a record of each.
+/// Sets `count` unknown keys as cluster defaults, producing one record each.
 fn set(world: &mut World, count: usize, value_bytes: usize) -> ErrorCode {
     let value = "v".repeat(value_bytes);
     let config = |place| AlterableConfig {
@@ -43,7 +43,7 @@ fn a_request_that_makes_too_many_or_too_large_records_is_refused_and_the_control
     assert_eq!(set(&mut world, 250, 30_000), ErrorCode::None);
 }
 
-/// Another broker than the node's own, which speaks by the controller's listener. Its rack is named after its id.
+/// A simulated second broker that uses the controller listener. Its rack is named after its id.
 pub(crate) struct Other {
     id: i32,
     cluster: String,
@@ -63,7 +63,7 @@ impl Other {
         Other { id, cluster: world.node.identity().cluster_id.clone(), features: features.collect() }
     }
 
-    /// Registers; answers the broker's epoch.
+    /// Registers the broker, and returns the error code and the broker epoch.
     pub(crate) fn register(&self, world: &mut World, listeners: Vec<Told<'static>>) -> (ErrorCode, i64) {
         let request = BrokerRegistrationRequest {
             broker_id: self.id,
@@ -81,7 +81,7 @@ impl Other {
         (ErrorCode::from_code(response.error_code), response.broker_epoch)
     }
 
-    /// Says that the broker lives; answers whether it is fenced.
+    /// Sends a heartbeat, and returns whether the broker is fenced.
     pub(crate) fn beat(&self, world: &mut World, broker_epoch: i64) -> bool {
         let current_metadata_offset = world.node.image().end.0 - 1;
         let request = BrokerHeartbeatRequest {
@@ -110,10 +110,10 @@ fn a_registration_that_is_refused_ends_no_session() {
     let (code, epoch) = other.register(world, vec![listener("PLAINTEXT".to_owned(), "h".to_owned())]);
     assert_eq!(code, ErrorCode::None);
     assert!(!other.beat(world, epoch));
-    // 300 hosts of 30,000 letters each are more than a segment holds.
+    // 300 host names of 30,000 bytes each do not fit in a segment.
     let many = (0..300).map(|place| listener(format!("L{place}"), "h".repeat(30_000)));
     assert_eq!(other.register(world, many.collect()).0, ErrorCode::PolicyViolation);
-    // Its silence is noticed as before.
+    // Its session still times out.
     world.pass(60_000);
     assert_eq!(world.node.measure().quorum.timed_out_heartbeats, 1);
 }
@@ -127,7 +127,7 @@ fn a_leader_that_may_lack_records_is_counted_as_unclean_and_one_that_was_killed_
     let world = World::new(folder.path(), "");
     assert_eq!(world.node.measure().quorum.unclean_elections, 0);
     drop(world);
-    // As after a loss of power.
+    // Simulate a power loss.
     std::fs::remove_file(folder.path().join(".ottla_lives")).unwrap();
     let world = World::new(folder.path(), "");
     assert_eq!(world.node.measure().quorum.unclean_elections, 3);

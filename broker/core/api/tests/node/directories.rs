@@ -1,5 +1,5 @@
-//! Log directories: one that fails takes only its own partitions out of service, unless the broker cannot go on without it;
-//! which of them have partitions, and that the controller knows in which each replica lies.
+//! Log directories: failures (which affect only the directory's own partitions, unless the broker depends on it), the
+//! placement of partitions, and the controller's record of each replica's directory.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ impl TwoDisks {
         Starting::begin(&self.path(NAMES[0]), &more).unwrap().started(1000)
     }
 
-    /// Lets a disk refuse to create a segment, because the folder of the partition is gone.
+    /// Makes a disk fail to create a segment, by removing the partition's folder.
     pub(crate) fn fail(&self, world: &mut World, disk: usize) {
         let topic = self.topics[disk][0];
         world.pass(2000);
@@ -33,14 +33,14 @@ impl TwoDisks {
         assert_eq!(world.produce(topic, &late, -1), Some((ErrorCode::KafkaStorageError, -1)));
     }
 
-    /// Brings back what [`TwoDisks::fail`] took.
+    /// Undoes [`TwoDisks::fail`].
     fn repair(&self, disk: usize) {
         let folder = self.path(NAMES[disk]).join(format!("{}-0", self.topics[disk][0]));
         std::fs::rename(self.path("aside"), folder).unwrap();
     }
 }
 
-/// The log directories as a client sees them: the path, the error, and the number of topics.
+/// Returns the log directories as a client sees them: the path, the error, and the number of topics.
 fn described(world: &mut World) -> Vec<(String, ErrorCode, usize)> {
     let bytes = world.ask(&DescribeLogDirsRequest { topics: None }, 4);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
@@ -48,14 +48,14 @@ fn described(world: &mut World) -> Vec<(String, ErrorCode, usize)> {
     results.map(|one| (one.log_dir.to_string(), ErrorCode::from_code(one.error_code), one.topics.len())).collect()
 }
 
-/// The directory in which the controller knows the replica of partition 0.
+/// Returns the directory that the controller has recorded for the replica of partition 0.
 pub(crate) fn known_directory(world: &World, topic: &str) -> Uuid {
     let image = world.node.image();
     let partition = image.topics.by_text(topic).unwrap().partition(PartitionIndex(0)).unwrap();
     partition.directory_of(NodeId(1)).unwrap()
 }
 
-/// The id that a directory has by its `meta.properties`.
+/// Returns the id in a directory's `meta.properties`.
 pub(crate) fn id_of(directory: &Path) -> Uuid {
     let text = std::fs::read_to_string(directory.join("meta.properties")).unwrap();
     text.lines().find_map(|line| line.strip_prefix("directory.id=")).unwrap().parse().unwrap()
@@ -79,7 +79,7 @@ fn a_directory_that_fails_takes_only_its_own_partitions_out_of_service() {
     assert_eq!((world.node.measure().offline_directories, world.node.failure()), (1, None));
     assert_eq!(world.create("later", 2), 0);
     assert!((0..2).all(|index| disks.path(NAMES[0]).join(format!("later-{index}")).exists()));
-    // What is due now and then does not hang or end on the failed disk, and the controller was told in time.
+    // Periodic work neither hangs nor fails on the broken disk, and the controller was notified in time.
     world.pass(10 * 60_000);
     assert_eq!(world.produce("later", &record, -1), Some((ErrorCode::None, 0)));
     assert_eq!(world.node.failure(), None);
@@ -192,7 +192,7 @@ fn a_cordoned_directory_gets_no_new_replicas() {
     assert_eq!(world.create("anywhere", 1), 0);
 }
 
-/// The record of a cordoned directory outlives the directory. It must not keep the broker's other settings as they are.
+/// The record of a cordoned directory outlives the directory. It must not block changes to the broker's other settings.
 #[test]
 fn a_directory_that_is_gone_is_in_no_settings_way() {
     let disks = TwoDisks::begin();

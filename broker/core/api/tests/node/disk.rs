@@ -1,4 +1,4 @@
-//! What a node does with its disk apart from requests: old segments go, and checkpoints are written.
+//! A node's background work on its disk: retention and checkpoints.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::world::{World, batch, batch_at, read, reply, values};
 
 const HOUR: u64 = 3_600_000;
 
-/// The segments of partition 0, those that wait for their removal left out.
+/// Returns the segments of partition 0, except those awaiting deletion.
 fn segments(folder: &Path, topic: &str) -> Vec<String> {
     let entries = std::fs::read_dir(folder.join(format!("{topic}-0"))).unwrap();
     let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
@@ -29,7 +29,7 @@ fn offset(world: &mut World, topic: &str, timestamp: i64) -> i64 {
     response.topics.iter().next().unwrap().partitions.iter().next().unwrap().offset
 }
 
-/// Appends a batch of one record with the present time.
+/// Appends a batch of one record with the current time.
 fn produce_now(world: &mut World, topic: &str) {
     let time = Timestamp(world.now.wall.0);
     let (code, _) = world.produce(topic, &batch_at(&[&"x".repeat(400)], None, time), -1).unwrap();
@@ -159,7 +159,7 @@ fn a_log_that_could_not_be_opened_keeps_its_checkpoint_and_its_directory_gets_no
         world.upkeep();
         assert!(recovery_points().contains("flights 0 1"));
     }
-    // No segment can be as long.
+    // No valid segment is this long.
     let segment = folder.path().join("flights-0/00000000000000000000.log");
     let segment = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
     let length = segment.metadata().unwrap().len();

@@ -1,5 +1,5 @@
-//! Honest requests that name very many things are answered: what reading them may take is twice their frame and a
-//! mebibyte, and that is enough.
+//! Large requests. Legitimate ones fit in the memory budget (twice the frame plus 1 MiB), and hostile ones cannot
+//! multiply the broker's work.
 
 use ottla_records::{BatchBuilder, BatchOptions, Codec, Compression};
 use ottla_vocabulary::{Timestamp, Uuid};
@@ -34,7 +34,8 @@ fn names() -> impl Iterator<Item = std::borrow::Cow<'static, str>> {
     (0..MANY).map(|place| format!("topic-{place}").into())
 }
 
-/// Sends one request in the version that spends the fewest bytes for a name, the newest with names.
+/// Sends a request, and asserts that it is answered. Callers use the newest version with names, which has the smallest
+/// frames.
 fn answered<'q, M: Message<'q>>(world: &mut World, request: &M, version: i16) {
     let came = world.send(request, version);
     let is_answered = match came {
@@ -177,7 +178,7 @@ fn ten_thousand_configurations_are_read() {
     answered(world, &IncrementalAlterConfigsRequest { resources, validate_only: true }, 1);
 }
 
-/// So many that the square of it would take minutes.
+/// Large enough that a quadratic algorithm would take minutes.
 const VERY_MANY: i32 = 200_000;
 
 #[test]
@@ -188,7 +189,7 @@ fn partitions_that_a_session_names_again_or_forgets_are_not_searched_for() {
     let partition = |partition| FetchPartition { partition, ..Default::default() };
     let topic = FetchTopic { topic_id, partitions: (0..VERY_MANY).map(partition).collect(), ..Default::default() };
     let named = FetchRequest { topics: vec![topic].into(), ..Default::default() };
-    // As many at a time as the memory for reading a frame allows.
+    // As many per request as the memory budget allows.
     const FORGOTTEN: i32 = 20_000;
     let forgets = [0, FORGOTTEN].map(|from| {
         let partitions = (from..from + FORGOTTEN).collect();
@@ -201,7 +202,7 @@ fn partitions_that_a_session_names_again_or_forgets_are_not_searched_for() {
         let response = read::<FetchResponse<'_>>(&bytes, 17);
         assert_eq!(response.error_code, 0);
         session_id = response.session_id;
-        // Each has an error, which is told every time.
+        // Every partition has an error, and errors are reported in every response.
         let told: usize = response.responses.iter().map(|topic| topic.partitions.len()).sum();
         assert_eq!(told as i32, VERY_MANY - FORGOTTEN * (session_epoch - 1).max(0));
     }
@@ -249,7 +250,7 @@ fn an_answer_keeps_a_bounded_number_of_files_open_and_the_next_ones_bring_the_ot
             ..Default::default()
         };
         let topic = FetchTopic { topic_id, partitions: asked.drain(..).map(wish).collect(), ..Default::default() };
-        // However many bytes it waits for: an answer that may bring no more is not held back.
+        // A response that has reached its limit is sent without waiting for `min_bytes`.
         let request = FetchRequest {
             max_wait_ms: if session_epoch < 2 { 10_000 } else { 0 },
             min_bytes: 1 << 20,

@@ -1,4 +1,4 @@
-//! Who waits for an answer gets one, or sees the connection end: nobody waits for ever.
+//! Every waiting request is eventually answered, or its connection is closed.
 
 use ottla_api::Close;
 use ottla_vocabulary::{NodeId, PartitionIndex};
@@ -17,7 +17,7 @@ fn who_waits_for_a_producer_id_that_does_not_come_is_told_to_come_again() {
     let mut world = World::new(folder.path(), "");
     let request = InitProducerIdRequest { producer_id: -1, producer_epoch: -1, ..InitProducerIdRequest::default() };
     let request = InitProducerIdRequest { transactional_id: None, ..request };
-    // The disk does not sync, so the block is not committed in the time that a broker's own commands have.
+    // The disk does not sync, so the id block is not committed before the broker's request times out.
     world.stall_metadata(true);
     let token = later(&world.send(&request, 5));
     world.pass(29_000);
@@ -37,7 +37,7 @@ fn a_late_answer_that_cannot_be_written_ends_its_connection() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     assert_eq!(world.create("__consumer_offsets", 1), 0);
-    // The answer says `Group … not found.` around a name that is already as long as a text can be.
+    // The response embeds a name of maximum length in `Group … not found.`, which makes the string too long.
     let name = "g".repeat(32_767);
     let request = DescribeGroupsRequest { groups: vec![name.into()].into(), ..DescribeGroupsRequest::default() };
     assert!(matches!(world.send(&request, 6), Came::Close(Close::Unwritable(_))));
@@ -78,7 +78,7 @@ fn what_a_client_gave_up_is_not_decided_when_the_metadata_disk_goes_on() {
 #[test]
 fn a_disk_with_a_long_queue_does_not_hang() {
     let folder = tempfile::tempdir().unwrap();
-    // The other brokers say nothing after their registration.
+    // The other brokers send nothing after their registration.
     let mut racks = Racks::new(folder.path(), "broker.session.timeout.ms=3600000\nreplica.lag.time.max.ms=3600000");
     let leader = |racks: &Racks| {
         let image = racks.world.node.image();

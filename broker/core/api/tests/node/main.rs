@@ -1,4 +1,4 @@
-//! A node on one thread and in virtual time, without a server: the tests hand in frames and let time pass.
+//! Tests of a node on one thread in virtual time, without a server. They pass in frames and advance the clock.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by it")]
 

@@ -1,4 +1,4 @@
-//! Consumers read from the replica in their rack (KIP-392). The other brokers of the cluster are played by the tests.
+//! Consumers read from the replica in their rack (KIP-392). The tests simulate the other brokers.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ const RACKS: &str =
 /// The node with two other brokers, and a partition on all three.
 pub(crate) struct Racks {
     pub(crate) world: World,
-    /// The epochs of the others' registrations.
+    /// The broker epochs of the other two.
     epochs: [i64; 2],
 }
 
@@ -49,7 +49,7 @@ impl Racks {
         Racks { world, epochs }
     }
 
-    /// Fetches, knowing these epochs: of the leader, and of the last record before the offset.
+    /// Fetches with these epochs: the current leader epoch, and that of the last record before the offset.
     fn fetch(&mut self, offset: i64, epochs: (i32, i32), request: FetchRequest<'_>, version: i16) -> Came {
         let partition = FetchPartition {
             partition: 0,
@@ -69,13 +69,13 @@ impl Racks {
         self.world.send(&request, version)
     }
 
-    /// A consumer in this rack fetches, and waits for up to two seconds.
+    /// Fetches as a consumer in this rack, waiting for up to two seconds.
     fn consume(&mut self, offset: i64, rack: &str) -> Came {
         let request = FetchRequest { max_wait_ms: 2000, rack_id: rack.to_owned().into(), ..FetchRequest::default() };
         self.fetch(offset, (-1, -1), request, 17)
     }
 
-    /// The replica of another broker fetches, in a session of its own.
+    /// Fetches as another broker's replica, in its own session.
     pub(crate) fn replicate(&mut self, id: i32, offset: i64, session: (i32, i32)) -> Came {
         self.replicate_in(id, offset, (0, -1), session)
     }
@@ -93,7 +93,7 @@ impl Racks {
         self.fetch(offset, epochs, request, 17)
     }
 
-    /// Leaves the partition to two brokers, which begins another leader epoch.
+    /// Reduces the partition to two replicas, which starts a new leader epoch.
     fn remove_replica_3(&mut self) {
         let partition = ReassignablePartition { partition_index: 0, replicas: Some(vec![1, 2].into()) };
         let topic = ReassignableTopic { name: "flights".into(), partitions: vec![partition].into() };
@@ -102,7 +102,7 @@ impl Racks {
         drop(self.world.ask(&request, 1));
     }
 
-    /// Records that all replicas have and know to be committed.
+    /// Writes a record, and lets all replicas copy it and learn that it is committed.
     fn commit(&mut self, value: &str) {
         assert!(matches!(self.world.send_batch("flights", &batch(&[value], None), 1), Came::Reply(_)));
         for id in [2, 3, 2, 3] {
@@ -111,7 +111,7 @@ impl Racks {
     }
 }
 
-/// Whom the answer names as the replica to read from, and the high watermark.
+/// Returns the preferred read replica and the high watermark of a response.
 fn told(bytes: &[u8]) -> Option<(i32, i64)> {
     let response = read::<FetchResponse<'_>>(bytes, 17);
     let topic = response.responses.iter().next()?;
@@ -207,10 +207,11 @@ fn a_replica_that_could_not_take_an_answer_is_told_again_what_is_committed() {
         racks.world.pass(600);
         told(&racks.world.late(waiting).unwrap())
     };
-    // Its log went on to offset 5, which the leader does not have. It cuts that off, and learns nothing else.
+    // The follower's log extends to offset 5, beyond the leader's. It truncates its log and ignores the rest of the
+    // response.
     let diverging = reply(racks.replicate_in(2, 5, (0, 0), (0, 0)));
     assert_eq!(told_next(&mut racks, diverging, (0, 0)), Some((-1, 1)));
-    // It has heard of another leader epoch before the answer came.
+    // The follower learns of a new leader epoch before the response arrives.
     let outdated = later(&racks.replicate(2, 1, (0, 0)));
     racks.world.pass(600);
     let outdated = racks.world.late(outdated).unwrap();
@@ -248,7 +249,7 @@ fn a_follower_serves_consumers_what_is_committed_and_nobody_else() {
     }
 }
 
-/// Lets another broker lead the partition.
+/// Moves the partition's leadership to another broker.
 fn resign(world: &mut World) {
     let epoch = world.node.image().cluster.brokers.values().next().unwrap().epoch;
     let fence = BrokerHeartbeatRequest { broker_id: 1, broker_epoch: epoch.0, want_fence: true, ..Default::default() };

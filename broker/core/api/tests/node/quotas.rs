@@ -194,7 +194,7 @@ fn a_batch_larger_than_the_burst_is_delivered_and_paid_for_afterwards() {
     assert_eq!(fetch(&mut world, 1), 1);
 }
 
-/// Sends a request that takes this long: the clock is ahead of the request's arrival.
+/// Sends a request that appears to take `millis`, by advancing the clock past its arrival time.
 fn ask_slowly<'a>(world: &mut World, request: &impl Message<'a>, version: i16, millis: u64) {
     world.runtime.pass(world.now.instant + Duration::from_millis(millis));
     world.send(request, version);
@@ -289,7 +289,7 @@ fn mutations_in_debt_are_refused_to_new_clients_and_delay_old_ones() {
         assert_eq!((result.error_code, world.mute_ms), (code.code(), throttle_ms));
     }
 
-    // Brokers create the coordinators' topics by the controller's listener, as the same user.
+    // Brokers create the coordinators' topics through the controller listener, as the same user.
     let client = world.peer.clone();
     world.peer.listener = Arc::new(Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller });
     assert_eq!(create(&mut world, &["internal"], 7), (vec![done], HELD_MS as i32));

@@ -1,5 +1,4 @@
-//! Moving replicas and leaders between this node and a second broker, which the tests play: partitions are reassigned, leaders
-//! elected, nodes unregistered.
+//! Reassignments, leader elections and unregistration, with a second broker that the tests simulate.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,13 +21,13 @@ use ottla_wire::{
 use crate::controller::{Other, listener};
 use crate::world::{World, batch, read, reply, values};
 
-/// Requests come to the listener for clients, or to that of the controller.
+/// Sends all further requests to the listener with this role.
 fn speak_to(world: &mut World, role: ListenerRole) {
     let name = if role == ListenerRole::Broker { "PLAINTEXT" } else { "CONTROLLER" };
     world.peer.listener = Arc::new(Listener { name: name.to_owned(), role });
 }
 
-/// Registers broker 2, which then serves. Returns its epoch.
+/// Registers and unfences broker 2, and returns it with its epoch.
 fn join(world: &mut World) -> (Other, i64) {
     let other = Other::begin(world, 2);
     let (code, epoch) = other.register(world, vec![listener("PLAINTEXT".to_owned(), "h".to_owned())]);
@@ -58,7 +57,7 @@ fn reassign(world: &mut World, topic: &'static str, to: Option<Vec<i32>>, allows
     ErrorCode::from_code(topic.partitions.iter().next().unwrap().error_code)
 }
 
-/// What is being reassigned: topic, adding, removing.
+/// Returns the ongoing reassignments: the topic, and the replicas being added and removed.
 fn ongoing(world: &mut World) -> Vec<(String, Vec<i32>, Vec<i32>)> {
     let bytes = world.ask(&ListPartitionReassignmentsRequest::default(), 0);
     let response = read::<ListPartitionReassignmentsResponse<'_>>(&bytes, 0);
@@ -174,7 +173,7 @@ fn leaders_are_elected_by_hand_where_that_is_needed_and_possible() {
     assert_eq!(elect(world, 0, Some("nowhere")).1, [ErrorCode::UnknownTopicOrPartition]);
     assert_eq!(elect(world, 7, Some("flights")), (ErrorCode::InvalidRequest, vec![ErrorCode::InvalidRequest]));
 
-    // Broker 2 is silent for too long, and returns; another has its leadership meanwhile.
+    // Broker 2 misses its heartbeats and then returns. Another broker leads in the meantime.
     world.pass(20_000);
     assert_eq!((partition(world, "flights").leader, partition(world, "theirs").leader), (Some(NodeId(1)), None));
     assert_eq!(elect(world, 0, Some("flights")).1, [ErrorCode::PreferredLeaderNotAvailable]);
@@ -218,7 +217,7 @@ fn unregistered_nodes_are_forgotten_unless_they_live() {
     assert!(image.cluster.controllers.contains_key(&NodeId(1)));
 }
 
-/// Lets nobody alter the cluster.
+/// Denies Alter to everyone.
 struct NobodyAlters;
 
 impl Authorizer for NobodyAlters {
@@ -231,7 +230,7 @@ impl Authorizer for NobodyAlters {
     }
 }
 
-/// Java's clients take a partition that the answer leaves out for a fault of the server, or for elected.
+/// Java clients treat a partition that is missing from the response as a server error, or as elected.
 #[test]
 fn a_request_that_is_refused_as_a_whole_is_refused_for_each_partition() {
     let folder = tempfile::tempdir().unwrap();
@@ -250,7 +249,7 @@ fn a_request_that_is_refused_as_a_whole_is_refused_for_each_partition() {
     assert_eq!(elect_many(&mut world, 20_001, 0), (ErrorCode::None, vec![refused; 20_001]));
 }
 
-/// Reassigns so many partitions of a topic. Returns the error of the request, and those of partitions.
+/// Reassigns `count` partitions of a topic. Returns the top-level error and those of the partitions.
 fn reassign_many(world: &mut World, count: i32) -> (ErrorCode, Vec<ErrorCode>) {
     let partitions = (0..count).map(|index| ReassignablePartition { partition_index: index, replicas: None });
     let topic = ReassignableTopic { name: "flights".into(), partitions: partitions.collect::<Vec<_>>().into() };
@@ -262,7 +261,7 @@ fn reassign_many(world: &mut World, count: i32) -> (ErrorCode, Vec<ErrorCode>) {
     (ErrorCode::from_code(response.error_code), codes)
 }
 
-/// Elects the leaders of so many partitions of a topic. Returns the error of the request, and those of partitions.
+/// Elects the leaders of `count` partitions of a topic. Returns the top-level error and those of the partitions.
 fn elect_many(world: &mut World, count: i32, version: i16) -> (ErrorCode, Vec<ErrorCode>) {
     let topic = TopicPartitions { topic: "flights".into(), partitions: (0..count).collect::<Vec<_>>().into() };
     let request =
@@ -288,7 +287,7 @@ fn a_reassigned_replica_is_deleted_even_if_its_log_cannot_be_opened() {
         world.pass(1000);
         assert_eq!(partition(world, "flights").isr.len(), 2);
     }
-    // No segment can be as long.
+    // No valid segment is this long.
     let segment = folder.path().join("flights-0/00000000000000000000.log");
     std::fs::OpenOptions::new().write(true).open(segment).unwrap().set_len(3 << 30).unwrap();
     let mut world = World::new(folder.path(), "");
@@ -298,7 +297,8 @@ fn a_reassigned_replica_is_deleted_even_if_its_log_cannot_be_opened() {
     assert!(!folder.path().join("flights-0").exists(), "a later start would take it for the replica");
 }
 
-/// A replica names a partition again only when it has more of it, so whatever an answer leaves out has to come by itself.
+/// A follower lists a partition again only after it has received records, so the leader must remember the partitions
+/// that it skipped.
 #[test]
 fn a_replica_gets_each_partition_in_turn_when_an_answer_is_full() {
     const TOPICS: [&str; 4] = ["one", "two", "three", "four"];

@@ -1,4 +1,4 @@
-//! AlterReplicaLogDirs: a replica moves to another log directory while it is written, and nothing of it is lost.
+//! AlterReplicaLogDirs: a replica moves to another log directory during writes, without losing records.
 
 use std::path::PathBuf;
 
@@ -16,7 +16,7 @@ use crate::world::{World, batch, read, reply, values};
 
 const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
-/// A node with two disks, of which a topic on the first one has 3 MB from a producer with an id.
+/// A node with two disks. A topic on the first holds 3 MB from an idempotent producer.
 struct Moving {
     disks: TwoDisks,
     world: World,
@@ -35,7 +35,7 @@ impl Moving {
         moving
     }
 
-    /// Produces the batch that has this sequence number and is the next after it in the log.
+    /// Produces the batch with this sequence number, which gets offset `sequence + 1`.
     fn produce(&mut self, sequence: i32) {
         let value = format!("{sequence} {}", "x".repeat(300_000));
         let produced = self.world.produce(self.topic, &batch(&[&value], Some((7, sequence))), -1);
@@ -56,7 +56,7 @@ impl Moving {
         assert_eq!(self.relocate(self.topic, &path), ErrorCode::None);
     }
 
-    /// The logs of the topic: the number of the directory, and how much a copy lacks.
+    /// Returns the topic's logs: the index of the directory, and the lag if the log is a future copy.
     fn described(&mut self) -> Vec<(usize, Option<i64>)> {
         let bytes = self.world.ask(&DescribeLogDirsRequest { topics: None }, 4);
         let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
@@ -80,7 +80,7 @@ impl Moving {
         entries.filter(|entry| entry.as_ref().unwrap().file_name().to_string_lossy().ends_with(ending)).count()
     }
 
-    /// Checks that the topic lies on one disk, with all records up to this sequence number, and is written there.
+    /// Checks that the topic is only on this disk, has all records up to this sequence number, and accepts writes.
     fn check_on(&mut self, disk: usize, sequence: i32) {
         assert_eq!(self.described(), [(disk, None)]);
         assert!(self.folder(disk).exists() && !self.folder(1 - disk).exists());

@@ -1,4 +1,4 @@
-//! What becomes of single requests.
+//! The behaviour of individual requests.
 
 use std::sync::Arc;
 
@@ -102,7 +102,8 @@ fn a_fetch_that_leaves_records_behind_does_not_wait_for_its_minimum() {
     for topic in ["flights", "flights", "single", "rolled", "rolled"] {
         world.produce(topic, &records, 1).unwrap();
     }
-    // The topics with their offsets, the limits of a partition and of the answer, and the number of records that come at once.
+    // The topics with their offsets, the partition and response limits, and the number of records returned without
+    // waiting.
     for (asked, partition_max_bytes, max_bytes, expected) in [
         (&[("flights", 0)][..], 1500, 9000, Some(1)),
         (&[("flights", 0)], 9000, 1500, Some(1)),
@@ -181,7 +182,7 @@ fn a_fetch_that_is_answered_while_it_begins_to_wait_leaves_nothing_behind() {
         scope.spawn(|| {
             for round in 0..ROUNDS {
                 start.wait();
-                // At another point of the other's request each time.
+                // Hit a different point of the other request in each round.
                 (0..round * 200).for_each(|_| std::hint::spin_loop());
                 assert!(matches!(apis.handle(now, peer, &produce[4..]), Soon::Now(_)));
             }
@@ -344,7 +345,7 @@ fn what_cannot_be_read_or_is_not_served_ends_the_connection() {
     ] {
         assert!(matches!(world.send_frame(frame), Came::Close(_)), "{what}");
     }
-    // The one API that answers an unknown version: in version 0, with error 35.
+    // ApiVersions is the only API that answers an unknown version: in version 0, with error 35.
     let bytes = reply(world.send_frame(&[0, 18, 0, 99, 0, 0, 0, 5, 0xff, 0xff, 0]));
     assert_eq!(bytes[4..10], [0, 0, 0, 5, 0, 35]);
 }
@@ -354,7 +355,7 @@ fn a_node_does_not_take_its_own_broker_for_silent() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "broker.session.timeout.ms=9000\nbroker.heartbeat.interval.ms=2000");
     let fenced = |world: &World| world.node.measure().quorum.timed_out_heartbeats;
-    // The disk stands still: answers to heartbeats wait for the topic before them.
+    // The disk stalls, so heartbeat responses wait behind the topic's records.
     world.stall_metadata(true);
     let topic =
         CreatableTopic { name: "flights".into(), num_partitions: 1, replication_factor: 1, ..Default::default() };
@@ -378,7 +379,7 @@ fn a_node_that_is_closed_opens_no_log() {
     drop(world);
     let segment = folder.path().join("flights-0/00000000000000000000.log");
     let segment = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
-    // No segment can be as long, so its log is not opened, and could be later.
+    // No valid segment is this long, so the log is not opened now, but could be later.
     segment.set_len(3 << 30).unwrap();
     let mut world = World::new(folder.path(), "");
     segment.set_len(0).unwrap();

@@ -1,5 +1,5 @@
-//! Which rights each request needs: with exactly these it is done, and without any one of them it is refused, or shows less. What a
-//! client may not know of looks the same whether it exists or not.
+//! The rights that each request needs. With exactly these it succeeds, and without any one of them it is refused or
+//! returns less. An unauthorized client cannot tell whether a resource exists.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -18,7 +18,7 @@ mod transactions;
 
 use requests::*;
 
-/// Gives exactly these rights, to everyone: an operation and a kind of resource each.
+/// Grants exactly these rights to everyone. Each right is an operation and a resource type.
 #[derive(Clone, Default)]
 struct Exactly(Arc<Mutex<BTreeSet<&'static str>>>);
 
@@ -63,7 +63,7 @@ const TOPICS: &str = "TOPIC_AUTHORIZATION_FAILED TOPIC_AUTHORIZATION_FAILED";
 const GROUP: &str = "GROUP_AUTHORIZATION_FAILED";
 const CLUSTER: &str = "CLUSTER_AUTHORIZATION_FAILED";
 
-/// Requests that name topics name one that exists and then one that does not.
+/// A request with topics names an existing topic, followed by a missing one.
 #[rustfmt::skip] // one request a line or two
 const ROWS: &[Row] = &[
     row("Produce", produce, &["Write Topic"], "NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
@@ -126,7 +126,7 @@ const ROWS: &[Row] = &[
     row("ApiVersions", api_versions, &[], "NONE", &[]),
 ];
 
-/// What only controllers' listeners serve.
+/// The requests that only controller listeners serve.
 #[rustfmt::skip]
 const AT_CONTROLLERS: &[Row] = &[
     row("DescribeCluster", describe_controllers, &["Alter Cluster"], "NONE", &[CLUSTER]),
@@ -169,7 +169,7 @@ fn each_request_needs_its_rights_and_no_others() {
     hold_all(|folder, rights| World::guarded(folder, CONFIG, Box::new(rights)));
 }
 
-/// Holds all rows against a node that `open` makes obey these rights.
+/// Checks all rows against the node that `open` starts with these rights.
 fn hold_all(open: impl FnOnce(&std::path::Path, Exactly) -> World) {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), CONFIG);
@@ -190,7 +190,7 @@ fn hold_all(open: impl FnOnce(&std::path::Path, Exactly) -> World) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Sends a request, and returns the response that comes within a minute.
+/// Sends a request, and returns its response, which must arrive within a minute.
 fn answer<'q, Q: Message<'q> + Debug>(world: &mut World, request: &Q, version: i16) -> Vec<u8> {
     match world.send(request, version) {
         Came::Reply(bytes) => bytes,
@@ -209,7 +209,7 @@ fn answer<'q, Q: Message<'q> + Debug>(world: &mut World, request: &Q, version: i
     }
 }
 
-/// The error codes of a response, in the order in which it has them.
+/// Returns the error codes of a response, in order.
 fn codes(response: &impl Debug) -> String {
     let text = format!("{response:?}");
     let codes = text.split("error_code: ").skip(1);

@@ -1,4 +1,4 @@
-//! Logins as conversations, honest ones and hostile ones: what a client says, and what comes of it.
+//! Legitimate and hostile login sequences, and their results.
 
 use ottla_api::{PendingLogin, Session, Step};
 use ottla_sasl::{plain, salted_password, scram};
@@ -43,15 +43,15 @@ fn alter(world: &mut World, request: &AlterUserScramCredentialsRequest<'_>) {
     assert!(response.results.iter().all(|result| result.error_code == 0), "{response:?}");
 }
 
-/// One side of a login; the other is the node's.
+/// The client side of a login.
 struct Client<'w> {
     world: &'w World,
     login: PendingLogin,
-    /// What was chosen, and whether its messages come without requests.
+    /// The selected mechanism, and whether its messages are sent without request headers.
     chosen: Option<(SaslMechanism, bool)>,
 }
 
-/// The end of a login: who is logged in, or what the client is told.
+/// The result of a login: the session, or the error that the client sees.
 type End = Result<Session, String>;
 
 impl Client<'_> {
@@ -60,7 +60,7 @@ impl Client<'_> {
         self.send(&frame[4..], version)
     }
 
-    /// Sends a frame; the answer if the login goes on after it.
+    /// Sends a frame, and returns the response if the login continues.
     fn send(&mut self, frame: &[u8], version: i16) -> Result<Vec<u8>, End> {
         match self.world.apis.log_in(self.world.now, &self.world.peer, &mut self.login, frame, [7; 17]) {
             Step::Next(reply) => Ok(reply.bytes),
@@ -80,8 +80,8 @@ impl Client<'_> {
         Ok(read::<SaslAuthenticateResponse<'_>>(&answer, 2).auth_bytes.to_vec())
     }
 
-    /// Does what a word says: `versions`, `metadata`, a mechanism (with `0:` before it by version 0 of the handshake), a user with
-    /// a password as in `alice/pencil` or `token:id/hmac`, or a message of the mechanism as in `=text`.
+    /// Performs one step: `versions`, `metadata`, a mechanism (prefixed with `0:` for handshake version 0), credentials
+    /// such as `alice/pencil` or `token:id/hmac`, or a raw mechanism message such as `=text`.
     fn act(&mut self, word: &str) -> Result<(), End> {
         if let Some(message) = word.strip_prefix('=') {
             return self.say(message.as_bytes()).map(drop);
@@ -112,7 +112,7 @@ impl Client<'_> {
     }
 }
 
-/// Kafka's code and text in the answer to the request of a frame.
+/// Returns the error code and text of the response to the request in `frame`.
 fn told(answer: &[u8], frame: &[u8], version: i16) -> String {
     if frame[1] == 17 {
         let response: SaslHandshakeResponse<'_> = read(answer, version);
@@ -143,7 +143,7 @@ fn only_who_proves_to_be_a_user_is_let_in() {
         (&["SCRAM-SHA-512", "carol/pencil"], Ok("User:carol")),
         (&["versions", "versions", "0:PLAIN", "alice/pencil"], Ok("User:alice")),
         (&["0:SCRAM-SHA-512", "carol/pencil"], Ok("User:carol")),
-        // An unknown user and a wrong password are told alike.
+        // An unknown user and a wrong password get the same message.
         (&["PLAIN", "alice/Pencil"], Err(WRONG_PLAIN)),
         (&["PLAIN", "nobody/pencil"], Err(WRONG_PLAIN)),
         (&["PLAIN", "carol/pencil"], Err(WRONG_PLAIN)),
@@ -158,14 +158,14 @@ fn only_who_proves_to_be_a_user_is_let_in() {
             &["0:PLAIN", "alice/Pencil"],
             Err("closed: the login as alice by PLAIN failed: unknown user or wrong password"),
         ),
-        // Nobody acts as somebody else.
+        // Impersonation is refused.
         (&["PLAIN", "=carol\0alice\0pencil"], Err(OTHER_IDENTITY)),
         (&["SCRAM-SHA-512", "=n,a=alice,n=carol,r=x"], Err(OTHER_IDENTITY)),
-        // A mechanism that is not enabled, or not there at all.
+        // A mechanism that is disabled or unknown.
         (&["SCRAM-SHA-256"], Err("33 PLAIN,SCRAM-SHA-512")),
         (&["GSSAPI"], Err("33 PLAIN,SCRAM-SHA-512")),
         (&["0:OAUTHBEARER"], Err("33 PLAIN,SCRAM-SHA-512")),
-        // Everything has its time, and requests have theirs after the login.
+        // Messages out of order, and requests before the login.
         (&["metadata"], Err("closed: the client asks for Metadata before it has logged in")),
         (&["versions", "metadata"], Err("closed: the client asks for Metadata before it has logged in")),
         (&["PLAIN", "metadata"], Err("closed: the client asks for Metadata before it has logged in")),

@@ -1,4 +1,4 @@
-//! What a start waits for, and for how long.
+//! What a starting node waits for, and for how long.
 
 use std::path::{Path, PathBuf};
 
@@ -13,7 +13,7 @@ const METADATA: Disk = Disk(0);
 const FIRST: Disk = Disk(1);
 const SECOND: Disk = Disk(2);
 
-/// Lets a disk hang once its directory is open, and before any log is.
+/// Makes a disk hang after its directory is open but before any log is.
 fn hang_once_open(starting: &Starting, disk: Disk) {
     starting.runtime.hang(METADATA, Work::Serve, true);
     starting.runtime.run();
@@ -108,7 +108,7 @@ fn a_log_directory_that_cannot_be_opened_takes_only_its_own_partitions_away() {
     std::fs::rename(&second, &aside).unwrap();
     std::fs::write(&second, "no folder").unwrap();
     let mut world = disks.start().started(1000);
-    // As the init container does it before each start.
+    // The init container does this before every start.
     let how = Format {
         cluster_id: world.node.identity().cluster_id.clone(),
         voters: InitialVoters::Standalone,

@@ -12,7 +12,7 @@ const CLIENT_METRICS: i8 = 16;
 /// `MetricsData` with the delta sum `app.sent`, whose only point is the integer 3.
 const SENT: &[u8] = b"\x0a\x1f\x12\x1d\x12\x1b\x0a\x08app.sent\x3a\x0f\x0a\x09\x31\x03\0\0\0\0\0\0\0\x10\x01\x18\x01";
 
-/// Returns the instance id, the subscription's id, and what it asks for.
+/// Returns the instance id, the subscription id, and the requested metrics with their interval.
 fn subscribe(world: &mut World, client_instance_id: Uuid) -> (Uuid, i32, String) {
     let bytes = world.ask(&GetTelemetrySubscriptionsRequest { client_instance_id }, 0);
     let response = read::<GetTelemetrySubscriptionsResponse<'_>>(&bytes, 0);

@@ -1,4 +1,4 @@
-//! Leaders hold back what they send to replicas of throttled partitions (KIP-73). The other brokers are played by the test.
+//! Leaders limit the replication traffic of throttled partitions (KIP-73). The test simulates the other brokers.
 
 use ottla_wire::ErrorCode;
 

@@ -196,7 +196,7 @@ fn a_pattern_that_takes_too_long_for_the_ids_is_refused() {
             let response = read::<ListTransactionsResponse<'_>>(&bytes, 2);
             (ErrorCode::from_code(response.error_code), response.transaction_states.len())
         };
-        // Digits without a period, so that the fast matcher meets ever new states.
+        // Non-periodic digits, so that the fast matcher keeps reaching new states.
         let digits: String = (0..2500u32).map(|number| format!("{number:b}")).collect();
         for number in 0..16 {
             Producer::init(&mut world, &format!("{letter}{number}{digits}"), true, 60_000);
@@ -226,7 +226,8 @@ fn a_thousand_abandoned_transactions_a_second_leave_bounded_state() {
         assert_eq!(producer.produce(&mut world, "x"), OK);
         world.pass(1);
         if number % 100 == 0 {
-            // A transaction lasts a second at most, its id another; partitions look for idle producers once a second.
+            // A transaction lasts at most a second, and its id one more. Partitions expire idle producers once a
+            // second.
             let (ids, producers, unstable) = state(&mut world);
             assert!(ids <= 2000 && producers <= 4000 && unstable <= 2000, "{:?}", (ids, producers, unstable));
         }

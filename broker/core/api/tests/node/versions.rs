@@ -1,8 +1,8 @@
-//! The law of versions: whatever a client asks in whatever version that is served, it is answered, in that version; who
-//! may nothing is answered too; and every API asks for Kafka's rights.
+//! Every request is answered in its own version, for every served version and even without any rights, and every API
+//! checks the same rights as Kafka.
 //!
-//! Each API is asked for something that is there and for something that is not, so that answers carry all that they can:
-//! a field that is filled in a version that has none would end the connection instead.
+//! Each API is queried for an existing and a missing resource, so that responses use all of their fields. A field that
+//! is set in a version that lacks it would close the connection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -45,10 +45,10 @@ use ottla_wire::*;
 
 use crate::world::{Came, HELD_MS, World, batch, read};
 
-/// A topic that is there, and one that is not.
+/// An existing topic and a missing one.
 const NAMES: [&str; 2] = ["flights", "nowhere"];
 
-/// Allows everything or nothing, and notes who was asked for what by which API.
+/// Allows everything or nothing, and records which rights each API checks.
 #[derive(Debug)]
 struct Guard {
     allows: AtomicBool,
@@ -63,7 +63,7 @@ impl Guard {
     }
 }
 
-/// The node's part of a guard.
+/// The authorizer that a [`Guard`] installs in the node.
 struct Guarded(Arc<Guard>);
 
 impl Authorizer for Guarded {
@@ -84,7 +84,7 @@ impl Authorizer for Guarded {
     }
 }
 
-/// A node with a topic of some records, and what of it requests name.
+/// A node with one topic that has records, and the topic ids for requests.
 struct Law {
     world: World,
     guard: Arc<Guard>,
@@ -100,7 +100,7 @@ impl Law {
         let mut world = World::new(folder, config);
         assert_eq!(world.create("flights", 2), 0);
         world.produce("flights", &batch(&["a", "b"], Some((5, 0))), -1).unwrap();
-        // After a crash the leader's epoch is another, and a client that knows the former one is told so.
+        // The crash bumps the leader epoch, so that requests with the old epoch get an error.
         drop(world);
         let guard = Arc::new(Guard { allows: AtomicBool::new(true), asked: Mutex::default() });
         let mut world = World::guarded(folder, config, Box::new(Guarded(Arc::clone(&guard))));
@@ -108,7 +108,7 @@ impl Law {
         Law { world, guard, ids, asked: Vec::new() }
     }
 
-    /// Asks for everything.
+    /// Sends the requests of all APIs.
     fn run(&mut self) {
         records(self);
         groups(self);
@@ -128,7 +128,7 @@ impl Law {
         voting::voting(self);
     }
 
-    /// Asks in each version that is served; each request must be answered within a minute by something of its version.
+    /// Sends the requests in every served version. Each must get a valid response of that version within a minute.
     fn holds<'q, Q: Message<'q>>(&mut self, check: fn(&[u8], i16), requests: impl Fn(&Law, i16) -> Vec<Q>) {
         let api = ApiKey::from_key(Q::KEY).unwrap();
         self.asked.push(api);
@@ -161,7 +161,7 @@ impl Law {
     }
 }
 
-/// That a message of this kind and version is all that there is.
+/// Checks that the bytes are exactly one response of this type and version.
 macro_rules! is {
     ($answer:ident) => {
         |bytes, version| {
@@ -184,7 +184,7 @@ fn whatever_is_asked_is_answered_in_its_version() {
     assert!(missing.is_empty(), "served and not asked: {missing:?}");
 }
 
-/// One answer of each way: of the image, at once, of the coordinators, of the controller, of the partitions.
+/// Covers one response from each source: the image, the context, the coordinators, the controller and the partitions.
 #[test]
 fn answers_tell_how_long_their_client_is_held_back() {
     let folder = tempfile::tempdir().unwrap();
@@ -218,7 +218,8 @@ fn who_may_nothing_is_answered_too_and_changes_nothing() {
     assert_eq!((now.bytes_in, now.bytes_out), (stored.bytes_in, stored.bytes_out));
 }
 
-/// The rights that Kafka's handlers ask for; of two that suffice, the one that is asked for first. What an API asks for beyond these only adds to its answer.
+/// The rights that Kafka's handlers check; where either of two suffices, the one that is checked first. Any further
+/// checks only add detail to the response.
 const RIGHTS: &[(&str, &[&str])] = &[
     ("Produce", &["Write topic", "Write transactional id"]),
     ("Fetch", &["Read topic", "ClusterAction cluster"]),
@@ -694,7 +695,7 @@ fn topics(law: &mut Law) {
     });
 }
 
-/// Kinds of resources: topics, brokers, loggers, subscriptions, groups, and one that there is not.
+/// Topics, brokers, loggers, subscriptions, groups, and an unknown resource type.
 const RESOURCES: [(i8, &str); 9] =
     [(2, "flights"), (2, "nowhere"), (4, "1"), (4, ""), (4, "9"), (8, "1"), (16, "all"), (32, "readers"), (77, "x")];
 
@@ -751,7 +752,7 @@ fn configs(law: &mut Law) {
     });
 }
 
-/// Replicas, leaders and nodes are moved.
+/// Moves replicas and leaders, and unregisters nodes.
 fn moves(law: &mut Law) {
     law.holds(is!(ElectLeadersResponse), |_, version| {
         let ask = |election_type: i8, is_named: bool| {
@@ -828,7 +829,7 @@ fn controller(law: &mut Law) {
             AllocateProducerIdsRequest { broker_id: 9, broker_epoch: 0 },
         ]
     });
-    // The metadata log is fetched here, from its middle, with an epoch that never was.
+    // Fetch the metadata log, also from its middle and with an epoch that never existed.
     law.holds(is!(FetchResponse), |_, version| {
         let ask = |fetch_offset: i64, last_fetched_epoch: i32, current_leader_epoch: i32| {
             let partition = FetchPartition {

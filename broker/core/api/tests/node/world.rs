@@ -1,5 +1,4 @@
-//! One node driven by one thread, without a server: it is handed frames and the time, and what its effects ask for is
-//! done here. The tests beside this file ask it things.
+//! The test fixture: one node on one thread, without a server. Tests pass it frames and advance its clock.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -27,7 +26,7 @@ use ottla_wire::{
     ProduceResponse, Reader, Records, ResponseHeader,
 };
 
-/// One node, its clock, and who asks.
+/// One node, its clock, and the peer that sends requests.
 pub(crate) struct World {
     pub(crate) apis: Arc<Apis<Disk>>,
     pub(crate) node: Arc<Node<Disk>>,
@@ -39,11 +38,11 @@ pub(crate) struct World {
     waiting: Vec<Option<Outcome<Answer<DescriptorOf<Disk>>>>>,
 }
 
-/// Names a request that waits.
+/// Identifies a waiting request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Token(usize);
 
-/// What became of a request.
+/// The outcome of a request.
 pub(crate) enum Came {
     Reply(Vec<u8>),
     Later(Token),
@@ -65,9 +64,9 @@ pub(crate) fn at(millis: u64) -> Now {
     Now { instant: Instant::from_millis(millis), wall: Timestamp(1_700_000_000_000 + millis as i64) }
 }
 
-/// A runtime whose clocks show the time at which tests begin.
+/// Returns a runtime whose clocks show the start time of the tests.
 fn runtime() -> Simulated {
-    // Every life of a process draws another incarnation.
+    // Every start of a node needs a different incarnation id.
     static LIVES: AtomicU64 = AtomicU64::new(8);
     let runtime = Simulated::new(LIVES.fetch_add(1, Ordering::Relaxed));
     runtime.pass(at(1000).instant);
@@ -109,7 +108,7 @@ impl Starting {
     }
 }
 
-/// The least throttle time; every answer must carry it.
+/// The minimum throttle time, which every response must carry.
 pub(crate) const HELD_MS: u32 = 7;
 
 impl Drop for World {
@@ -138,7 +137,7 @@ impl World {
         loggers: Box<dyn Loggers>,
     ) -> Result<World, BootError> {
         let starting = Starting::begin(folder, more)?;
-        // Within the time that a start takes at the most; a broker that needs none is open at once.
+        // Wait for the longest possible start. Usually the first step is enough.
         for _ in 0..700 {
             if let Some(started) = starting.pass(100) {
                 let node = started.inspect_err(|_| starting.runtime.kill())?;
@@ -148,7 +147,7 @@ impl World {
         panic!("the node neither opens nor fails")
     }
 
-    /// A node that has started.
+    /// Wraps a node that has started.
     pub(crate) fn of(
         runtime: Simulated,
         node: Arc<Node<Disk>>,
@@ -182,7 +181,7 @@ impl World {
         }
     }
 
-    /// What became of a request that waited, if anything has.
+    /// Returns the outcome of a waiting request, if it has finished.
     pub(crate) fn answer(&mut self, token: Token) -> Option<Came> {
         self.runtime.run();
         let answer = self.waiting[token.0].as_ref()?.take()?;
@@ -201,17 +200,17 @@ impl World {
         came
     }
 
-    /// The late reply to a request, if it has come.
+    /// Returns the reply to a waiting request, if it has arrived.
     pub(crate) fn late(&mut self, token: Token) -> Option<Vec<u8>> {
         self.answer(token).map(reply)
     }
 
-    /// Lets the disk of the metadata log sync nothing, or go on.
+    /// Stalls or resumes syncs of the metadata log.
     pub(crate) fn stall_metadata(&mut self, stalls: bool) {
         self.runtime.hang(DiskId(0), Work::Sync, stalls);
     }
 
-    /// Ends the node as a process ends that is told to.
+    /// Shuts the node down gracefully.
     pub(crate) fn stop(&mut self) {
         let node = Arc::clone(&self.node);
         let stopping = self.runtime.start(async move { node.stop(Duration::from_secs(10)).await });
@@ -232,7 +231,7 @@ impl World {
         self.now = self.runtime.now();
     }
 
-    /// Lets everything be done that is due every minute.
+    /// Advances time so that the work that is due every minute runs.
     pub(crate) fn upkeep(&mut self) {
         self.pass(61_000);
     }
@@ -263,7 +262,7 @@ impl World {
         self.node.image().topics.by_text(name).unwrap().id.0
     }
 
-    /// Produces to partition 0; answers code and base offset.
+    /// Produces to partition 0, and returns the error code and base offset.
     pub(crate) fn produce(&mut self, name: &str, batch: &[u8], acks: i16) -> Option<(ErrorCode, i64)> {
         match self.send_batch(name, batch, acks) {
             Came::Reply(bytes) => Some(produced(&bytes)),
@@ -272,7 +271,7 @@ impl World {
         }
     }
 
-    /// Sends a batch to partition 0; the client waits for a second.
+    /// Sends a batch to partition 0, with a timeout of one second.
     pub(crate) fn send_batch(&mut self, name: &str, batch: &[u8], acks: i16) -> Came {
         let topic_id = self.topic_id(name);
         let partition = PartitionProduceData { index: 0, records: Some(Records::Bytes(batch)) };
@@ -301,7 +300,7 @@ impl World {
     }
 }
 
-/// Code and base offset in the answer to a batch.
+/// Returns the error code and base offset of a produce response.
 pub(crate) fn produced(bytes: &[u8]) -> (ErrorCode, i64) {
     let response = read::<ProduceResponse<'_>>(bytes, 13);
     let topic = response.responses.iter().next().unwrap();
@@ -354,7 +353,7 @@ pub(crate) fn batch_at(values: &[&str], producer: Option<(i64, i32)>, time: Time
     builder.finish().unwrap()
 }
 
-/// The values that a fetch's answer brings, or its partition's error.
+/// Returns the record values in a fetch response, or the partition's error.
 pub(crate) fn values(bytes: &[u8]) -> Result<Vec<String>, ErrorCode> {
     let response = read::<FetchResponse<'_>>(bytes, 17);
     let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! The same rights when a service outside the node has to be asked for them, so that requests are handled more than once.
+//! The same rights under an external policy, which makes the node handle requests more than once.
 
 use ottla_api::{Apis, Hooks};
 use ottla_authorization::policy::{Action, Asking, Caller, Policy, Ruling};
@@ -8,7 +8,7 @@ use ottla_wire::{FetchRequest, FetchResponse};
 use super::*;
 use crate::world::{HELD_MS, read, reply, values};
 
-/// Has cached only the rulings on the topic `flights`, so requests that name two topics are decided in part.
+/// Caches only the rulings on the topic `flights`, so a request with two topics is only partly decided at first.
 impl Policy for Exactly {
     fn cached(&self, _: &Caller<'_>, action: &Action) -> Option<Ruling> {
         (action.name.as_deref() == Some("flights")).then(|| ruling(self, action))

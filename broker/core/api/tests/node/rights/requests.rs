@@ -1,4 +1,4 @@
-//! The requests whose rights are tested, each with what is told of its response: the error codes, or the names in a list.
+//! The requests whose rights are tested. Each returns a summary of its response: the error codes, or the listed names.
 
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
@@ -26,7 +26,7 @@ use ottla_wire::{
 use super::{answer, codes};
 use crate::world::{World, batch, read};
 
-/// A topic that is there, and one that is not.
+/// An existing topic and a missing one.
 const NAMES: [&str; 2] = ["flights", "nowhere"];
 const READERS: &str = "readers";
 
@@ -68,7 +68,7 @@ pub(super) fn fetch(world: &mut World) -> String {
     fetch_as(world, -1)
 }
 
-/// Fetches for a replica that there is not.
+/// Fetches as a replica that does not exist.
 pub(super) fn copy(world: &mut World) -> String {
     fetch_as(world, 7)
 }
@@ -142,7 +142,7 @@ pub(super) fn create_partitions(world: &mut World) -> String {
     codes_of!(world, request, CreatePartitionsResponse, 3)
 }
 
-/// Deletes only what is not there.
+/// Deletes only a missing topic.
 pub(super) fn delete_topics(world: &mut World) -> String {
     let request =
         DeleteTopicsRequest { topic_names: vec![NAMES[1].into()].into(), timeout_ms: 1, ..Default::default() };
@@ -210,7 +210,7 @@ pub(super) fn all_committed(world: &mut World) -> String {
 }
 
 pub(super) fn forget_offsets(world: &mut World) -> String {
-    // Of a partition that nothing is committed for, so that the group stays.
+    // Use a partition without a committed offset, so that the group survives.
     let topics = NAMES.map(|name| {
         let partition = OffsetDeleteRequestPartition { partition_index: 1 };
         OffsetDeleteRequestTopic { name: name.into(), partitions: vec![partition].into() }
@@ -462,7 +462,7 @@ pub(super) fn fetch_snapshot(world: &mut World) -> String {
     codes_of!(world, FetchSnapshotRequest::default(), FetchSnapshotResponse, 0)
 }
 
-/// Forwards a request that is not forwarded.
+/// Sends an envelope around a request that must not be forwarded.
 pub(super) fn envelope(world: &mut World) -> String {
     let frame = frame::request_frame(&ListGroupsRequest::default(), 4, 5, None).unwrap().into_bytes().split_off(4);
     codes_of!(world, EnvelopeRequest { request_data: frame.into(), ..Default::default() }, EnvelopeResponse, 0)

@@ -10,7 +10,7 @@ use super::requests::{self, codes_of};
 use super::{CONFIG, answer, codes};
 use crate::world::{World, read, reply};
 
-/// A request of the quorum in which this field of the partition names node 9.
+/// Builds a quorum request in which this field of the partition names node 9.
 macro_rules! of_quorum {
     ($request:ident, $module:ident, $field:ident) => {{
         let partitions = vec![$module::PartitionData { $field: 9, ..Default::default() }].into();
@@ -21,7 +21,7 @@ macro_rules! of_quorum {
 
 type Ask = fn(&mut World) -> String;
 
-/// Every request to a controller that names its sender, in the name of node 9.
+/// Every controller request that names its sender, sent as node 9.
 #[rustfmt::skip] // one request a line
 const TO_CONTROLLERS: &[(&str, Ask)] = &[
     ("BrokerRegistration", requests::broker_registration),
@@ -80,7 +80,7 @@ fn a_peer_acts_only_as_the_node_in_its_certificate() {
                     assert_eq!(is_accepted(world, *ask), expected, "{name} on {on} from {ids:?} with {settings:?}");
                 }
             }
-            // Administration names no sender.
+            // Administrative requests name no sender.
             for ask in [requests::unregister_broker, requests::remove_voter, requests::quorum, requests::fetch_metadata]
             {
                 assert!(is_accepted(world, ask), "{ids:?} with {settings:?}");

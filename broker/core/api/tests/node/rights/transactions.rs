@@ -1,4 +1,4 @@
-//! The rights of the requests of transactions.
+//! The rights of the transaction APIs.
 
 use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use ottla_wire::*;
@@ -13,7 +13,7 @@ const ID: &str = "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
 const IDS: &str = "TRANSACTIONAL_ID_AUTHORIZATION_FAILED TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
 const WRITE: &str = "Write TransactionalId";
 const DESCRIBE: &str = "Describe TransactionalId";
-/// A producer that has all rights, and is not known to its coordinator.
+/// The error for a producer that has all rights but is unknown to its coordinator.
 const UNKNOWN: &str = "INVALID_PRODUCER_ID_MAPPING";
 
 #[rustfmt::skip] // one request a line or two

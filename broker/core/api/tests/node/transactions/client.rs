@@ -18,7 +18,7 @@ use crate::world::{Came, World, read, reply};
 pub(crate) const TOPIC: &str = "flights";
 pub(crate) const GROUP: &str = "readers";
 
-/// Has the topics of both kinds of coordinators created.
+/// Triggers the creation of both coordinators' topics.
 pub(crate) fn create_coordinators(world: &mut World) {
     for key_type in [0, 1] {
         world.ask(&FindCoordinatorRequest { key: "any".into(), key_type, ..Default::default() }, 3);

@@ -1,4 +1,4 @@
-//! The law of versions for transactions.
+//! The transaction APIs in every version.
 
 use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 

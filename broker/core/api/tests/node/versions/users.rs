@@ -1,4 +1,4 @@
-//! The law of versions for logins, SCRAM credentials, quotas, telemetry and delegation tokens.
+//! The APIs for logins, SCRAM credentials, quotas, telemetry and delegation tokens in every version.
 
 use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Principal, Secret};
@@ -8,7 +8,7 @@ use ottla_wire::describe_user_scram_credentials_request::UserName;
 use super::*;
 
 pub(super) fn users(law: &mut Law) {
-    // Whoever need not log in, or has done it, is told so.
+    // A client that needs no login, or is already logged in, gets an error.
     law.holds(is!(SaslHandshakeResponse), |_, _| vec![SaslHandshakeRequest { mechanism: "PLAIN".into() }]);
     law.holds(is!(SaslAuthenticateResponse), |_, _| vec![SaslAuthenticateRequest { auth_bytes: b"x".into() }]);
     law.holds(is!(AlterUserScramCredentialsResponse), |_, _| {

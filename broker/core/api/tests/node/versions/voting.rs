@@ -1,4 +1,4 @@
-//! What controllers ask each other. Asked last: a vote for another may end this node's leadership.
+//! The APIs between controllers. They run last, because a vote for another node may end this node's leadership.
 
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
