@@ -1,10 +1,10 @@
-//! What is known of an API before a message of it is read: versions, listeners, and the versions of its headers.
+//! Static facts about each API: its versions, listeners and header versions.
 //!
-//! The keys and facts are generated ([`ApiKey`]); which APIs a broker really serves is for the crate `api` to say.
+//! The keys and facts are generated ([`ApiKey`]). The `api` crate determines which APIs a broker actually serves.
 
 use crate::generated::api_key::ApiKey;
 
-/// What the schema says about an API.
+/// The schema's facts about an API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ApiFacts {
     /// Kafka's name.
@@ -15,7 +15,7 @@ pub struct ApiFacts {
     pub version_max: i16,
     /// The first flexible version, `i16::MAX` for none.
     pub flexible_min: i16,
-    /// Whether the newest version is not yet for everyone.
+    /// Whether the newest version is unstable.
     pub latest_unstable: bool,
     /// Served on a broker's listeners.
     pub on_broker: bool,
@@ -24,29 +24,29 @@ pub struct ApiFacts {
 }
 
 impl ApiKey {
-    /// The API of a key, when Kafka still has it.
+    /// Returns the API with this key, unless it is unknown or Kafka has removed it.
     pub fn from_key(key: i16) -> Option<ApiKey> {
         ApiKey::ALL.binary_search_by_key(&key, |api| api.key()).ok().map(|place| ApiKey::ALL[place])
     }
 
-    /// Its number.
+    /// Returns the numeric key.
     pub const fn key(self) -> i16 {
         self as i16
     }
 
-    /// Kafka's name of it.
+    /// Returns Kafka's name of the API.
     pub const fn name(self) -> &'static str {
         self.facts().name
     }
 
-    /// Whether a request of this version can be served.
+    /// Returns whether this version can be served.
     pub const fn serves(self, version: i16) -> bool {
         self.facts().version_min <= version && version <= self.facts().version_max
     }
 
-    /// The oldest version that is advertised. Produce is advertised from 0 although it is served from 3: librdkafka
-    /// before 2.11 takes the old versions for a sign of features, and falls back to formats that are gone without
-    /// them (KAFKA-18659).
+    /// Returns the oldest advertised version. Produce is advertised from 0 although it is served from 3, because
+    /// librdkafka before 2.11 infers features from the old versions and would otherwise fall back to obsolete formats
+    /// (KAFKA-18659).
     pub const fn advertised_min(self) -> i16 {
         match self {
             ApiKey::Produce => 0,
@@ -54,20 +54,20 @@ impl ApiKey {
         }
     }
 
-    /// The newest version that is advertised: an unstable one is not.
+    /// Returns the newest advertised version, which excludes an unstable one.
     pub const fn advertised_max(self) -> i16 {
         let facts = self.facts();
         if facts.latest_unstable { facts.version_max - 1 } else { facts.version_max }
     }
 
-    /// The version of the header before a request of this version, known or not: a client that is newer than we are
-    /// must be understood well enough to be told so.
+    /// Returns the header version for a request version. This works for unknown versions too, so that a newer client
+    /// can be told that its version is unsupported.
     pub const fn request_header_version(self, version: i16) -> i16 {
         if self.facts().flexible_min <= version { 2 } else { 1 }
     }
 
-    /// The version of the header before a response of this version. ApiVersions stays at 0, because its client does
-    /// not know yet what the broker speaks (KIP-511).
+    /// Returns the header version for a response version. ApiVersions always uses 0, because its client does not yet
+    /// know which versions the broker supports (KIP-511).
     pub const fn response_header_version(self, version: i16) -> i16 {
         match self {
             ApiKey::ApiVersions => 0,

@@ -1,8 +1,8 @@
-//! Arrays that are read lazily: the reader walks one once, so that it is known to be right, and keeps only where it
-//! lies; iterating reads the elements again, each when it is wanted. So no array that a client sends is memory of
-//! ours until somebody collects it and pays for it out of a [`Budget`].
+//! Lazily decoded arrays. The reader validates an array once and keeps only its position in the frame; iteration
+//! decodes the elements again on demand. An array from a client therefore takes no memory until it is collected and
+//! charged to a [`Budget`].
 //!
-//! For writing, an array is made from a `Vec`.
+//! For writing, an array is built from a `Vec`.
 
 use core::fmt;
 
@@ -12,7 +12,7 @@ use crate::element::Element;
 use crate::form::Form;
 use crate::reader::Reader;
 
-/// Many of one type, in a frame or in memory.
+/// An array whose elements are in a frame or in memory.
 #[derive(Clone)]
 pub struct Array<'a, T> {
     place: Place<'a, T>,
@@ -20,7 +20,7 @@ pub struct Array<'a, T> {
 
 #[derive(Clone)]
 enum Place<'a, T> {
-    /// Exactly `count` elements that decoded without an error when the reader walked over them.
+    /// Exactly `count` elements, which the reader has validated.
     Frame {
         bytes: &'a [u8],
         count: u32,
@@ -30,12 +30,12 @@ enum Place<'a, T> {
 }
 
 impl<'a, T: Element<'a>> Array<'a, T> {
-    /// Only for the reader, which has just decoded `count` elements out of all of `bytes`.
+    /// Creates an array from `bytes`, which the reader has just validated as exactly `count` elements.
     pub(crate) fn walked(bytes: &'a [u8], count: u32, form: Form) -> Array<'a, T> {
         Array { place: Place::Frame { bytes, count, form } }
     }
 
-    /// How many there are.
+    /// Returns the number of elements.
     pub fn len(&self) -> usize {
         match &self.place {
             Place::Frame { count, .. } => *count as usize,
@@ -43,12 +43,12 @@ impl<'a, T: Element<'a>> Array<'a, T> {
         }
     }
 
-    /// Whether there are none.
+    /// Returns whether the array is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The elements, each by value: read from the frame when asked for, or cloned.
+    /// Iterates over the elements by value, decoding them from the frame or cloning them.
     pub fn iter(&self) -> Iter<'a, '_, T> {
         match &self.place {
             Place::Frame { bytes, count, form } => {
@@ -58,16 +58,16 @@ impl<'a, T: Element<'a>> Array<'a, T> {
         }
     }
 
-    /// The elements in memory, paid for out of `budget`.
+    /// Collects the elements into a `Vec`, charging its size to `budget`.
     pub fn collect(&self, budget: &mut Budget) -> Result<Vec<T>, WireError> {
         budget.charge::<T>(self.len())?;
-        // Not `Iterator::collect`: that would take room for four where one was paid for.
+        // `Iterator::collect` would allocate room for four elements when only one was charged.
         let mut elements = Vec::with_capacity(self.len());
         elements.extend(self.iter());
         Ok(elements)
     }
 
-    /// Calls `act` for each until one fails; elements in memory are not cloned for it.
+    /// Calls `act` for each element until it fails, without cloning elements that are in memory.
     pub(crate) fn try_for_each(&self, mut act: impl FnMut(&T) -> Result<(), WireError>) -> Result<(), WireError> {
         match &self.place {
             Place::Frame { .. } => self.iter().try_for_each(|element| act(&element)),
@@ -115,7 +115,7 @@ impl<'a, 's, T: Element<'a>> IntoIterator for &'s Array<'a, T> {
     }
 }
 
-/// The elements of an [`Array`] by value.
+/// An iterator over the elements of an [`Array`], by value.
 #[derive(Clone)]
 pub struct Iter<'a, 's, T> {
     source: Source<'a, 's, T>,

@@ -1,41 +1,41 @@
-//! The memory that decoding one frame may take.
+//! The memory limit for decoding one frame.
 //!
-//! Reading takes none; only collecting an array does, and a small frame must not become a large heap: a struct is
-//! bigger in memory than on the wire, by a factor that a hostile client would choose.
+//! Only collecting an array allocates. A struct is larger in memory than on the wire, by a factor that a hostile client
+//! can choose, so without a limit a small frame could claim a large heap.
 
 use crate::WireError;
 
-/// Memory that collecting may still take.
+/// The memory that is still available for decoding a frame.
 #[derive(Debug)]
 pub struct Budget {
     left: usize,
 }
 
 impl Budget {
-    /// For every frame, however small: an honest request of a few hundred bytes collects without thought.
+    /// The allowance of every frame, however small, so that ordinary requests never reach the limit.
     const BASE_BYTES: usize = 1024 * 1024;
 
-    /// Twice the frame and a mebibyte.
+    /// Returns the budget of a frame: twice its size plus 1 MiB.
     pub fn for_frame(frame_bytes: usize) -> Budget {
         Budget::of(frame_bytes.saturating_mul(2).saturating_add(Budget::BASE_BYTES))
     }
 
-    /// Just this many bytes.
+    /// Returns a budget of exactly this many bytes.
     pub fn of(bytes: usize) -> Budget {
         Budget { left: bytes }
     }
 
-    /// For bytes that we wrote ourselves, from our own log or in tests.
+    /// Returns an unlimited budget, for trusted bytes such as the broker's own logs, and for tests.
     pub fn unlimited() -> Budget {
         Budget::of(usize::MAX)
     }
 
-    /// What is left.
+    /// Returns the remaining bytes.
     pub fn left(&self) -> usize {
         self.left
     }
 
-    /// Takes the memory of `count` values of `T`, before it is allocated.
+    /// Charges the size of `count` values of `T`. Call it before allocating them.
     pub fn charge<T>(&mut self, count: usize) -> Result<(), WireError> {
         let wanted = count.saturating_mul(size_of::<T>());
         match self.left.checked_sub(wanted) {

@@ -1,4 +1,4 @@
-//! What can stand in an array or a field: the seam between the generated structs and the reader and writer.
+//! The trait for array elements and field values, which connects the generated structs to the reader and writer.
 //!
 //! Generated code implements [`Element`] for every struct; users of messages use [`Message`](crate::Message).
 
@@ -11,29 +11,29 @@ use crate::form::Form;
 use crate::reader::Reader;
 use crate::writer::Writer;
 
-/// A value that is read and written in the form of its message.
+/// A value whose encoding depends on the [`Form`] of its message.
 pub trait Element<'a>: Clone {
-    /// Reads one.
+    /// Decodes a value.
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError>;
 
-    /// Writes it.
+    /// Encodes the value.
     fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError>;
 
-    /// How many bytes each takes, where that can be known without looking.
+    /// Returns the encoded size of a value, if it is known without decoding.
     #[inline]
     fn width(_form: Form) -> Width {
         Width::Varies
     }
 }
 
-/// How many bytes a value takes, so that an array of them can be skipped.
+/// The encoded size of a value, which allows skipping over an array.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Width {
-    /// It has to be read to know.
+    /// The size is known only after decoding.
     Varies,
-    /// All take so many, and any bytes are a value.
+    /// A fixed size, and any bytes are valid.
     Exactly(usize),
-    /// All take so many, of any value, and then come the tagged fields of a struct.
+    /// A fixed size of arbitrary bytes, followed by a struct's tagged fields.
     BeforeTags(usize),
 }
 

@@ -1,47 +1,47 @@
-//! Everything that can be wrong with bytes that should be a message, or with a message that should become bytes.
+//! Errors of decoding and encoding messages.
 //!
-//! Errors of reading say where in the bytes; errors of writing say which field. None of them is Kafka's error code:
-//! what a client is told is in a response (`ErrorCode`).
+//! Decoding errors give the byte position, and encoding errors name the field. They are unrelated to the `ErrorCode`
+//! that a client receives in a response.
 
 /// Why bytes could not be read or a message could not be written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
-    /// A length reaches beyond the end.
+    /// A length extends past the end of the input.
     #[error("at byte {at}: {wanted} bytes are announced and {left} are left")]
     Truncated {
-        /// Where the announced bytes begin.
+        /// The start of the announced bytes.
         at: usize,
-        /// How many were announced.
+        /// The announced length.
         wanted: usize,
-        /// How many there are.
+        /// The number of bytes available.
         left: usize,
     },
-    /// An array claims more elements than bytes are left, and each takes at least one.
+    /// An array claims more elements than there are bytes left. Each element takes at least one byte.
     #[error("at byte {at}: an array of {count} elements in {left} bytes")]
     Count {
-        /// Where the elements begin.
+        /// The start of the elements.
         at: usize,
-        /// How many were claimed.
+        /// The claimed number of elements.
         count: u32,
-        /// How many bytes there are.
+        /// The number of bytes available.
         left: usize,
     },
-    /// Null where the version has no null.
+    /// A null in a field that is not nullable in this version.
     #[error("at byte {at}: null where a value must be")]
     Null {
-        /// Behind the null.
+        /// The position after the null.
         at: usize,
     },
     /// A variable-length number of more than 32 or 64 bits.
     #[error("at byte {at}: a variable-length number that is too long")]
     Varint {
-        /// Where it begins.
+        /// The start of the number.
         at: usize,
     },
     /// A string that is not UTF-8.
     #[error("at byte {at}: a string that is not UTF-8")]
     NotUtf8 {
-        /// Where it begins.
+        /// The start of the string.
         at: usize,
     },
     /// A string that is longer than 32767 bytes, which no version can carry.
@@ -50,7 +50,7 @@ pub enum WireError {
         /// Its length.
         length: usize,
     },
-    /// Bytes or an array with more than a signed 32-bit length can tell.
+    /// A byte string or array whose length does not fit in a signed 32-bit integer.
     #[error("a length of {length}, 2147483647 is the largest")]
     LongLength {
         /// Its length.
@@ -59,17 +59,17 @@ pub enum WireError {
     /// A tagged field that ends before or after its announced size.
     #[error("at byte {at}: tagged field {tag} does not end where its size says")]
     TagSize {
-        /// Where it ended.
+        /// The position at which the field ended.
         at: usize,
-        /// Its number.
+        /// The field's tag.
         tag: u32,
     },
-    /// Bytes behind the end of what should be all.
+    /// Unexpected bytes after the end of a message.
     #[error("at byte {at}: {left} bytes behind the end")]
     Trailing {
-        /// Where they begin.
+        /// The start of the extra bytes.
         at: usize,
-        /// How many they are.
+        /// Their number.
         left: usize,
     },
     /// A version in which the message does not exist.
@@ -77,10 +77,10 @@ pub enum WireError {
     Version {
         /// Kafka's name of the message.
         message: &'static str,
-        /// The version that was asked for.
+        /// The requested version.
         version: i16,
     },
-    /// A field has a value and the version has no place for it.
+    /// A field is set, but does not exist in this version.
     #[error("{message} has no {field} in version {version}, and it may not be dropped")]
     Lacks {
         /// Kafka's name of the message.
@@ -90,7 +90,7 @@ pub enum WireError {
         /// The version being written.
         version: i16,
     },
-    /// A field is null and the version has no null for it.
+    /// A field is null, but is not nullable in this version.
     #[error("{field} of {message} cannot be null in version {version}")]
     NullField {
         /// Kafka's name of the message.
@@ -100,28 +100,28 @@ pub enum WireError {
         /// The version being written.
         version: i16,
     },
-    /// An API key or a record type that is not Kafka's.
+    /// An unknown API key or record type.
     #[error("{key} is no {what}")]
     UnknownKey {
-        /// What it should have been: `API key`, `metadata record`, …
+        /// The kind of key that was expected: `API key`, `metadata record`, …
         what: &'static str,
         /// The number.
         key: i32,
     },
-    /// A frame that is longer than is allowed, or of negative length.
+    /// A frame whose length is negative or exceeds the limit.
     #[error("a frame of {length} bytes, {max} are allowed")]
     FrameLength {
-        /// What the first four bytes say.
+        /// The value of the length prefix.
         length: i32,
         /// The limit.
         max: u32,
     },
-    /// Collecting would take more memory than was granted.
+    /// An allocation would exceed the frame's memory budget.
     #[error("{wanted} bytes of memory wanted, {left} are left of what the frame may take")]
     Budget {
-        /// What the collection would take.
+        /// The size of the allocation.
         wanted: usize,
-        /// What is left.
+        /// The remaining budget.
         left: usize,
     },
 }

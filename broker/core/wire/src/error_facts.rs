@@ -1,44 +1,44 @@
-//! What Kafka says about each of its errors; the codes themselves are generated ([`ErrorCode`]).
+//! The properties of Kafka's errors. The codes themselves are generated ([`ErrorCode`]).
 
 use core::fmt;
 
 use crate::generated::error_code::ErrorCode;
 
-/// What Kafka says about an error.
+/// The properties of one of Kafka's errors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ErrorFacts {
-    /// In capitals, as tools print it.
+    /// The name in upper case, as tools print it.
     pub name: &'static str,
-    /// What Kafka's own classes say, when the response has no text of its own.
+    /// Kafka's default message, used when a response has none.
     pub message: &'static str,
-    /// Whether a Java client tries again by itself.
+    /// Whether a Java client retries automatically.
     pub retriable: bool,
-    /// Whether it asks for new metadata first.
+    /// Whether the client refreshes its metadata before retrying.
     pub refreshes_metadata: bool,
 }
 
 impl ErrorCode {
-    /// The number in a response.
+    /// Returns the numeric code.
     pub const fn code(self) -> i16 {
         self as i16
     }
 
-    /// In capitals, as tools print it.
+    /// Returns the name in upper case, as tools print it.
     pub const fn name(self) -> &'static str {
         self.facts().name
     }
 
-    /// What Kafka's own classes say; empty for [`ErrorCode::None`].
+    /// Returns Kafka's default message; empty for [`ErrorCode::None`].
     pub const fn message(self) -> &'static str {
         self.facts().message
     }
 
-    /// Whether a client tries again by itself.
+    /// Returns whether a client retries automatically.
     pub const fn is_retriable(self) -> bool {
         self.facts().retriable
     }
 
-    /// Whether it is no error.
+    /// Returns whether this code means success.
     pub const fn is_none(self) -> bool {
         matches!(self, ErrorCode::None)
     }

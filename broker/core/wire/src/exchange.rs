@@ -1,11 +1,11 @@
-//! One connection's protocol without the connection: which versions the broker serves, which one a request goes out in,
-//! its frame, and the check that an answer belongs to it. Given messages and bytes, it gives bytes and messages.
+//! The client side of a connection's protocol, without I/O: version negotiation, request framing, and matching
+//! responses to requests.
 
 use std::collections::BTreeMap;
 
 use crate::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, Message, Reader, WireError, Writer};
 
-/// The version in which we introduce ourselves: the first that carries a software name, and every broker since 2.4 serves it.
+/// The ApiVersions version that we send: the first with a software name, served by every broker since 2.4.
 pub const API_VERSIONS: i16 = 3;
 
 /// The state of one connection.
@@ -16,23 +16,23 @@ pub struct Exchange {
     served: BTreeMap<i16, (i16, i16)>,
 }
 
-/// Why a frame is not the answer that was waited for.
+/// Why a frame is not the expected response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// Its bytes are no such response.
+    /// The frame cannot be decoded as that response.
     #[error(transparent)]
     Wire(#[from] WireError),
-    /// It answers another request; on an ordered connection that is a broker that lost count.
+    /// The frame answers another request. Responses are ordered, so the broker is faulty.
     #[error("it answers request {found}, and request {expected} was asked")]
     Correlation {
-        /// What was asked.
+        /// The correlation id of the request.
         expected: i32,
-        /// What was answered.
+        /// The correlation id of the response.
         found: i32,
     },
 }
 
-/// A frame that waits for its answer.
+/// A request that awaits its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Asked {
     correlation: i32,
@@ -41,15 +41,15 @@ pub struct Asked {
 }
 
 impl Exchange {
-    /// A new connection, on which only [`Exchange::introduce`] may be asked.
+    /// Creates the state of a new connection. Its first request must be [`Exchange::introduce`].
     pub fn new(client_id: &str) -> Exchange {
         Exchange { client_id: client_id.to_owned(), next_correlation: 0, served: BTreeMap::new() }
     }
 
-    /// The frame that asks the broker what it serves.
+    /// Returns the frame of an ApiVersions request.
     ///
     /// # Errors
-    /// Never in practice: the software name is ours.
+    /// Never fails in practice, because the request is constant.
     pub fn introduce(&mut self) -> Result<(Vec<u8>, Asked), WireError> {
         let request = ApiVersionsRequest {
             client_software_name: "ottla".into(),
@@ -59,32 +59,32 @@ impl Exchange {
         self.frame(&request, API_VERSIONS)
     }
 
-    /// Takes the broker's answer to the introduction.
+    /// Stores the broker's ApiVersions response.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if the response cannot be decoded.
     pub fn introduced(&mut self, frame: &[u8], asked: Asked) -> Result<(), ReadError> {
         let response: ApiVersionsResponse<'_> = asked.read(frame)?;
         self.served = response.api_keys.iter().map(|api| (api.api_key, (api.min_version, api.max_version))).collect();
         Ok(())
     }
 
-    /// What the broker advertises for a request, if anything.
+    /// Returns the version range that the broker advertises for an API, if any.
     pub fn served(&self, api_key: i16) -> Option<(i16, i16)> {
         self.served.get(&api_key).copied()
     }
 
-    /// The newest version of a request that both sides know, no newer than `at_most`.
+    /// Returns the newest version of a request that both sides support, up to `at_most`.
     pub fn version<'a, Request: Message<'a>>(&self, at_most: i16) -> Option<i16> {
         let (least, most) = self.served(Request::KEY)?;
         let newest = most.min(Request::VERSION_MAX).min(at_most);
         (newest >= least.max(Request::VERSION_MIN)).then_some(newest)
     }
 
-    /// The whole frame of a request, its length first.
+    /// Encodes a request as a frame, including the length prefix.
     ///
     /// # Errors
-    /// When the version cannot carry a field that is set.
+    /// Fails if a field is set that the version lacks.
     pub fn frame<'a, Request: Message<'a>>(
         &mut self,
         request: &Request,
@@ -107,7 +107,7 @@ impl Exchange {
         let mut frame = writer.into_bytes();
         let length = (frame.len() - 4) as u32;
         frame[..4].copy_from_slice(&length.to_be_bytes());
-        // Not simply that of the request: the answer to ApiVersions is readable whatever the version (KIP-511).
+        // This can differ from the request's header: an ApiVersions response is readable in any version (KIP-511).
         let flexible_header =
             ApiKey::from_key(Request::KEY).is_some_and(|api| 0 < api.response_header_version(version));
         Ok((frame, Asked { correlation, version, flexible_header }))
@@ -115,19 +115,19 @@ impl Exchange {
 }
 
 impl Asked {
-    /// Reads an answer, given without its length.
+    /// Decodes a response frame, given without its length prefix.
     ///
     /// # Errors
-    /// When it answers something else, or is not such a response.
+    /// Fails if the frame answers another request or cannot be decoded.
     pub fn read<'a, Response: Message<'a>>(self, frame: &'a [u8]) -> Result<Response, ReadError> {
         let mut reader = self.body(frame)?;
         Ok(Response::read(&mut reader, self.version)?)
     }
 
-    /// What follows the header of an answer.
+    /// Checks the header of a response, and returns a reader over its body.
     ///
     /// # Errors
-    /// When it answers something else.
+    /// Fails if the frame answers another request.
     pub fn body(self, frame: &[u8]) -> Result<Reader<'_>, ReadError> {
         let mut reader = Reader::new(frame);
         let correlation = reader.int32()?;
@@ -147,7 +147,7 @@ mod tests {
     use crate::api_versions_response::ApiVersion;
     use crate::{MetadataRequest, MetadataResponse};
 
-    /// An exchange with a broker that serves Metadata in these versions.
+    /// Returns an exchange with a broker that serves these versions of Metadata.
     fn introduced(min_version: i16, max_version: i16) -> Exchange {
         let mut exchange = Exchange::new("test");
         let (_, asked) = exchange.introduce().unwrap();

@@ -1,8 +1,8 @@
-//! The form in which a message is written: its version, and whether lengths are compact.
+//! The encoding of a message: its version, and whether that version is flexible.
 
 use crate::WireError;
 
-/// Goes along with every read and write, because parts of a message do not know which message they belong to.
+/// Passed to every read and write, because nested structs do not know which message they belong to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Form {
     /// The message's version.
@@ -12,19 +12,19 @@ pub struct Form {
 }
 
 impl Form {
-    /// The same version in the old length form: the client id of a request header never became compact, so that a
-    /// broker can read it before it knows the version.
+    /// Returns the same version with non-compact lengths. The client id of a request header never became compact, so
+    /// that a broker can read it without knowing the version.
     pub fn rigid(self) -> Form {
         Form { flexible: false, ..self }
     }
 
-    /// The error for a field with a value that this version cannot carry.
+    /// Returns the error for a field that is set but does not exist in this version.
     #[cold]
     pub fn lacks(self, message: &'static str, field: &'static str) -> WireError {
         WireError::Lacks { message, field, version: self.version }
     }
 
-    /// The value of a field that may not be null in this version.
+    /// Unwraps a field that is not nullable in this version.
     pub fn required<'v, T: ?Sized>(
         self,
         value: Option<&'v T>,

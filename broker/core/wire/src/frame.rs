@@ -1,7 +1,7 @@
-//! Frames: four bytes of length, a header, a message.
+//! Frames: a four-byte length, a header and a message.
 //!
-//! Given a frame's bytes (without the length), the header is read here in the version that its API and version ask
-//! for; given a message, a whole frame is made. Reading from sockets is the shell's.
+//! This module decodes headers in the version that their API requires, and encodes complete frames. The shell does the
+//! socket I/O.
 
 use std::borrow::Cow;
 
@@ -12,7 +12,7 @@ use crate::message::Message;
 use crate::reader::Reader;
 use crate::writer::Writer;
 
-/// How many bytes follow the four that announce them, when that is allowed.
+/// Decodes a frame's length prefix, and checks it against the limit.
 pub fn frame_length(prefix: [u8; 4], bytes_max: u32) -> Result<usize, WireError> {
     let length = i32::from_be_bytes(prefix);
     match u32::try_from(length) {
@@ -22,8 +22,8 @@ pub fn frame_length(prefix: [u8; 4], bytes_max: u32) -> Result<usize, WireError>
 }
 
 impl<'a> RequestHeader<'a> {
-    /// Reads the header of a request of whatever version, and says which API it is. The version is not checked: one
-    /// that is not served is answered for ApiVersions, and ends the connection for all others.
+    /// Reads a request header, and returns it with its API. The version is not checked here: an unsupported one gets a
+    /// response for ApiVersions, and closes the connection for all other APIs.
     pub fn read_frame(reader: &mut Reader<'a>) -> Result<(ApiKey, RequestHeader<'a>), WireError> {
         let mut ahead = reader.clone();
         let key = ahead.int16()?;
@@ -42,14 +42,14 @@ impl ResponseHeader {
 }
 
 impl Writer {
-    /// With room for the length of a frame, which [`Writer::end_frame`] fills in.
+    /// Creates a writer with a placeholder for the frame's length, which [`Writer::end_frame`] fills in.
     pub fn begin_frame() -> Writer {
         let mut writer = Writer::with_capacity(256);
         writer.int32(0);
         writer
     }
 
-    /// Says at its beginning how long the frame has become, bytes that lie elsewhere included.
+    /// Fills in the frame's length, including spliced bytes.
     pub fn end_frame(mut self) -> Result<Writer, WireError> {
         let length = self.len() - 4;
         let signed = i32::try_from(length).map_err(|_| WireError::LongLength { length })?;
@@ -58,7 +58,7 @@ impl Writer {
     }
 }
 
-/// A whole frame of a request, length included.
+/// Encodes a request as a frame, including the length prefix.
 pub fn request_frame<'a, M: Message<'a>>(
     request: &M,
     version: i16,
@@ -78,7 +78,7 @@ pub fn request_frame<'a, M: Message<'a>>(
     writer.end_frame()
 }
 
-/// A whole frame of a response, length included.
+/// Encodes a response as a frame, including the length prefix.
 pub fn response_frame<'a, M: Message<'a>>(
     response: &M,
     version: i16,

@@ -1,15 +1,16 @@
-//! Kafka's messages to and from bytes: every request, response and record of Kafka 4.4, in every version it serves.
+//! Encoding and decoding of Kafka's messages: every request, response and record of Kafka 4.4, in every supported
+//! version.
 //!
-//! The messages are generated from `schema/` by `cargo xtask codegen`, one module each; a message's module is named
-//! like its schema file and holds the parts too: [`fetch_request::FetchTopic`] lies beside [`FetchRequest`]. They
-//! borrow from the frame and their arrays stay in it ([`Array`]) until somebody collects them and pays for it out of a
-//! [`Budget`], so bytes from outside never panic and never size an allocation.
+//! `cargo xtask codegen` generates one module per message from `schema/`. A module is named after its schema file and
+//! also holds the nested structs, such as [`fetch_request::FetchTopic`] for [`FetchRequest`]. Messages borrow from the
+//! frame, and their arrays ([`Array`]) stay there until they are collected and charged to a [`Budget`]. Untrusted input
+//! therefore never causes a panic or an unbounded allocation.
 //!
-//! Deliberately not here: record batches (`records`), sockets (`server`), and which APIs are served (`api`).
+//! Record batches are in `records`, sockets in `server`, and the list of served APIs in `api`.
 //!
-//! Reading order: [`Message`] says what every message can do; [`api`], [`frame`] and [`union`] what
-//! stands around them, [`exchange`] how somebody asks over a connection; [`reader`], [`writer`], [`array`](mod@array) and
-//! [`budget`] how they are kept safe; [`element`] and [`form`] are for the generated code.
+//! Reading order: [`Message`] (the interface of every message); [`api`], [`frame`] and [`union`] (their framing);
+//! [`exchange`] (the client side of a connection); [`reader`], [`writer`], [`array`](mod@array) and [`budget`] (safe
+//! decoding and encoding); [`element`] and [`form`] (for the generated code).
 //!
 //! ```
 //! use ottla_wire::{Budget, Message, MetadataRequest, metadata_request::MetadataRequestTopic};

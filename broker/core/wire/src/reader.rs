@@ -1,9 +1,8 @@
-//! A cursor over bytes from outside: every length is checked against what is left before it is believed, nothing is
-//! allocated, nothing panics.
+//! A cursor over untrusted bytes. Every length is checked against the remaining input, and nothing allocates or panics.
 //!
-//! Given a frame's bytes, it gives numbers, and strings and arrays that borrow from the frame. What Kafka's own reader
-//! accepts is accepted: any negative length is null, tagged fields may come in any order and more than once (the last
-//! one counts). Stricter than Kafka's: strings must be UTF-8, a known tagged field must end where its size says.
+//! Strings and arrays borrow from the frame. Like Kafka's reader, it treats any negative length as null, and accepts
+//! tagged fields in any order and repeatedly (the last one wins). Unlike Kafka's, it requires that strings are UTF-8
+//! and that a known tagged field matches its declared size.
 
 use std::borrow::Cow;
 
@@ -15,7 +14,7 @@ use crate::element::{Element, Width};
 use crate::form::Form;
 use crate::records::Records;
 
-/// Strings have a signed 16-bit length in the old form, and Kafka holds the compact form to the same limit.
+/// Non-compact strings have a signed 16-bit length, and Kafka applies the same limit to compact ones.
 pub(crate) const STRING_BYTES_MAX: usize = i16::MAX as usize;
 
 /// A bounded cursor over a frame.
@@ -26,27 +25,27 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// At the beginning of `bytes`.
+    /// Creates a reader at the start of `bytes`.
     pub fn new(bytes: &'a [u8]) -> Reader<'a> {
         Reader { bytes, at: 0 }
     }
 
-    /// How many bytes were read.
+    /// Returns the number of bytes read.
     pub fn position(&self) -> usize {
         self.at
     }
 
-    /// How many bytes are left.
+    /// Returns the number of unread bytes.
     pub fn remaining(&self) -> usize {
         self.bytes.len() - self.at
     }
 
-    /// The bytes that are left, still unread.
+    /// Returns the unread bytes without consuming them.
     pub fn rest(&self) -> &'a [u8] {
         &self.bytes[self.at..]
     }
 
-    /// Refuses bytes behind the end.
+    /// Checks that all bytes have been read.
     pub fn finish(&self) -> Result<(), WireError> {
         match self.remaining() {
             0 => Ok(()),
@@ -54,7 +53,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The next `count` bytes.
+    /// Reads the next `count` bytes.
     #[inline]
     pub fn take(&mut self, count: usize) -> Result<&'a [u8], WireError> {
         match self.bytes[self.at..].get(..count) {
@@ -82,61 +81,61 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A byte that is not zero.
+    /// Reads a byte as a boolean. Any non-zero value is true.
     #[inline]
     pub fn bool(&mut self) -> Result<bool, WireError> {
         Ok(self.int8()? != 0)
     }
 
-    /// One signed byte.
+    /// Reads an `i8`.
     #[inline]
     pub fn int8(&mut self) -> Result<i8, WireError> {
         self.array_of_bytes().map(i8::from_be_bytes)
     }
 
-    /// Two bytes, signed.
+    /// Reads a big-endian `i16`.
     #[inline]
     pub fn int16(&mut self) -> Result<i16, WireError> {
         self.array_of_bytes().map(i16::from_be_bytes)
     }
 
-    /// Four bytes, signed.
+    /// Reads a big-endian `i32`.
     #[inline]
     pub fn int32(&mut self) -> Result<i32, WireError> {
         self.array_of_bytes().map(i32::from_be_bytes)
     }
 
-    /// Eight bytes, signed.
+    /// Reads a big-endian `i64`.
     #[inline]
     pub fn int64(&mut self) -> Result<i64, WireError> {
         self.array_of_bytes().map(i64::from_be_bytes)
     }
 
-    /// Two bytes, unsigned.
+    /// Reads a big-endian `u16`.
     #[inline]
     pub fn uint16(&mut self) -> Result<u16, WireError> {
         self.array_of_bytes().map(u16::from_be_bytes)
     }
 
-    /// Four bytes, unsigned.
+    /// Reads a big-endian `u32`.
     #[inline]
     pub fn uint32(&mut self) -> Result<u32, WireError> {
         self.array_of_bytes().map(u32::from_be_bytes)
     }
 
-    /// Eight bytes of IEEE 754.
+    /// Reads a big-endian `f64`.
     #[inline]
     pub fn float64(&mut self) -> Result<f64, WireError> {
         self.array_of_bytes().map(f64::from_be_bytes)
     }
 
-    /// Sixteen bytes.
+    /// Reads a UUID.
     #[inline]
     pub fn uuid(&mut self) -> Result<Uuid, WireError> {
         self.array_of_bytes().map(Uuid)
     }
 
-    /// Seven bits a byte, lowest first, at most 32 of them.
+    /// Reads an unsigned varint of at most 32 bits.
     #[inline]
     pub fn unsigned_varint(&mut self) -> Result<u32, WireError> {
         match self.bytes.get(self.at) {
@@ -149,18 +148,18 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Seven bits a byte, lowest first, at most 64 of them.
+    /// Reads an unsigned varint of at most 64 bits.
     pub fn unsigned_varlong(&mut self) -> Result<u64, WireError> {
         self.long_varint(64)
     }
 
-    /// A signed number of 32 bits in zigzag form.
+    /// Reads a zigzag-encoded 32-bit varint.
     pub fn varint(&mut self) -> Result<i32, WireError> {
         let zigzag = self.unsigned_varint()?;
         Ok((zigzag >> 1) as i32 ^ -((zigzag & 1) as i32))
     }
 
-    /// A signed number of 64 bits in zigzag form.
+    /// Reads a zigzag-encoded 64-bit varint.
     pub fn varlong(&mut self) -> Result<i64, WireError> {
         let zigzag = self.unsigned_varlong()?;
         Ok((zigzag >> 1) as i64 ^ -((zigzag & 1) as i64))
@@ -184,7 +183,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A length, or null; what it announces is checked by who takes it.
+    /// Reads a length, or `None` for null. The caller checks it against the remaining bytes.
     #[inline]
     fn length(&mut self, form: Form) -> Result<Option<u32>, WireError> {
         if form.flexible {
@@ -203,7 +202,7 @@ impl<'a> Reader<'a> {
         value.ok_or(WireError::Null { at: self.at })
     }
 
-    /// A string that is there.
+    /// Reads a non-null string.
     #[inline]
     pub fn string(&mut self, form: Form) -> Result<Cow<'a, str>, WireError> {
         match self.string_length(form)? {
@@ -212,7 +211,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A string or null.
+    /// Reads a nullable string.
     #[inline]
     pub fn nullable_string(&mut self, form: Form) -> Result<Option<Cow<'a, str>>, WireError> {
         match self.string_length(form)? {
@@ -238,14 +237,14 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Bytes that are there.
+    /// Reads a non-null byte string.
     #[inline]
     pub fn bytes(&mut self, form: Form) -> Result<Cow<'a, [u8]>, WireError> {
         let value = self.nullable_bytes(form)?;
         self.not_null(value)
     }
 
-    /// Bytes or null.
+    /// Reads a nullable byte string.
     #[inline]
     pub fn nullable_bytes(&mut self, form: Form) -> Result<Option<Cow<'a, [u8]>>, WireError> {
         match self.length(form)? {
@@ -254,13 +253,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A record set that is there.
+    /// Reads a non-null record set.
     pub fn records(&mut self, form: Form) -> Result<Records<'a>, WireError> {
         let value = self.nullable_records(form)?;
         self.not_null(value)
     }
 
-    /// A record set or null.
+    /// Reads a nullable record set.
     pub fn nullable_records(&mut self, form: Form) -> Result<Option<Records<'a>>, WireError> {
         match self.length(form)? {
             Some(length) => Ok(Some(Records::Bytes(self.take(length as usize)?))),
@@ -268,7 +267,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// An array that is there: walked, so that it is known to be right, and not collected.
+    /// Reads a non-null array. The elements are validated but not collected.
     #[inline]
     pub fn array<T: Element<'a>>(&mut self, form: Form) -> Result<Array<'a, T>, WireError> {
         match self.length(form)? {
@@ -277,7 +276,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// An array or null.
+    /// Reads a nullable array.
     #[inline]
     pub fn nullable_array<T: Element<'a>>(&mut self, form: Form) -> Result<Option<Array<'a, T>>, WireError> {
         match self.length(form)? {
@@ -289,8 +288,8 @@ impl<'a> Reader<'a> {
     /// Finds the end of an array by reading each element once.
     fn walk<T: Element<'a>>(&mut self, count: u32, form: Form) -> Result<Array<'a, T>, WireError> {
         let start = self.at;
-        // An element takes a byte at least (the generator refuses a schema where one does not), so a claim beyond the
-        // bytes is a lie, and time spent here stays in proportion to the frame.
+        // Every element takes at least one byte (the generator enforces this), so a larger count is invalid. This also
+        // keeps the time spent here proportional to the frame size.
         if count as usize > self.remaining() {
             return Err(WireError::Count { at: start, count, left: self.remaining() });
         }
@@ -300,7 +299,7 @@ impl<'a> Reader<'a> {
             }
             Width::BeforeTags(width) => {
                 for _ in 0..count {
-                    // Hardly ever is a tagged field there; then the next byte is their number, zero.
+                    // Tagged fields are rare. Without any, the next byte is their count, zero.
                     match self.bytes.get(self.at + width) {
                         Some(0) => self.at += width + 1,
                         _ => drop(T::decode(self, form)?),
@@ -316,18 +315,18 @@ impl<'a> Reader<'a> {
         Ok(Array::walked(&self.bytes[start..self.at], count, form))
     }
 
-    /// A struct behind a byte that says whether it is there (KIP-893).
+    /// Reads a nullable struct, which is preceded by a presence byte (KIP-893).
     pub fn nullable_struct<T: Element<'a>>(&mut self, form: Form) -> Result<Option<T>, WireError> {
         if self.int8()? < 0 { Ok(None) } else { T::decode(self, form).map(Some) }
     }
 
-    /// The same as a tagged field, where null is 0 instead of −1.
+    /// Reads a nullable struct in a tagged field, where null is 0 instead of −1.
     pub fn nullable_tagged_struct<T: Element<'a>>(&mut self, form: Form) -> Result<Option<T>, WireError> {
         if self.unsigned_varint()? == 0 { Ok(None) } else { T::decode(self, form).map(Some) }
     }
 
-    /// The tagged fields at the end of a struct. `known` reads the field of its number and says true, or says false
-    /// without reading; then it is skipped. Their count is bounded by the bytes, because each takes two at least.
+    /// Reads the tagged fields at the end of a struct. `known` either reads the field and returns true, or returns
+    /// false without reading, and the field is skipped. Each field takes at least two bytes, which bounds their number.
     pub fn tags(
         &mut self,
         mut known: impl FnMut(u32, &mut Reader<'a>) -> Result<bool, WireError>,
@@ -345,7 +344,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// The end of a struct that has no tagged fields of its own.
+    /// Skips the tagged fields of a struct that defines none.
     #[inline]
     pub fn skip_tags(&mut self) -> Result<(), WireError> {
         match self.bytes.get(self.at) {

@@ -1,15 +1,15 @@
-//! A record set inside a message: bytes that are not looked into here (the crate `records` does).
+//! A record set inside a message. It is opaque here; the `records` crate parses it.
 
 /// The records of a produce or a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Records<'a> {
     /// In the frame, or in memory.
     Bytes(&'a [u8]),
-    /// Not here: the writer leaves a place for them, which the shell fills from a file.
+    /// In a file. The writer leaves a gap for them, which the shell fills.
     Elsewhere {
-        /// How many bytes they are.
+        /// Their length in bytes.
         length: u32,
-        /// By which the shell knows them.
+        /// The tag by which the shell identifies them.
         tag: u32,
     },
 }
@@ -21,7 +21,7 @@ impl Default for Records<'_> {
 }
 
 impl Records<'_> {
-    /// How many bytes they are.
+    /// Returns the length in bytes.
     pub fn len(&self) -> usize {
         match self {
             Records::Bytes(bytes) => bytes.len(),
@@ -29,7 +29,7 @@ impl Records<'_> {
         }
     }
 
-    /// Whether there are none.
+    /// Returns whether the record set is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

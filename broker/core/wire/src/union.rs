@@ -1,7 +1,7 @@
-//! Logs whose records are of many kinds, each record saying which kind it is: the metadata log and the coordinators'
-//! topics. The enums are generated; what stands around a record's body is here.
+//! Records that carry their own type, as in the metadata log and the coordinators' topics. The enums are generated;
+//! this module adds the framing around a record's body.
 //!
-//! A kind that we do not know is an error with its number, so that whoever reads the log can keep the record unharmed.
+//! An unknown type yields an error that contains its number, so that the log's reader can preserve the record.
 
 use crate::reader::Reader;
 use crate::writer::Writer;
@@ -10,29 +10,29 @@ use crate::{
     TransactionRecordValue, WireError,
 };
 
-/// One of several messages, told apart by a number.
+/// One of several message types, identified by a number.
 pub trait Union<'a>: Sized {
-    /// How an error calls one.
+    /// The name of this kind of record in error messages.
     const WHAT: &'static str;
 
-    /// Its number.
+    /// Returns the record's type.
     fn kind(&self) -> i16;
 
-    /// The oldest and the newest version of its kind.
+    /// Returns the oldest and the newest version of the record's type.
     fn versions(&self) -> (i16, i16);
 
-    /// Reads the message of this kind, and nothing that stands around it.
+    /// Reads the body of a record of this type, without framing.
     fn read_body(kind: i16, version: i16, reader: &mut Reader<'a>) -> Result<Self, WireError>;
 
-    /// Writes the message, and nothing that stands around it.
+    /// Writes the record's body, without framing.
     fn write_body(&self, writer: &mut Writer, version: i16) -> Result<(), WireError>;
 }
 
-/// The only version of the frame around a metadata record; it leaves room for another layout one day.
+/// The only version of a metadata record's framing so far.
 const METADATA_FRAME_VERSION: u32 = 1;
 
 impl<'a> MetadataRecord<'a> {
-    /// Reads a record's value: frame version, kind and version as varints, then the body, which takes all the rest.
+    /// Decodes a record value: the frame version, type and version as varints, followed by the body.
     pub fn from_bytes(bytes: &'a [u8]) -> Result<MetadataRecord<'a>, WireError> {
         let mut reader = Reader::new(bytes);
         let frame_version = reader.unsigned_varint()?;
@@ -45,7 +45,7 @@ impl<'a> MetadataRecord<'a> {
         reader.finish().map(|()| record)
     }
 
-    /// Its bytes as a record's value.
+    /// Encodes the record as a record value.
     pub fn to_bytes(&self, version: i16) -> Result<Vec<u8>, WireError> {
         let mut writer = Writer::new();
         for number in [METADATA_FRAME_VERSION, self.kind() as u32, version as u32] {
@@ -60,7 +60,7 @@ fn short(number: u32, what: &'static str) -> Result<i16, WireError> {
     i16::try_from(number).map_err(|_| WireError::UnknownKey { what, key: number as i32 })
 }
 
-/// The key of a coordinator's record: its kind in two bytes, then the body, which has had only one version ever.
+/// Decodes the key of a coordinator record: a two-byte type, followed by the body, which is always version 0.
 fn key_from_bytes<'a, U: Union<'a>>(bytes: &'a [u8]) -> Result<U, WireError> {
     let mut reader = Reader::new(bytes);
     let kind = reader.int16()?;
@@ -74,7 +74,7 @@ fn key_to_bytes<'a, U: Union<'a>>(key: &U) -> Result<Vec<u8>, WireError> {
     Ok(writer.into_bytes())
 }
 
-/// The value of a coordinator's record: its version in two bytes, then the body of the kind that the key tells.
+/// Decodes the value of a coordinator record: a two-byte version, followed by the body of the key's type.
 fn value_from_bytes<'a, U: Union<'a>>(kind: i16, bytes: &'a [u8]) -> Result<U, WireError> {
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?;
@@ -91,24 +91,24 @@ fn value_to_bytes<'a, U: Union<'a>>(value: &U, version: i16) -> Result<Vec<u8>, 
 macro_rules! coordinator_records {
     ($($key:ident, $value:ident;)*) => { $(
         impl<'a> $key<'a> {
-            /// Reads a record's key: its kind, then the body.
+            /// Decodes a record key: its type, followed by the body.
             pub fn from_bytes(bytes: &'a [u8]) -> Result<Self, WireError> {
                 key_from_bytes(bytes)
             }
 
-            /// Its bytes as a record's key.
+            /// Encodes the record key.
             pub fn to_bytes(&self) -> Result<Vec<u8>, WireError> {
                 key_to_bytes(self)
             }
         }
 
         impl<'a> $value<'a> {
-            /// Reads a record's value, of the kind that its key told: its version, then the body.
+            /// Decodes a record value of the type given by its key: its version, followed by the body.
             pub fn from_bytes(kind: i16, bytes: &'a [u8]) -> Result<Self, WireError> {
                 value_from_bytes(kind, bytes)
             }
 
-            /// Its bytes as a record's value.
+            /// Encodes the record value.
             pub fn to_bytes(&self, version: i16) -> Result<Vec<u8>, WireError> {
                 value_to_bytes(self, version)
             }

@@ -1,7 +1,7 @@
-//! Bytes going out, and the places between them where record bytes belong that lie in a file.
+//! An output buffer, with gaps for records that are sent from files.
 //!
-//! A fetch is answered with header and file spans: the [`Writer`] counts the spans' lengths and remembers where they
-//! go, the shell sends bytes and spans in turn. Nothing here looks into records.
+//! A fetch response consists of encoded bytes and file spans. The [`Writer`] counts the lengths of the spans and
+//! records their positions, and the shell sends bytes and spans alternately. Records are never inspected here.
 
 use ottla_vocabulary::Uuid;
 
@@ -12,18 +12,18 @@ use crate::form::Form;
 use crate::reader::STRING_BYTES_MAX;
 use crate::records::Records;
 
-/// A place in a writer's bytes where others belong.
+/// A position in a writer's output at which external bytes are inserted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Splice {
-    /// Behind this many of the writer's own bytes.
+    /// The position in the writer's own bytes.
     pub at: usize,
-    /// How many bytes belong there.
+    /// The number of inserted bytes.
     pub length: u32,
-    /// Which: the tag of the [`Records::Elsewhere`] that was written.
+    /// The tag of the [`Records::Elsewhere`] that was written.
     pub tag: u32,
 }
 
-/// Bytes of a message in the making.
+/// A buffer for encoding a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Writer {
     bytes: Vec<u8>,
@@ -31,107 +31,107 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// With nothing in it.
+    /// Creates an empty writer.
     pub fn new() -> Writer {
         Writer::default()
     }
 
-    /// With nothing in it and room for `capacity` bytes.
+    /// Creates an empty writer with room for `capacity` bytes.
     pub fn with_capacity(capacity: usize) -> Writer {
         Writer { bytes: Vec::with_capacity(capacity), splices: Vec::new() }
     }
 
-    /// How many bytes it stands for, those that lie elsewhere included.
+    /// Returns the total length, including spliced bytes.
     pub fn len(&self) -> usize {
         self.bytes.len() + self.splices.iter().map(|splice| splice.length as usize).sum::<usize>()
     }
 
-    /// Whether nothing was written.
+    /// Returns whether nothing has been written.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty() && self.splices.is_empty()
     }
 
-    /// Its own bytes, and the places in between, in order.
+    /// Returns the writer's own bytes, and its splices in order.
     pub fn into_parts(self) -> (Vec<u8>, Vec<Splice>) {
         (self.bytes, self.splices)
     }
 
-    /// Its own bytes, of a message that has none elsewhere.
+    /// Returns the bytes of a message that has no splices.
     ///
     /// # Panics
-    /// When there are places for others: they would be lost.
+    /// Panics if there are splices, which would be lost.
     pub fn into_bytes(self) -> Vec<u8> {
         assert!(self.splices.is_empty(), "records that lie elsewhere are sent from there: use `into_parts`");
         self.bytes
     }
 
-    /// Bytes as they are.
+    /// Writes bytes without a length prefix.
     #[inline]
     pub fn raw(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// One where true.
+    /// Writes a boolean as 1 or 0.
     #[inline]
     pub fn bool(&mut self, value: bool) {
         self.bytes.push(u8::from(value));
     }
 
-    /// One signed byte.
+    /// Writes an `i8`.
     #[inline]
     pub fn int8(&mut self, value: i8) {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Two bytes, signed.
+    /// Writes a big-endian `i16`.
     #[inline]
     pub fn int16(&mut self, value: i16) {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Four bytes, signed.
+    /// Writes a big-endian `i32`.
     #[inline]
     pub fn int32(&mut self, value: i32) {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Eight bytes, signed.
+    /// Writes a big-endian `i64`.
     #[inline]
     pub fn int64(&mut self, value: i64) {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Two bytes, unsigned.
+    /// Writes a big-endian `u16`.
     #[inline]
     pub fn uint16(&mut self, value: u16) {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Four bytes, unsigned.
+    /// Writes a big-endian `u32`.
     #[inline]
     pub fn uint32(&mut self, value: u32) {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Eight bytes of IEEE 754.
+    /// Writes a big-endian `f64`.
     #[inline]
     pub fn float64(&mut self, value: f64) {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Sixteen bytes.
+    /// Writes a UUID.
     #[inline]
     pub fn uuid(&mut self, value: Uuid) {
         self.raw(&value.0);
     }
 
-    /// Seven bits a byte, lowest first.
+    /// Writes an unsigned 32-bit varint.
     #[inline]
     pub fn unsigned_varint(&mut self, value: u32) {
         self.unsigned_varlong(u64::from(value));
     }
 
-    /// Seven bits a byte, lowest first.
+    /// Writes an unsigned 64-bit varint.
     #[inline]
     pub fn unsigned_varlong(&mut self, value: u64) {
         let mut left = value;
@@ -142,12 +142,12 @@ impl Writer {
         self.bytes.push(left as u8);
     }
 
-    /// A signed number in zigzag form.
+    /// Writes a zigzag-encoded 32-bit varint.
     pub fn varint(&mut self, value: i32) {
         self.unsigned_varint(((value << 1) ^ (value >> 31)) as u32);
     }
 
-    /// A signed number in zigzag form.
+    /// Writes a zigzag-encoded 64-bit varint.
     pub fn varlong(&mut self, value: i64) {
         self.unsigned_varlong(((value << 1) ^ (value >> 63)) as u64);
     }
@@ -165,12 +165,12 @@ impl Writer {
         Ok(())
     }
 
-    /// A string that is there.
+    /// Writes a non-null string.
     pub fn string(&mut self, value: &str, form: Form) -> Result<(), WireError> {
         self.nullable_string(Some(value), form)
     }
 
-    /// A string or null.
+    /// Writes a nullable string.
     pub fn nullable_string(&mut self, value: Option<&str>, form: Form) -> Result<(), WireError> {
         let length = value.map(str::len);
         match length {
@@ -183,24 +183,24 @@ impl Writer {
         Ok(())
     }
 
-    /// Bytes that are there.
+    /// Writes a non-null byte string.
     pub fn bytes(&mut self, value: &[u8], form: Form) -> Result<(), WireError> {
         self.nullable_bytes(Some(value), form)
     }
 
-    /// Bytes or null.
+    /// Writes a nullable byte string.
     pub fn nullable_bytes(&mut self, value: Option<&[u8]>, form: Form) -> Result<(), WireError> {
         self.length(value.map(<[u8]>::len), form)?;
         self.raw(value.unwrap_or_default());
         Ok(())
     }
 
-    /// A record set that is there.
+    /// Writes a non-null record set.
     pub fn records(&mut self, value: &Records<'_>, form: Form) -> Result<(), WireError> {
         self.nullable_records(Some(value), form)
     }
 
-    /// A record set or null.
+    /// Writes a nullable record set.
     pub fn nullable_records(&mut self, value: Option<&Records<'_>>, form: Form) -> Result<(), WireError> {
         match value {
             Some(Records::Bytes(bytes)) => self.bytes(bytes, form),
@@ -213,13 +213,13 @@ impl Writer {
         }
     }
 
-    /// An array that is there.
+    /// Writes a non-null array.
     pub fn array<'a, T: Element<'a>>(&mut self, value: &Array<'a, T>, form: Form) -> Result<(), WireError> {
         self.length(Some(value.len()), form)?;
         value.try_for_each(|element| element.encode(self, form))
     }
 
-    /// An array or null.
+    /// Writes a nullable array.
     pub fn nullable_array<'a, T: Element<'a>>(
         &mut self,
         value: Option<&Array<'a, T>>,
@@ -231,7 +231,7 @@ impl Writer {
         }
     }
 
-    /// A struct behind a byte that says whether it is there (KIP-893).
+    /// Writes a nullable struct, preceded by a presence byte (KIP-893).
     pub fn nullable_struct<'a, T: Element<'a>>(&mut self, value: Option<&T>, form: Form) -> Result<(), WireError> {
         match value {
             Some(value) => {
@@ -245,7 +245,7 @@ impl Writer {
         }
     }
 
-    /// The same as a tagged field, where null is 0 instead of −1.
+    /// Writes a nullable struct in a tagged field, where null is 0 instead of −1.
     pub fn nullable_tagged_struct<'a, T: Element<'a>>(
         &mut self,
         value: Option<&T>,
@@ -255,14 +255,14 @@ impl Writer {
         value.map_or(Ok(()), |value| value.encode(self, form))
     }
 
-    /// Begins the tagged fields at the end of a struct; they are written in ascending order of their numbers.
+    /// Starts the tagged fields at the end of a struct. They must be written in ascending tag order.
     pub fn tags(&mut self) -> Tags<'_> {
         let count_at = self.bytes.len();
         self.bytes.push(0);
         Tags { writer: self, count_at }
     }
 
-    /// Puts the number of bytes written since `start` before them.
+    /// Inserts at `start` the number of bytes written since then.
     fn prefix_size(&mut self, start: usize) -> Result<(), WireError> {
         let length = self.bytes.len() - start;
         let size = u32::try_from(length).map_err(|_| WireError::LongLength { length })?;
@@ -279,7 +279,7 @@ impl Writer {
     }
 }
 
-/// The tagged fields of one struct, being written.
+/// A writer for the tagged fields of one struct.
 #[derive(Debug)]
 pub struct Tags<'w> {
     writer: &'w mut Writer,
@@ -287,13 +287,13 @@ pub struct Tags<'w> {
 }
 
 impl Tags<'_> {
-    /// One more field: number, size, and what `write` writes.
+    /// Writes one field: its tag, its size, and the output of `write`.
     pub fn field(
         &mut self,
         tag: u32,
         write: impl FnOnce(&mut Writer) -> Result<(), WireError>,
     ) -> Result<(), WireError> {
-        // One byte counts them: the generator refuses a struct of more than 127 tagged fields.
+        // The count fits in one byte, because the generator refuses a struct with more than 127 tagged fields.
         self.writer.bytes[self.count_at] += 1;
         self.writer.unsigned_varint(tag);
         let start = self.writer.bytes.len();

@@ -1,7 +1,7 @@
-//! The notation in which Kafka's messages are written down (`README.md` beside this crate), read into a model.
+//! A parser for the schema notation of Kafka's messages, which is described in this crate's `README.md`.
 //!
-//! Given the text of one `.schema` file, [`parse()`] gives a [`Message`] or the line that is wrong. Reading folders,
-//! and making Rust out of the model, is `xtask`'s; the oracle tests interpret the same model to draw random values.
+//! [`parse()`] turns the text of one `.schema` file into a [`Message`], or reports the faulty line. `xtask` reads the
+//! folders and generates Rust from the model. The oracle tests interpret the same model to generate random values.
 //!
 //! Reading order: [`model`], [`parse`](mod@parse).
 //!

@@ -1,20 +1,19 @@
-//! What a schema says: messages, their structs and fields, and the versions in which each of them exists.
+//! The schema model: messages, their structs and fields, and the versions in which each exists.
 //!
-//! Deliberately not here: anything about Rust or bytes. A struct that is written inline, under the field that uses it,
-//! and one that is shared look the same in the model.
+//! The model is independent of Rust and of the encoding. It does not distinguish inline structs from shared ones.
 
 use core::fmt;
 
-/// What a message is for, which decides who may hold it and how it is found.
+/// The purpose of a message, which determines where it occurs and how it is identified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Sent by a client.
     Request,
-    /// The answer to a request of the same key.
+    /// The response to the request with the same key.
     Response,
-    /// What stands before every request or response.
+    /// The header of a request or response.
     Header,
-    /// Carried inside something else, or in a file.
+    /// Embedded in another message, or stored in a file.
     Data,
     /// A record of the metadata log.
     Metadata,
@@ -34,26 +33,26 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// No version at all.
+    /// The empty range.
     pub const NONE: Versions = Versions { min: 0, max: -1 };
 
-    /// Whether there is no version in it.
+    /// Returns whether the range is empty.
     pub fn is_empty(self) -> bool {
         self.max < self.min
     }
 
-    /// Whether `version` is in it.
+    /// Returns whether the range contains `version`.
     pub fn contains(self, version: i16) -> bool {
         self.min <= version && version <= self.max
     }
 
-    /// The versions that are in both.
+    /// Returns the intersection of two ranges.
     pub fn and(self, other: Versions) -> Versions {
         let both = Versions { min: self.min.max(other.min), max: self.max.min(other.max) };
         if both.is_empty() { Versions::NONE } else { both }
     }
 
-    /// Whether every version of `other` is in this one.
+    /// Returns whether this range contains every version of `other`.
     pub fn covers(self, other: Versions) -> bool {
         self.and(other) == other || other.is_empty()
     }
@@ -73,33 +72,33 @@ impl fmt::Display for Versions {
 /// The type of a field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Type {
-    /// One byte, zero or not.
+    /// One byte; any non-zero value is true.
     Bool,
-    /// Signed, big-endian, of one byte.
+    /// A signed 8-bit integer.
     Int8,
-    /// Signed, of two bytes.
+    /// A signed 16-bit integer. All numbers are big-endian.
     Int16,
-    /// Signed, of four bytes.
+    /// A signed 32-bit integer.
     Int32,
-    /// Signed, of eight bytes.
+    /// A signed 64-bit integer.
     Int64,
-    /// Unsigned, of two bytes.
+    /// An unsigned 16-bit integer.
     Uint16,
-    /// Unsigned, of four bytes.
+    /// An unsigned 32-bit integer.
     Uint32,
-    /// IEEE 754, of eight bytes.
+    /// A 64-bit IEEE 754 number.
     Float64,
     /// UTF-8 of at most 32767 bytes.
     String,
-    /// Any bytes.
+    /// A byte string.
     Bytes,
-    /// A record set: bytes that are not looked into here.
+    /// A record set, treated as opaque bytes.
     Records,
     /// Sixteen bytes.
     Uuid,
     /// A struct of the same message.
     Struct(String),
-    /// Many of one type.
+    /// An array.
     Array(Box<Type>),
 }
 
@@ -110,38 +109,38 @@ pub struct Field {
     pub name: String,
     /// Its type.
     pub ty: Type,
-    /// Where it exists.
+    /// The versions in which it exists.
     pub versions: Versions,
-    /// Where it may be null.
+    /// The versions in which it may be null.
     pub nullable: Versions,
-    /// Its number among the tagged fields, and where it is one.
+    /// Its tag, and the versions in which it is a tagged field.
     pub tag: Option<(u32, Versions)>,
-    /// Its default as written, when one is.
+    /// Its default as written in the schema, if any.
     pub default: Option<String>,
-    /// Whether a writer may drop it in a version without it.
+    /// Whether a writer may drop it in a version that lacks it.
     pub ignorable: bool,
     /// Whether it is part of its element's identity.
     pub key: bool,
-    /// Whether it keeps the old length form in flexible versions.
+    /// Whether it keeps the non-compact length encoding in flexible versions.
     pub rigid: bool,
-    /// What its value names.
+    /// The kind of entity that its value identifies.
     pub entity: Option<String>,
 }
 
 impl Field {
-    /// The versions in which it is tagged.
+    /// Returns the versions in which the field is tagged.
     pub fn tagged(&self) -> Versions {
         self.tag.map_or(Versions::NONE, |(_, versions)| versions)
     }
 
-    /// Whether any version allows null.
+    /// Returns whether any version allows null.
     pub fn is_nullable(&self) -> bool {
         !self.nullable.is_empty()
     }
 
-    /// Whether its default is null.
+    /// Returns whether the default is null.
     pub fn is_null_by_default(&self) -> bool {
-        // A record set is the one type that is null without being told to, in Kafka's own classes too.
+        // As in Kafka's classes, a record set is the only type that defaults to null implicitly.
         self.is_nullable() && (self.default.as_deref() == Some("null") || self.ty == Type::Records)
     }
 }
@@ -151,40 +150,40 @@ impl Field {
 pub struct Struct {
     /// Kafka's name.
     pub name: String,
-    /// Where it exists.
+    /// The versions in which it exists.
     pub versions: Versions,
-    /// Its fields in the order in which they are written.
+    /// Its fields, in wire order.
     pub fields: Vec<Field>,
 }
 
 /// One schema file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// What it is for.
+    /// Its purpose.
     pub kind: Kind,
     /// Kafka's name.
     pub name: String,
     /// API key or record type.
     pub key: Option<i16>,
-    /// What is served; empty for an API that Kafka has removed.
+    /// The supported versions; empty for an API that Kafka has removed.
     pub versions: Versions,
-    /// Where lengths are compact and structs end in tagged fields.
+    /// The versions with compact lengths and tagged fields.
     pub flexible: Versions,
-    /// Who serves it.
+    /// The listener roles that serve it.
     pub listeners: Vec<String>,
-    /// Whether the newest version is not advertised.
+    /// Whether the newest version is unstable, and therefore not advertised.
     pub latest_unstable: bool,
-    /// The message itself first, then its parts in the order in which they are first seen.
+    /// The top-level struct, followed by the nested ones in order of first appearance.
     pub structs: Vec<Struct>,
 }
 
 impl Message {
-    /// The struct that is the message itself.
+    /// Returns the top-level struct.
     pub fn top(&self) -> &Struct {
         &self.structs[0]
     }
 
-    /// The part called `name`; [`parse`](crate::parse()) has made sure that it is there.
+    /// Returns the struct called `name`. [`parse`](crate::parse()) guarantees that every referenced struct exists.
     pub fn part(&self, name: &str) -> &Struct {
         self.structs.iter().find(|part| part.name == name).expect("every struct that is named was found by the parser")
     }

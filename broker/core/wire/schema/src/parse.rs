@@ -1,20 +1,20 @@
-//! From the text of a `.schema` file to a [`Message`]; whatever is wrong is told with its line.
+//! Parses the text of a `.schema` file into a [`Message`]. Errors include the line number.
 //!
 //! The notation is described in `README.md` beside this crate.
 
 use crate::model::{Field, Kind, Message, Struct, Type, Versions};
 
-/// Where a schema is wrong and why.
+/// An error in a schema file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {what}")]
 pub struct ParseError {
-    /// Counted from one.
+    /// The line number, starting at one.
     pub line: usize,
-    /// What was expected.
+    /// A description of the error.
     pub what: String,
 }
 
-/// Reads one message.
+/// Parses one message.
 pub fn parse(text: &str) -> Result<Message, ParseError> {
     let lines: Vec<Line> = text
         .lines()
@@ -97,7 +97,7 @@ fn parse_head(lines: &[Line<'_>]) -> Result<Message, ParseError> {
     Ok(message)
 }
 
-/// Blocks `struct NAME VERSIONS` and `fields`, each followed by indented fields.
+/// Parses the blocks `struct NAME VERSIONS` and `fields`, each of which is followed by indented fields.
 fn parse_body(message: &mut Message, lines: &[Line<'_>]) -> Result<(), ParseError> {
     let mut at = 0;
     while at < lines.len() {
@@ -188,7 +188,7 @@ fn parse_field(line: &Line<'_>) -> Result<Field, ParseError> {
             ["flexible", "none"] => field.rigid = true,
             ["ignorable"] => field.ignorable = true,
             ["key"] => field.key = true,
-            // We borrow every run of bytes anyway.
+            // Byte strings are always borrowed anyway.
             ["zero-copy"] => {}
             _ => return Err(line.wrong(format!("`{piece}` says nothing about a field"))),
         }
