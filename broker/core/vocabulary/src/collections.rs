@@ -1,8 +1,7 @@
-//! Hash maps for cores: the hasher's seed is fixed, so two runs from the same seed walk a map in the same order.
+//! Hash maps for cores. The hasher's seed is fixed, so iteration order is the same in every run.
 //!
-//! The keys come from clients (topic and group names), so the hasher is SipHash, not a faster one that an attacker can
-//! steer: its fixed key would let one precompute collisions, which is why tables that strangers can fill are
-//! `BTreeMap`s, and these serve ids that the cluster gave out itself.
+//! A fixed seed lets an attacker precompute collisions. Use these maps only for ids that the cluster assigns itself,
+//! and `BTreeMap` for keys that clients choose, such as topic and group names.
 
 #![allow(clippy::disallowed_types)] // the one place where the standard map gets its fixed hasher
 

@@ -10,12 +10,12 @@ macro_rules! text {
         pub struct $name(Arc<str>);
 
         impl $name {
-            /// Takes any text, the empty one too: who may not be empty is the coordinator's rule.
+            /// Accepts any string. The coordinator decides where an empty one is invalid.
             pub fn new(text: &str) -> $name {
                 $name(text.into())
             }
 
-            /// The text.
+            /// Returns the id as a string.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
@@ -46,21 +46,21 @@ text! {
     GroupId
 }
 text! {
-    /// The name that a coordinator gave to a member of a group. Cheap to clone.
+    /// The id that a coordinator assigned to a group member. Cheap to clone.
     MemberId
 }
 
-/// Java's `String.hashCode`: over UTF-16 code units, with 32-bit wrap-around. Which partition of `__consumer_offsets` or
-/// `__transaction_state` keeps a name follows from it, so it is part of the format.
+/// Computes Java's `String.hashCode`, over UTF-16 code units with 32-bit wrap-around. It determines which partition of
+/// `__consumer_offsets` or `__transaction_state` stores a name, so it is part of the on-disk format.
 pub fn java_string_hash(text: &str) -> i32 {
     text.encode_utf16().fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)))
 }
 
-/// The partition of a coordinator's topic that keeps this name, by Kafka's rule: the absolute value of Java's hash (the
-/// smallest number counts as 0), modulo the topic's partition count.
+/// Returns the partition of a coordinator's topic that stores this name. As in Kafka, this is the absolute value of the
+/// Java hash (`i32::MIN` counts as 0) modulo the partition count.
 ///
 /// # Panics
-/// When the count is not positive: a topic has at least one partition.
+/// Panics if the count is not positive.
 pub fn coordinator_partition(name: &str, partition_count: i32) -> crate::PartitionIndex {
     assert!(partition_count > 0, "a topic has at least one partition");
     crate::PartitionIndex(java_string_hash(name).checked_abs().unwrap_or(0) % partition_count)

@@ -1,8 +1,7 @@
-//! The words of Kafka as types: names, ids, offsets, epochs and times, each with its rules and its unit, so that two
-//! of them cannot be swapped by accident.
+//! Kafka's basic concepts as types: names, ids, offsets, epochs and times. Each has its own rules and unit, so that
+//! they cannot be mixed up.
 //!
-//! Deliberately not here: anything about bytes on a wire (`wire`), in a file (`commit-log`) or in a configuration
-//! (`config`).
+//! Their encodings are in `wire` (the protocol), `commit-log` (files) and `config`.
 //!
 //! Reading order: [`time`], [`uuid`], [`topic`], [`partition`], [`node`], [`offset`], [`producer`], [`group`],
 //! [`principal`], [`secret`], [`sasl`], [`collections`].

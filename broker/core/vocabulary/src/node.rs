@@ -1,4 +1,4 @@
-//! The processes of a cluster.
+//! The ids and epochs of nodes.
 
 use core::fmt;
 
@@ -17,6 +17,6 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// Which registration of a broker this is: the metadata offset of its RegisterBrokerRecord. Kafka writes "none" as −1.
+/// Identifies one registration of a broker: the metadata offset of its RegisterBrokerRecord. Kafka writes "none" as −1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BrokerEpoch(pub i64);

@@ -1,18 +1,18 @@
-//! Places in a log.
+//! Offsets and leader epochs.
 
 use core::fmt;
 
-/// The place of a record in its partition, from 0. Kafka writes "none" as −1.
+/// The position of a record in its partition, from 0. Kafka writes "none" as −1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Offset(pub i64);
 
 impl Offset {
-    /// The first place of a log.
+    /// The first offset of a log.
     pub const ZERO: Offset = Offset(0);
     /// Kafka's "no offset".
     pub const NONE: Offset = Offset(-1);
 
-    /// The place after this one.
+    /// Returns the next offset.
     pub const fn next(self) -> Offset {
         Offset(self.0 + 1)
     }
@@ -24,7 +24,7 @@ impl fmt::Display for Offset {
     }
 }
 
-/// Which leadership of a partition wrote something: one higher for each new leader. Kafka writes "none" as −1.
+/// The leadership term of a partition, incremented for each new leader. Kafka writes "none" as −1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LeaderEpoch(pub i32);
 

@@ -14,7 +14,7 @@ impl fmt::Display for PartitionIndex {
     }
 }
 
-/// A partition by its topic's name. Its text, `topic-3`, is also its folder's name.
+/// A partition, identified by topic name and index. It is displayed as `topic-3`, which is also its folder's name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicPartition {
     /// The topic.
@@ -24,12 +24,12 @@ pub struct TopicPartition {
 }
 
 impl TopicPartition {
-    /// Puts the two together.
+    /// Creates a partition from its topic and index.
     pub fn new(topic: TopicName, partition: PartitionIndex) -> TopicPartition {
         TopicPartition { topic, partition }
     }
 
-    /// Reads a folder's name, `topic-3`; `None` when it is not that of a partition.
+    /// Parses a folder name such as `topic-3`. Returns `None` if it does not name a partition.
     pub fn from_folder(folder: &str) -> Option<TopicPartition> {
         let (topic, partition) = folder.rsplit_once('-')?;
         let canonical = partition == "0" || !partition.starts_with(['0', '+', '-']);

@@ -1,9 +1,9 @@
-//! Who makes a request.
+//! The identity on whose behalf a request is made.
 
 use core::fmt;
 use std::sync::Arc;
 
-/// An authenticated party, `User:alice`; [`Principal::anonymous`] where the listener authenticates nobody.
+/// An authenticated identity such as `User:alice`, or [`Principal::anonymous`] on a listener without authentication.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Principal {
     kind: Arc<str>,
@@ -11,22 +11,22 @@ pub struct Principal {
 }
 
 impl Principal {
-    /// A principal of a kind (`User`, unless a builder says otherwise) and a name.
+    /// Creates a principal from its kind (normally `User`) and name.
     pub fn new(kind: &str, name: &str) -> Principal {
         Principal { kind: kind.into(), name: name.into() }
     }
 
-    /// `User:ANONYMOUS`, Kafka's name for whoever comes over a listener without authentication.
+    /// Returns `User:ANONYMOUS`, Kafka's principal for clients of a listener without authentication.
     pub fn anonymous() -> Principal {
         Principal::new("User", "ANONYMOUS")
     }
 
-    /// The kind: `User`.
+    /// Returns the kind, such as `User`.
     pub fn kind(&self) -> &str {
         &self.kind
     }
 
-    /// The name without its kind.
+    /// Returns the name without the kind.
     pub fn name(&self) -> &str {
         &self.name
     }

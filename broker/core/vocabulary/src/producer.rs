@@ -1,6 +1,6 @@
-//! What names an idempotent producer and its batches.
+//! The ids, epochs and sequence numbers of idempotent producers.
 
-/// The id that InitProducerId gave. Kafka writes "none" as −1.
+/// The id that InitProducerId assigned. Kafka writes "none" as −1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerId(pub i64);
 
@@ -9,7 +9,7 @@ impl ProducerId {
     pub const NONE: ProducerId = ProducerId(-1);
 }
 
-/// Which life of a producer id this is; a higher one fences the lower. Kafka writes "none" as −1.
+/// The generation of a producer id. A higher epoch fences lower ones. Kafka writes "none" as −1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerEpoch(pub i16);
 
@@ -18,7 +18,8 @@ impl ProducerEpoch {
     pub const NONE: ProducerEpoch = ProducerEpoch(-1);
 }
 
-/// The number of a record among those of one producer and partition; after 2^31−1 comes 0. Kafka writes "none" as −1.
+/// The sequence number of a record within one producer and partition. It wraps from 2^31−1 to 0. Kafka writes "none" as
+/// −1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Sequence(pub i32);
 
@@ -26,7 +27,7 @@ impl Sequence {
     /// No sequence.
     pub const NONE: Sequence = Sequence(-1);
 
-    /// The number `count` records later, with Kafka's turn from 2^31−1 to 0.
+    /// Returns the sequence number `count` records later, wrapping from 2^31−1 to 0 as Kafka does.
     pub const fn plus(self, count: i32) -> Sequence {
         if self.0 > i32::MAX - count { Sequence(count - (i32::MAX - self.0) - 1) } else { Sequence(self.0 + count) }
     }

@@ -1,10 +1,10 @@
-//! The mechanisms of SASL by Kafka's names and numbers, and the account that a client logs in with.
+//! SASL mechanisms with Kafka's names and codes, and the credentials that a client logs in with.
 
 use core::fmt;
 
 use crate::Secret;
 
-/// A mechanism by which a client proves who it is.
+/// A mechanism by which a client authenticates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SaslMechanism {
     /// The client sends the password itself (RFC 4616).
@@ -27,7 +27,7 @@ pub enum ScramMechanism {
 }
 
 impl SaslMechanism {
-    /// All mechanisms that Kafka has.
+    /// All mechanisms that Kafka supports.
     pub const ALL: [SaslMechanism; 5] = [
         SaslMechanism::Plain,
         SaslMechanism::Scram(ScramMechanism::Sha256),
@@ -36,7 +36,7 @@ impl SaslMechanism {
         SaslMechanism::Gssapi,
     ];
 
-    /// The registered name, such as `SCRAM-SHA-512`.
+    /// Returns the registered name, such as `SCRAM-SHA-512`.
     pub const fn name(self) -> &'static str {
         match self {
             SaslMechanism::Plain => "PLAIN",
@@ -51,7 +51,7 @@ impl SaslMechanism {
         matches!(self, SaslMechanism::Plain | SaslMechanism::Scram(_))
     }
 
-    /// Finds the mechanism of a name.
+    /// Returns the mechanism with this name.
     pub fn named(name: &str) -> Option<SaslMechanism> {
         SaslMechanism::ALL.into_iter().find(|mechanism| mechanism.name() == name)
     }
@@ -61,7 +61,7 @@ impl ScramMechanism {
     /// All supported mechanisms.
     pub const ALL: [ScramMechanism; 2] = [ScramMechanism::Sha256, ScramMechanism::Sha512];
 
-    /// The registered name, such as `SCRAM-SHA-512`.
+    /// Returns the registered name, such as `SCRAM-SHA-512`.
     pub const fn name(self) -> &'static str {
         match self {
             ScramMechanism::Sha256 => "SCRAM-SHA-256",
@@ -69,12 +69,12 @@ impl ScramMechanism {
         }
     }
 
-    /// Finds the mechanism of a name.
+    /// Returns the mechanism with this name.
     pub fn named(name: &str) -> Option<ScramMechanism> {
         ScramMechanism::ALL.into_iter().find(|mechanism| mechanism.name() == name)
     }
 
-    /// Kafka's number, in requests and in the metadata log.
+    /// Returns Kafka's code, as used in requests and in the metadata log.
     pub const fn code(self) -> i8 {
         match self {
             ScramMechanism::Sha256 => 1,
@@ -82,7 +82,7 @@ impl ScramMechanism {
         }
     }
 
-    /// Finds the mechanism of a number.
+    /// Returns the mechanism with this code.
     pub fn from_code(code: i8) -> Option<ScramMechanism> {
         ScramMechanism::ALL.into_iter().find(|mechanism| mechanism.code() == code)
     }

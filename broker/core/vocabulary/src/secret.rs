@@ -1,18 +1,18 @@
-//! Text that must not be shown.
+//! Strings that must not appear in logs.
 
 use core::fmt;
 
-/// Text that neither `Debug` nor `Display` shows.
+/// A string that `Debug` hides and that has no `Display`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Keeps a text secret.
+    /// Wraps a secret string.
     pub fn new(text: impl Into<String>) -> Secret {
         Secret(text.into())
     }
 
-    /// The text, for the one place that needs it.
+    /// Returns the secret. Call this only where the value is really needed.
     pub fn reveal(&self) -> &str {
         &self.0
     }

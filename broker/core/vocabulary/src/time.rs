@@ -1,11 +1,11 @@
-//! The two clocks of a broker: the monotonic one that sessions and waits are measured by, and the wall clock that
-//! records carry. A core is told both; it never asks.
+//! A broker's two clocks: the monotonic clock for sessions and timeouts, and the wall clock for record timestamps. A
+//! core receives both as arguments and never reads them itself.
 
 pub use core::time::Duration;
 
-/// A point of the monotonic clock, in nanoseconds since a start that only the shell knows.
+/// A point on the monotonic clock, in nanoseconds since an origin that only the shell knows.
 ///
-/// Sessions, elections and waits use it, so a jump of the wall clock expires nobody.
+/// Sessions, elections and timeouts use it, so a jump of the wall clock does not expire them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant {
     /// Nanoseconds since the shell's start.
@@ -13,17 +13,17 @@ pub struct Instant {
 }
 
 impl Instant {
-    /// The point this many milliseconds after the start.
+    /// Returns the instant this many milliseconds after the origin.
     pub const fn from_millis(millis: u64) -> Instant {
         Instant { nanos: millis * 1_000_000 }
     }
 
-    /// Whole milliseconds since the start.
+    /// Returns the whole milliseconds since the origin.
     pub const fn as_millis(self) -> u64 {
         self.nanos / 1_000_000
     }
 
-    /// How much later this is than `earlier`; zero when it is not later.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub const fn since(self, earlier: Instant) -> Duration {
         Duration::from_nanos(self.nanos.saturating_sub(earlier.nanos))
     }
@@ -32,7 +32,7 @@ impl Instant {
 impl core::ops::Add<Duration> for Instant {
     type Output = Instant;
 
-    /// Saturates at the end of the clock, 584 years after the start: a wait without end is such a point.
+    /// Saturates at the clock's maximum, 584 years after the origin, which serves as "never".
     fn add(self, wait: Duration) -> Instant {
         let wait = u64::try_from(wait.as_nanos()).unwrap_or(u64::MAX);
         Instant { nanos: self.nanos.saturating_add(wait) }
@@ -48,7 +48,7 @@ impl Timestamp {
     pub const NONE: Timestamp = Timestamp(-1);
 }
 
-/// Both clocks, read at once by the shell for one event.
+/// Both clocks, read together by the shell for one event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
     /// The monotonic clock.

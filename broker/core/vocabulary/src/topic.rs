@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::Uuid;
 
-/// The id that a topic keeps from its creation to its deletion; a topic made again under the same name has another.
+/// The id that a topic keeps from creation to deletion. A topic recreated under the same name gets a new id.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicId(pub Uuid);
 
@@ -19,31 +19,31 @@ impl fmt::Display for TopicId {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicName(Arc<str>);
 
-/// Why a text cannot name a topic. The messages are Kafka's, which tools show to people.
+/// Why a string is not a valid topic name. The messages are Kafka's, because tools show them to users.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TopicNameError {
-    /// Nothing was given.
+    /// The name is empty.
     #[error("the empty string is not allowed")]
     Empty,
-    /// The folders `.` and `..` are taken.
+    /// The name is `.` or `..`, which cannot be a folder name.
     #[error("'.' or '..' is not allowed")]
     Dots,
-    /// Its folder's name would not fit a file system's 255 bytes with the partition behind it.
+    /// With the partition suffix, the folder name would exceed the file system's limit of 255 bytes.
     #[error("the length of '{0}' is longer than the max allowed length 249")]
     TooLong(String),
-    /// Another character.
+    /// The name contains an illegal character.
     #[error("'{0}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")]
     Character(String),
 }
 
 impl TopicName {
-    /// The longest name; a longer one with its partition number behind it would not fit a folder's name.
+    /// The maximum length. With the partition suffix, a longer name would not fit in a folder name.
     pub const LENGTH_MAX: usize = 249;
 
-    /// Checks a name.
+    /// Validates a name.
     ///
     /// # Errors
-    /// Says which of Kafka's rules the text breaks.
+    /// Returns the first of Kafka's rules that the name breaks.
     pub fn new(text: &str) -> Result<TopicName, TopicNameError> {
         if text.is_empty() {
             return Err(TopicNameError::Empty);
@@ -61,17 +61,18 @@ impl TopicName {
         Ok(TopicName(text.into()))
     }
 
-    /// The name as text.
+    /// Returns the name as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Whether this topic is the broker's own: clients may read it and not write it.
+    /// Returns whether this is an internal topic, which clients may read but not write.
     pub fn is_internal(&self) -> bool {
         matches!(self.as_str(), "__consumer_offsets" | "__transaction_state" | "__share_group_state")
     }
 
-    /// What two names share when their metrics would collide: Kafka refuses the second of such a pair.
+    /// Returns a key that is equal for names whose metric names would collide. Kafka refuses to create the second of
+    /// such a pair.
     pub fn collision_key(&self) -> String {
         self.0.replace('.', "_")
     }

@@ -10,15 +10,15 @@ pub struct Uuid(pub [u8; 16]);
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 impl Uuid {
-    /// All zeroes: "none", on the wire as in files.
+    /// All zeroes, which means "none" on the wire and in files.
     pub const ZERO: Uuid = Uuid([0; 16]);
     /// The id of the metadata topic, and of a directory that is unknown to older brokers (KIP-858 reserves it).
     pub const ONE: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
-    /// Ids below this many are reserved by Kafka for special meanings.
+    /// Kafka reserves the ids below this value for special meanings.
     const RESERVED: u128 = 100;
 
-    /// A random (version 4) id out of sixteen random bytes; `None` where Kafka would draw again: the reserved ids, and
-    /// those whose text begins with a dash, which command lines take for a flag.
+    /// Creates a version 4 id from sixteen random bytes. Returns `None` where Kafka would draw again: for reserved ids,
+    /// and for ids whose text starts with a dash, which command lines would parse as a flag.
     pub fn from_random(bytes: [u8; 16]) -> Option<Uuid> {
         let mut bytes = bytes;
         bytes[6] = (bytes[6] & 0x0f) | 0x40;
@@ -27,7 +27,7 @@ impl Uuid {
         (u128::from_be_bytes(bytes) >= Uuid::RESERVED && !dash_first).then_some(Uuid(bytes))
     }
 
-    /// Whether this is the "none" of the protocol.
+    /// Returns whether this is the protocol's "none".
     pub fn is_zero(&self) -> bool {
         *self == Uuid::ZERO
     }
@@ -37,7 +37,7 @@ impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bits = u128::from_be_bytes(self.0);
         for place in 0..22u32 {
-            // 128 bits are 21 whole sextets and two bits that stand high in the last one.
+            // 128 bits are 21 whole sextets plus two bits, which fill the top of the last one.
             let sextet = if place < 21 { (bits >> (122 - 6 * place)) & 63 } else { (bits << 4) & 63 };
             write!(f, "{}", char::from(ALPHABET[sextet as usize]))?;
         }
@@ -51,7 +51,7 @@ impl fmt::Debug for Uuid {
     }
 }
 
-/// A text that is not a Kafka UUID.
+/// The error for a string that is not a Kafka UUID.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a UUID: 22 characters of URL-safe base64 (A-Z, a-z, 0-9, - and _) are right")]
 pub struct UuidError(String);
