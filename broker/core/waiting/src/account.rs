@@ -1,7 +1,7 @@
 //! Charges the time of a job on another thread to the client that queued it.
 //!
-//! A request hands work over from deep inside the node, where nobody knows its client. So the account belongs to the thread while
-//! the request runs on it, and [`Disks`](crate::Disks) attaches it to the jobs that are queued meanwhile.
+//! Requests queue work from deep inside the node, where the client is unknown. The account is therefore thread-local
+//! while the request runs, and [`Disks`](crate::Disks) attaches it to the jobs that are queued in that time.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -13,15 +13,15 @@ thread_local! {
     static CURRENT: RefCell<Option<Account>> = const { RefCell::new(None) };
 }
 
-/// The payer of jobs.
+/// The recipient of charges for the running time of jobs.
 #[derive(Clone)]
 pub struct Account(Arc<dyn Fn(Instant) + Send + Sync>);
 
-/// Restores the thread's previous account, also after a panic.
+/// Restores the thread's previous account, even after a panic.
 struct Entered(Option<Account>);
 
 impl Account {
-    /// Returns an account. `charge` is called when a job has ended, with the time at which the job began to run.
+    /// Creates an account. `charge` is called after each job, with the time at which the job started running.
     pub fn new(charge: impl Fn(Instant) + Send + Sync + 'static) -> Account {
         Account(Arc::new(charge))
     }
@@ -31,7 +31,7 @@ impl Account {
         CURRENT.with_borrow(Clone::clone)
     }
 
-    /// Runs `act`, and has `account` pay for the jobs that it queues.
+    /// Runs `act`, and charges the jobs that it queues to `account`.
     pub fn within<T>(account: Option<&Account>, act: impl FnOnce() -> T) -> T {
         let _entered = Entered(CURRENT.replace(account.cloned()));
         act()

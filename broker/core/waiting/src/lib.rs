@@ -1,10 +1,10 @@
-//! How a broker waits, without a runtime: every request that cannot be answered yet is a future.
+//! Runtime-independent waiting: every request that cannot be answered yet is a future.
 //!
-//! A future waits for one of three things: a value that somebody else changes ([`Watched`]), a point in time, or work on
-//! a disk ([`Disks`]). Time and threads belong to whoever runs the core, who implements [`Runtime`]: the server with
-//! tokio, tests and the simulator with [`simulation::Simulated`], which chooses every order from a seed.
+//! A future waits for one of three things: a change to a shared value ([`Watched`]), a point in time, or work on a disk
+//! ([`Disks`]). Time and threads come from an implementation of [`Runtime`]. The server uses tokio. Tests and the
+//! simulator use [`simulation::Simulated`], which derives every scheduling decision from a seed.
 //!
-//! Deliberately not here: what is waited for. Nothing in this crate knows a partition or a request.
+//! This crate knows nothing about partitions or requests.
 //!
 //! Reading order: [`lock`], [`watched`], [`runtime`], [`wanted`], [`account`], [`simulation`].
 //!

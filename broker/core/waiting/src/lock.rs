@@ -3,14 +3,14 @@
 //! Locks have ranks, and a lock may only be taken while all locks that the thread holds have a lower rank. Debug builds
 //! assert it, so two threads can never wait for each other.
 //!
-//! The simulator can run other tasks just before a lock is taken. That finds races between two critical sections of one
-//! function, which an executor that switches tasks only at an `await` cannot see.
+//! The simulator can run other tasks just before a lock is taken. This exposes races between two critical sections of
+//! one function, which an executor that switches tasks only at an `await` would miss.
 
 use std::cell::Cell;
 
 use parking_lot::Mutex;
 
-/// A lock's place in the order in which locks are taken.
+/// A lock's position in the lock order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Rank(pub u8);
 
@@ -27,7 +27,7 @@ pub struct Lock<T> {
     value: Mutex<T>,
 }
 
-/// Marks a rank as held by this thread while it lives.
+/// Marks a rank as held by this thread until it is dropped.
 struct Held {
     before: u8,
 }
@@ -47,12 +47,12 @@ impl Drop for Held {
 }
 
 impl<T> Lock<T> {
-    /// A lock of this rank, which must be above 0.
+    /// Creates a lock with this rank, which must be above 0.
     pub const fn new(rank: Rank, value: T) -> Lock<T> {
         Lock { rank, value: Mutex::new(value) }
     }
 
-    /// Takes the lock and does something with the value.
+    /// Calls `act` with the value while holding the lock.
     pub fn with<R>(&self, act: impl FnOnce(&mut T) -> R) -> R {
         if let Some(preempt) = PREEMPTION.get()
             && HELD.get() == 0
@@ -64,7 +64,7 @@ impl<T> Lock<T> {
     }
 }
 
-/// Sets what this thread calls before it takes its first lock.
+/// Sets the function that this thread calls before it takes an outermost lock, and returns the previous one.
 pub(crate) fn set_preemption(preempt: Option<fn()>) -> Option<fn()> {
     PREEMPTION.replace(preempt)
 }

@@ -1,9 +1,9 @@
-//! What a core needs from the program that runs it: time, tasks, and threads that may wait for disks.
+//! The services that a core needs from its host program: time, tasks, and threads that may block on disks.
 //!
-//! Almost all work on a disk only touches memory (a write goes to the page cache) and is done where it is asked for. But
-//! any of it may take seconds when a disk is slow, so a thread that serves connections asks first whether it may wait.
-//! The runtime lets only some of these threads wait at a time, and everything else goes to threads of the disk. So a disk
-//! that hangs stops its own requests and nobody else's.
+//! Almost all disk work only touches memory (a write goes to the page cache), so it runs inline. But any of it can take
+//! seconds on a slow disk, so a thread that serves connections first asks whether it may block. The runtime lets only
+//! some of these threads block at a time, and the remaining work goes to the disk's own threads. A hanging disk thus
+//! stalls only the requests that need it.
 
 use std::fmt;
 use std::future::{Future, pending, poll_fn};
@@ -18,31 +18,31 @@ use ottla_vocabulary::{Duration, Instant, Now};
 use crate::account::Account;
 use crate::wanted::Wanted;
 
-/// A future that some task runs.
+/// A boxed future that can move between threads.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// Work for a thread of a disk.
+/// A unit of work for one of a disk's threads.
 pub type Job = Box<dyn FnOnce() + Send>;
 
-/// A disk, or what behaves like one: it can be slow without the others being slow.
+/// A disk, or any storage that can be slow independently of the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Disk(pub u16);
 
-/// The kinds of work on a disk. Each has threads of its own, so none waits for another.
+/// The kinds of work on a disk. Each has its own threads, so no kind waits for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Work {
-    /// What a request waits for. Several at a time.
+    /// Work that a request waits for. Runs concurrently.
     Serve,
-    /// Opening, creating and renaming folders: one after the other, in the order in which it was asked for.
+    /// Opening, creating and renaming folders. Runs sequentially, in queue order.
     Arrange,
-    /// Making written data survive a loss of power.
+    /// Flushing written data so that it survives a power loss.
     Sync,
-    /// Removing old files, checkpoints, and everything else that nobody waits for. One after the other.
+    /// Deleting old files, writing checkpoints, and other background work. Runs sequentially.
     Upkeep,
-    /// The steps of compaction. Several at a time, of different logs.
+    /// Compaction steps. Steps of different logs run concurrently.
     Compact,
-    /// Long computations that a client asks for. They need no disk, and count as work on that of the metadata log. One after the
-    /// other, so that they take at most one processor.
+    /// Long computations for clients. They need no disk, but are queued on the metadata log's disk. They run
+    /// sequentially, so they use at most one processor.
     Compute,
 }
 
@@ -53,40 +53,40 @@ impl Work {
 
 /// The program that runs a core.
 pub trait Runtime: fmt::Debug + Send + Sync + 'static {
-    /// Both clocks.
+    /// Returns the current time on both clocks.
     fn now(&self) -> Now;
 
-    /// Completes at this point of the monotonic clock.
+    /// Completes at this instant of the monotonic clock.
     fn sleep_until(&self, at: Instant) -> BoxFuture<()>;
 
-    /// Runs a task beside the requests, until it completes or the program ends.
+    /// Runs a background task until it completes or the program ends.
     fn spawn(&self, task: BoxFuture<()>);
 
-    /// Whether this thread may wait for the disk now. If so, [`Runtime::waited`] must follow.
+    /// Returns whether this thread may block on the disk now. If it may, [`Runtime::waited`] must be called afterwards.
     fn may_wait(&self, disk: Disk) -> bool;
 
-    /// The thread waits no longer.
+    /// Reports that the thread has finished blocking on the disk.
     fn waited(&self, disk: Disk);
 
-    /// Runs a job on a thread that may wait for the disk. A job that is never run is dropped.
+    /// Runs a job on a thread that may block on the disk. A job that never runs is dropped.
     fn queue(&self, disk: Disk, work: Work, job: Job);
 }
 
-/// Does work on disks, each piece where it may wait.
+/// Runs disk work on threads that may block.
 #[derive(Clone, Debug)]
 pub struct Disks {
     runtime: Arc<dyn Runtime>,
     served: Arc<[AtomicU64; COUNTERS]>,
 }
 
-/// Disks whose numbers are so far apart share a counter.
+/// The number of job counters. Disks whose numbers differ by a multiple of this share one.
 const COUNTERS: usize = 64;
 
-/// A result that is there, or comes later.
+/// A result that is available now or later.
 pub enum Soon<T> {
-    /// It is there.
+    /// The result is available.
     Now(T),
-    /// It comes later.
+    /// The result is pending.
     Later(BoxFuture<T>),
 }
 
@@ -100,7 +100,7 @@ impl<T: Send + 'static> Soon<T> {
     }
 }
 
-/// Keeps the promise that [`Runtime::waited`] is called, also when the work panics.
+/// Calls [`Runtime::waited`] when dropped, even if the work panics.
 struct Waiting<'r> {
     runtime: &'r dyn Runtime,
     disk: Disk,
@@ -113,32 +113,32 @@ impl Drop for Waiting<'_> {
 }
 
 impl Disks {
-    /// Disks whose threads belong to this runtime.
+    /// Creates the disks of a runtime.
     pub fn new(runtime: Arc<dyn Runtime>) -> Disks {
         Disks { runtime, served: Arc::new([const { AtomicU64::new(0) }; COUNTERS]) }
     }
 
-    /// The runtime.
+    /// Returns the runtime.
     pub fn runtime(&self) -> &Arc<dyn Runtime> {
         &self.runtime
     }
 
-    /// Completes after this time.
+    /// Completes after this duration.
     pub fn sleep(&self, time: Duration) -> BoxFuture<()> {
         self.runtime.sleep_until(self.runtime.now().instant + time)
     }
 
-    /// Does something here and now, if this thread may wait for the disk.
+    /// Runs `act` inline if this thread may block on the disk. Returns `None` otherwise.
     pub fn now<T>(&self, disk: Disk, act: impl FnOnce() -> T) -> Option<T> {
         self.enter(disk).map(|_waiting| act())
     }
 
-    /// Lets this thread wait for the disk until the result is dropped, if it may.
+    /// Returns a guard that lets this thread block on the disk, if the runtime allows it.
     fn enter(&self, disk: Disk) -> Option<Waiting<'_>> {
         self.runtime.may_wait(disk).then(|| Waiting { runtime: self.runtime.as_ref(), disk })
     }
 
-    /// Does something on a thread of the disk. The work is done even if nobody waits for its result any more.
+    /// Runs `act` on one of the disk's threads, even if the returned future is dropped.
     pub fn later<T: Send + 'static>(
         &self,
         disk: Disk,
@@ -158,7 +158,7 @@ impl Disks {
         })
     }
 
-    /// Does something on a thread of the disk, unless nobody waits for its result any more when its turn comes.
+    /// Runs `act` on one of the disk's threads, unless the returned future is dropped before it starts.
     pub fn if_wanted<T: Send + 'static>(
         &self,
         disk: Disk,
@@ -177,17 +177,16 @@ impl Disks {
         })
     }
 
-    /// Does something here if this thread may wait for the disk, and otherwise on a thread of the disk, if it is still
-    /// wanted then.
+    /// Runs `act` inline if this thread may block on the disk, and otherwise like [`Disks::if_wanted`].
     pub fn soon<T: Send + 'static>(&self, disk: Disk, act: impl FnOnce() -> T + Send + 'static) -> Soon<T> {
         let Some(_waiting) = self.enter(disk) else { return Soon::Later(self.if_wanted(disk, Work::Serve, act)) };
         Soon::Now(act())
     }
 
-    /// Does something on a thread of the disk, and waits for nothing.
+    /// Queues `act` on one of the disk's threads, without waiting for it.
     pub fn queue(&self, disk: Disk, work: Work, act: impl FnOnce() + Send + 'static) {
         let served = (work == Work::Serve).then(|| Arc::clone(&self.served));
-        // A sync serves all who wrote before it, whoever happened to ask first.
+        // A sync benefits every earlier writer, so it is not charged to the one that happened to request it.
         let payer =
             Account::current().filter(|_| work != Work::Sync).map(|account| (account, Arc::clone(&self.runtime)));
         let job = move || {
@@ -203,13 +202,14 @@ impl Disks {
         self.runtime.queue(disk, work, Box::new(job));
     }
 
-    /// How many jobs of [`Work::Serve`] the threads of a disk have finished. One that finishes some is slow, and does not hang.
+    /// Returns how many [`Work::Serve`] jobs a disk's threads have finished. A rising count distinguishes a slow disk
+    /// from a hanging one.
     pub fn served(&self, disk: Disk) -> u64 {
         self.served[usize::from(disk.0) % COUNTERS].load(Ordering::Relaxed)
     }
 }
 
-/// Waits for `work` until `deadline` completes, and then returns `None`.
+/// Waits for `work`, or returns `None` if `deadline` completes first.
 pub async fn before<T>(deadline: impl Future<Output = ()>, work: impl Future<Output = T>) -> Option<T> {
     let (mut deadline, mut work) = (pin!(deadline), pin!(work));
     poll_fn(|context| match work.as_mut().poll(context) {
@@ -219,7 +219,7 @@ pub async fn before<T>(deadline: impl Future<Output = ()>, work: impl Future<Out
     .await
 }
 
-/// Waits for all of these together; the results are in their order.
+/// Waits for all futures concurrently, and returns their results in order.
 pub async fn all<T>(futures: Vec<BoxFuture<T>>) -> Vec<T> {
     let mut left: Vec<(Option<BoxFuture<T>>, Option<T>)> =
         futures.into_iter().map(|future| (Some(future), None)).collect();

@@ -1,5 +1,5 @@
-//! Runs a core on one thread and in virtual time. A seed chooses which task or job comes next, and when a task is
-//! interrupted, so every run can be repeated.
+//! Runs a core on one thread in virtual time. A seed determines which task or job runs next and when a task is
+//! preempted, so every run is reproducible.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use crate::lock::set_preemption;
 use crate::runtime::{BoxFuture, Disk, Job, Runtime, Work};
 
-/// A runtime whose every choice follows from a seed. Clones are one runtime.
+/// A runtime whose choices all follow from a seed. Clones share the same runtime.
 #[derive(Clone)]
 pub struct Simulated {
     state: Arc<Mutex<State>>,
@@ -27,16 +27,16 @@ struct State {
     ready: Vec<usize>,
     timers: BTreeMap<(Instant, u64), Waker>,
     jobs: BTreeMap<(Disk, Work), VecDeque<Job>>,
-    /// Disks, or kinds of work on them, that hang.
+    /// The lanes (a disk and a kind of work) that hang.
     hanging: BTreeSet<(Disk, Work)>,
-    /// Lanes whose only thread is at work, and may be interrupted in it.
+    /// The sequential lanes that are running a job. The job may be preempted, but no other job of its lane may start.
     busy: BTreeSet<(Disk, Work)>,
     preempts: bool,
 }
 
 enum Task {
     Waiting(BoxFuture<()>),
-    /// It is being polled. It may be interrupted, and woken meanwhile.
+    /// The task is being polled. It may be preempted, and woken in the meantime.
     Running,
     Over,
 }
@@ -52,19 +52,19 @@ impl fmt::Debug for Simulated {
     }
 }
 
-/// Where the result of a task appears.
+/// A handle to the result of a task.
 #[derive(Debug)]
 pub struct Outcome<T>(Arc<Mutex<Option<T>>>);
 
 impl<T> Outcome<T> {
-    /// Takes the result, if the task is over.
+    /// Takes the result, if the task has finished.
     pub fn take(&self) -> Option<T> {
         self.0.lock().take()
     }
 }
 
 impl Simulated {
-    /// A runtime at the beginning of its clocks, which interrupts no task.
+    /// Creates a runtime at time zero that never preempts tasks.
     pub fn new(seed: u64) -> Simulated {
         let state = State {
             random: seed,
@@ -80,14 +80,14 @@ impl Simulated {
         Simulated { state: Arc::new(Mutex::new(state)) }
     }
 
-    /// A runtime in which a task can also lose its turn when it takes a lock.
+    /// Creates a runtime that may preempt a task whenever it takes a lock.
     pub fn preempting(seed: u64) -> Simulated {
         let simulated = Simulated::new(seed);
         simulated.state.lock().preempts = true;
         simulated
     }
 
-    /// Starts a task whose result can be taken.
+    /// Starts a task, and returns a handle to its result.
     pub fn start<T: Send + 'static>(&self, task: impl Future<Output = T> + Send + 'static) -> Outcome<T> {
         let outcome = Arc::new(Mutex::new(None));
         let place = Arc::clone(&outcome);
@@ -111,7 +111,7 @@ impl Simulated {
             let ready = state.ready.iter().filter(|id| matches!(tasks[**id], Task::Waiting(_)));
             let is_free = |lane: &(Disk, Work)| !hanging.contains(lane) && !busy.contains(lane);
             let lanes = state.jobs.iter().filter(|(lane, jobs)| !jobs.is_empty() && is_free(lane));
-            // This runs for every task of every simulated node: it counts instead of collecting.
+            // This runs for every task of every simulated node, so it counts instead of collecting.
             let (ready_count, lane_count) = (ready.clone().count(), lanes.clone().count());
             if ready_count + lane_count == 0 {
                 return false;
@@ -141,7 +141,7 @@ impl Simulated {
             Some(Next::Task(id, mut task)) => {
                 let waker = Waker::from(Arc::new(Ready { id, state: Arc::clone(&self.state) }));
                 let is_over = task.as_mut().poll(&mut Context::from_waker(&waker)).is_ready();
-                // The task is dropped without the lock: what it held may come back here.
+                // Drop the task without holding the lock, because its destructors may call back into the runtime.
                 let task = if is_over { Task::Over } else { Task::Waiting(task) };
                 if let Some(place) = self.state.lock().tasks.get_mut(id) {
                     *place = task;
@@ -156,12 +156,12 @@ impl Simulated {
         true
     }
 
-    /// Runs everything that is ready, and what that makes ready. No time passes.
+    /// Runs until nothing is ready. No time passes.
     pub fn run(&self) {
         while self.step() {}
     }
 
-    /// Lets time pass up to a point; timers go off in their order, and what they wake runs at their time.
+    /// Advances time to `until`. Timers fire in order, and the tasks that they wake run at the timer's time.
     pub fn pass(&self, until: Instant) {
         loop {
             self.run();
@@ -173,12 +173,13 @@ impl Simulated {
         }
     }
 
-    /// Lets time pass up to a point while the process is paused: nothing runs, and timers that were due go off all together later.
+    /// Advances time to `until` as if the process were paused: nothing runs, and overdue timers all fire later.
     pub fn pause(&self, until: Instant) {
         self.state.lock().advance(until);
     }
 
-    /// Moves the clock to the next timer and takes the wakers of its moment, which race; without one, to `until`.
+    /// Advances the clock to the next timer and takes all wakers of that instant. Without a due timer, advances to
+    /// `until`.
     fn next_due(&self, until: Instant) -> Vec<Waker> {
         let state = &mut *self.state.lock();
         let next = state.timers.first_key_value().map(|((at, _), _)| *at).filter(|at| *at <= until);
@@ -188,12 +189,12 @@ impl Simulated {
         std::mem::replace(&mut state.timers, later).into_values().collect()
     }
 
-    /// When the next timer goes off.
+    /// Returns when the next timer fires.
     pub fn next_timer(&self) -> Option<Instant> {
         self.state.lock().timers.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// When there is something to do next: now, if a task or job is ready, or when the next timer goes off.
+    /// Returns the time of the next event: now if a task or job is ready, and otherwise that of the next timer.
     pub fn next_event(&self) -> Option<Instant> {
         let state = &*self.state.lock();
         let can_run = |(lane, jobs): (&(Disk, Work), &VecDeque<Job>)| !jobs.is_empty() && !state.hanging.contains(lane);
@@ -203,12 +204,12 @@ impl Simulated {
         state.timers.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// Moves the wall clock.
+    /// Sets the wall clock.
     pub fn set_wall(&self, wall: Timestamp) {
         self.state.lock().now.wall = wall;
     }
 
-    /// Lets a kind of work on a disk hang, or go on.
+    /// Makes a kind of work on a disk hang or resume.
     pub fn hang(&self, disk: Disk, work: Work, hangs: bool) {
         let state = &mut *self.state.lock();
         if hangs {
@@ -218,26 +219,26 @@ impl Simulated {
         }
     }
 
-    /// Does one job of a kind that hangs: so the disk is merely slow.
+    /// Runs one job of a hanging lane, which simulates a disk that is merely slow.
     pub fn do_one(&self, disk: Disk, work: Work) {
         let job = self.state.lock().jobs.get_mut(&(disk, work)).and_then(VecDeque::pop_front);
         let _current = Running::begin(self);
         job.into_iter().for_each(|job| job());
     }
 
-    /// Lets all work on all disks go on.
+    /// Resumes all work on all disks.
     pub fn hang_nothing(&self) {
         self.state.lock().hanging.clear();
     }
 
-    /// How many jobs of a kind wait for a disk.
+    /// Returns the number of queued jobs of one kind on a disk.
     pub fn queued(&self, disk: Disk, work: Work) -> usize {
         self.state.lock().jobs.get(&(disk, work)).map_or(0, VecDeque::len)
     }
 
     /// Drops all tasks and jobs, as when a process is killed.
     pub fn kill(&self) {
-        // What is dropped may end waits, and so come back here.
+        // Destructors may cancel waits, and so call back into the runtime.
         let (tasks, jobs, timers) = {
             let state = &mut *self.state.lock();
             state.ready.clear();
@@ -251,7 +252,7 @@ impl Simulated {
         state.busy.clear();
     }
 
-    /// The last state of the random numbers, which tells two runs apart.
+    /// Returns the state of the random number generator, which distinguishes two runs.
     pub fn fingerprint(&self) -> u64 {
         self.state.lock().random
     }
@@ -278,7 +279,7 @@ fn below(random: &mut u64, bound: u64) -> u64 {
     (mixed ^ (mixed >> 31)) % bound
 }
 
-/// Lets a thread run tasks of one runtime while it lives.
+/// Makes a runtime current on this thread until it is dropped.
 struct Running {
     before: Option<Simulated>,
     preemption: Option<fn()>,
@@ -319,7 +320,7 @@ impl Wake for Ready {
     }
 }
 
-/// Forgets a timer whose sleeper is gone.
+/// Removes a timer when its future is dropped.
 struct Timer {
     key: (Instant, u64),
     state: Arc<Mutex<State>>,
@@ -361,7 +362,7 @@ impl Runtime for Simulated {
 
     fn may_wait(&self, disk: Disk) -> bool {
         let state = &mut *self.state.lock();
-        // A request never waits for a disk that hangs, and sometimes finds all threads taken.
+        // A request never blocks on a hanging disk, and sometimes finds all threads taken.
         !state.hanging.iter().any(|(hanging, _)| *hanging == disk) && (!state.preempts || state.below(4) != 0)
     }
 

@@ -1,22 +1,23 @@
-//! Work that is given up with whoever wanted it, for as long as it has not begun.
+//! Queued work that is cancelled if its requester goes away before it starts.
 //!
-//! Behind a disk that hangs, work queues up while those who asked for it stop to wait. What such work holds (a batch of
-//! records) is freed when they do, and when the disk goes on, nothing happens that somebody was told had failed.
+//! Work piles up behind a hanging disk while its requesters time out. Cancelling frees the data that the work holds,
+//! such as a batch of records. It also ensures that a recovering disk does not carry out work that was reported as
+//! failed.
 
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// Held by whoever waits. What was wanted is dropped with it, unless it was taken before.
+/// The requester's handle. Dropping it drops the value, unless the worker has already taken it.
 #[derive(Debug)]
 pub struct Wanted<T>(Arc<Mutex<Option<T>>>);
 
-/// Held by whoever does the work.
+/// The worker's handle.
 #[derive(Debug)]
 pub struct Claim<T>(Arc<Mutex<Option<T>>>);
 
 impl<T> Wanted<T> {
-    /// Something that is wanted from now on.
+    /// Wraps a value, and returns the handles for the requester and the worker.
     pub fn new(wanted: T) -> (Wanted<T>, Claim<T>) {
         let shared = Arc::new(Mutex::new(Some(wanted)));
         (Wanted(Arc::clone(&shared)), Claim(shared))
@@ -31,7 +32,7 @@ impl<T> Drop for Wanted<T> {
 }
 
 impl<T> Claim<T> {
-    /// Takes it, if it is still wanted.
+    /// Takes the value, if it is still wanted.
     pub fn take(self) -> Option<T> {
         self.0.lock().take()
     }

@@ -1,9 +1,9 @@
-//! A value that requests wait for: an offset that rises, and a state beside it.
+//! A value that requests wait for: a rising offset (the *mark*) with associated state.
 //!
-//! A waiter names the offset that the mark must pass before it looks again. A change that matters to every waiter, such as a
-//! partition losing its leader, is a *turn* and wakes them all. The waiter's own task does the looking; the code that makes
-//! the change only puts a key into the waiter's [`Inbox`]. So one request can watch thousands of values and learns which of them
-//! changed, and a producer does no work for the consumers that it wakes.
+//! A waiter specifies the offset that the mark must pass before it is woken. A change that affects every waiter, such
+//! as a partition losing its leader, is a *turn* and wakes them all. The code that makes a change only puts a key into
+//! the waiter's [`Inbox`]; the waiter's own task then inspects the value. One request can thus watch thousands of
+//! values and learn which of them changed, and a producer does no work for the consumers that it wakes.
 
 use std::collections::BTreeMap;
 use std::future::{Future, poll_fn};
@@ -14,10 +14,10 @@ use ottla_vocabulary::Offset;
 
 use crate::lock::{Lock, Rank};
 
-/// Inboxes are told of changes while other locks may be held, so they come last in the order.
+/// Inboxes are notified while other locks may be held, so they come last in the lock order.
 const INBOX: Rank = Rank(u8::MAX);
 
-/// Collects the keys of what has changed since its owner last looked.
+/// Collects the keys of the values that have changed since the owner last checked.
 #[derive(Debug)]
 pub struct Inbox {
     state: Lock<(Vec<u32>, Option<Waker>)>,
@@ -41,12 +41,12 @@ impl Inbox {
         }
     }
 
-    /// Takes all keys out.
+    /// Removes and returns all keys.
     pub fn take(&self) -> Vec<u32> {
         self.state.with(|(keys, _)| std::mem::take(keys))
     }
 
-    /// Completes when there is something to take. Keys stay until they are taken, so none is missed between two calls.
+    /// Completes when the inbox is not empty. Keys stay until they are taken, so none is missed between two calls.
     pub fn changed(&self) -> impl Future<Output = ()> + Send {
         poll_fn(|context| {
             self.state.with(|(keys, waker)| {
@@ -69,14 +69,14 @@ struct Waiter {
     key: u32,
 }
 
-/// Waiters that a change concerns. They are woken when this is dropped: to be dropped after other locks are given back,
-/// because waking thousands of tasks takes a while.
+/// The waiters affected by a change, which are woken when this is dropped. Drop it after releasing other locks, because
+/// waking thousands of tasks takes a while.
 #[derive(Debug, Default)]
 #[must_use = "drop it after the locks that are held"]
 pub struct Woken(Vec<Waiter>);
 
 impl Woken {
-    /// These and others.
+    /// Merges two sets of waiters.
     pub fn and(mut self, mut others: Woken) -> Woken {
         self.0.append(&mut others.0);
         self
@@ -91,11 +91,11 @@ impl Drop for Woken {
     }
 }
 
-/// Names a registration at a [`Watched`], to end it.
+/// Identifies a registration with a [`Watched`], so that it can be cancelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ticket(u64);
 
-/// What somebody saw of a [`Watched`].
+/// The mark and turn of a [`Watched`] at the time it was observed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Seen {
     /// The mark.
@@ -103,7 +103,7 @@ pub struct Seen {
     turn: u64,
 }
 
-/// A value with a mark that rises.
+/// A value with a rising mark.
 #[derive(Debug)]
 pub struct Watched<T> {
     state: Lock<State<T>>,
@@ -113,39 +113,39 @@ pub struct Watched<T> {
 struct State<T> {
     value: T,
     seen: Seen,
-    /// By ticket. A fetch that ends takes its own out, beside thousands of others.
+    /// Keyed by ticket, so that a finished fetch can remove its entry from among thousands.
     waiters: BTreeMap<u64, Waiter>,
     tickets: u64,
 }
 
 impl<T> Watched<T> {
-    /// A value whose lock has this rank.
+    /// Creates a value whose lock has this rank.
     pub const fn new(rank: Rank, value: T, mark: Offset) -> Watched<T> {
         let seen = Seen { mark, turn: 0 };
         Watched { state: Lock::new(rank, State { value, seen, waiters: BTreeMap::new(), tickets: 0 }) }
     }
 
-    /// Looks at the value.
+    /// Reads the value.
     pub fn look<R>(&self, look: impl FnOnce(&T) -> R) -> R {
         self.state.with(|state| look(&state.value))
     }
 
-    /// Changes the value in a way that concerns nobody who waits.
+    /// Changes the value without waking any waiter.
     pub fn update<R>(&self, act: impl FnOnce(&mut T) -> R) -> R {
         self.state.with(|state| act(&mut state.value))
     }
 
-    /// The mark, and what [`Watched::watch`] compares with.
+    /// Returns the current mark and turn, for use with [`Watched::watch`].
     pub fn seen(&self) -> Seen {
         self.state.with(|state| state.seen)
     }
 
-    /// Looks at the value together with what was seen of it.
+    /// Reads the value, and returns the mark and turn of the same moment.
     pub fn look_closely<R>(&self, look: impl FnOnce(&T, Offset) -> R) -> (R, Seen) {
         self.state.with(|state| (look(&state.value, state.seen.mark), state.seen))
     }
 
-    /// Changes the value and lets the mark rise; it never falls. Concerns those who wait for a mark that is now passed.
+    /// Changes the value and raises the mark, which never falls. Returns the waiters whose offset has been passed.
     pub fn rise(&self, mark: Offset, act: impl FnOnce(&mut T)) -> Woken {
         self.state.with(|state| {
             act(&mut state.value);
@@ -161,7 +161,7 @@ impl<T> Watched<T> {
         })
     }
 
-    /// Changes the value in a way that may concern everybody who waits.
+    /// Changes the value, and returns all waiters.
     pub fn turn<R>(&self, act: impl FnOnce(&mut T) -> R) -> (R, Woken) {
         self.state.with(|state| {
             let done = act(&mut state.value);
@@ -170,7 +170,7 @@ impl<T> Watched<T> {
         })
     }
 
-    /// The same, and the mark begins anew: what it said is no longer so.
+    /// Like [`Watched::turn`], but also resets the mark, whose old value is no longer valid.
     pub fn begin_anew<R>(&self, mark: Offset, act: impl FnOnce(&mut T) -> R) -> (R, Woken) {
         self.state.with(|state| {
             let done = act(&mut state.value);
@@ -179,9 +179,10 @@ impl<T> Watched<T> {
         })
     }
 
-    /// Puts `key` into `inbox` once the mark is beyond what was seen, or at the next turn; at once if that has happened.
+    /// Puts `key` into `inbox` when the mark passes `seen` or at the next turn; immediately if either has already
+    /// happened.
     ///
-    /// The comparison and the registration share a lock, so no change since the caller's look is missed.
+    /// The comparison and the registration happen under one lock, so no change since `seen` is missed.
     pub fn watch(&self, seen: Seen, inbox: &Arc<Inbox>, key: u32) -> Ticket {
         let ticket = self.state.with(|state| {
             let must_wait = state.seen.mark <= seen.mark && state.seen.turn == seen.turn;
@@ -197,18 +198,18 @@ impl<T> Watched<T> {
         Ticket(ticket.unwrap_or(0))
     }
 
-    /// Ends a registration, if it has not ended by itself.
+    /// Cancels a registration, unless it has already fired.
     pub fn unwatch(&self, ticket: Ticket) {
         self.state.with(|state| drop(state.waiters.remove(&ticket.0)));
     }
 
-    /// The number of waiters. Futures cannot be listed, so whoever holds their wakers counts them.
+    /// Returns the number of waiters.
     pub fn waiters(&self) -> usize {
         self.state.with(|state| state.waiters.len())
     }
 
-    /// Waits until `test` gives something. It looks at once, when the mark has passed `beyond`, and at every turn.
-    /// Dropping the future ends the wait.
+    /// Waits until `test` returns `Some`. It is called immediately, whenever the mark rises past `beyond`, and at every
+    /// turn. Dropping the future cancels the wait.
     pub async fn until<R>(&self, beyond: Offset, mut test: impl FnMut(&mut T, Offset) -> Option<R>) -> R {
         let mut look = || {
             self.state.with(|state| {
@@ -233,7 +234,7 @@ impl<T> Watched<T> {
     }
 }
 
-/// Ends a wait that is dropped.
+/// Cancels a registration when dropped.
 struct Watch<'w, T> {
     watched: &'w Watched<T>,
     ticket: Ticket,

@@ -1,4 +1,4 @@
-//! No wake-up is lost, whatever the order in which tasks run and wherever they are interrupted.
+//! Tests that no wake-up is lost, under any task order and preemption.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ const WAITERS: i64 = 3;
 /// Waits until the mark is beyond an offset.
 type Wait = fn(Arc<Watched<()>>, Offset) -> ottla_waiting::BoxFuture<()>;
 
-/// Runs waiters beside a producer that lets the mark rise for each; answers whether all of them were woken.
+/// Runs waiters alongside a producer that raises the mark for each, and returns whether all of them were woken.
 fn all_are_woken(seed: u64, wait: Wait) -> bool {
     let runtime = Simulated::preempting(seed);
     let mark = Arc::new(Watched::new(Rank(1), (), Offset(0)));
@@ -20,7 +20,7 @@ fn all_are_woken(seed: u64, wait: Wait) -> bool {
         .map(|offset| {
             let (runtime_of, mark) = (runtime.clone(), Arc::clone(&mark));
             runtime.start(async move {
-                // It gives up when the last mark rises, and asks again: the wait that it dropped must harm nobody.
+                // The waiter times out as the last mark rises, and retries. The dropped wait must have no ill effect.
                 let soon = runtime_of.now().instant + Duration::from_millis(9);
                 before(runtime_of.sleep_until(soon), wait(Arc::clone(&mark), Offset(offset))).await;
                 wait(mark, Offset(offset)).await;
@@ -53,7 +53,7 @@ fn a_waiter_that_registers_without_a_second_look_is_found_out() {
         Box::pin(async move {
             if mark.seen().mark <= offset {
                 let inbox = Arc::new(Inbox::default());
-                // What it saw before is forgotten: it takes the mark of this moment for the one that it looked at.
+                // The planted bug: it registers with the current mark instead of the one that it checked.
                 let mut seen = mark.seen();
                 seen.mark = seen.mark.max(offset);
                 let _ticket = mark.watch(seen, &inbox, 0);
