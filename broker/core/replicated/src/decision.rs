@@ -1,36 +1,37 @@
-//! What a request makes of the state: records to append, and what to answer once they are committed.
+//! The result of deciding a request: records to append, and the reply to send once they are committed.
 
 use ottla_vocabulary::Offset;
 
-/// Records, which are appended together or not at all, and a reply.
+/// Records that are appended atomically, and a reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use = "a decision does nothing until its records are appended and its reply is sent"]
 pub struct Decision<Record, Reply> {
-    /// To be appended in this order, as one.
+    /// The records, appended in this order as one unit.
     pub records: Vec<Record>,
-    /// The answer, true once [`Decision::waits_for`] is committed.
+    /// The reply, which is valid once the log is committed up to [`Decision::waits_for`].
     pub reply: Reply,
 }
 
 impl<Record, Reply> Decision<Record, Reply> {
-    /// Records and the reply that they make true.
+    /// Creates a decision whose reply depends on these records.
     pub fn new(records: Vec<Record>, reply: Reply) -> Decision<Record, Reply> {
         Decision { records, reply }
     }
 
-    /// A reply that changes nothing: a refusal, or a repetition of what is so already.
+    /// Creates a decision without records: a refusal, or a request that is already satisfied.
     pub fn reply(reply: Reply) -> Decision<Record, Reply> {
         Decision { records: Vec::new(), reply }
     }
 
-    /// The offset up to which the log must be committed before the reply may go out, when the log ended at `end` as
-    /// this was decided. Without records of its own too: the decision saw everything before `end`, and some of that may
-    /// not be committed yet ("topic exists" must not be told of a topic that a new leader has never heard of).
+    /// Returns the offset up to which the log must be committed before the reply is sent, given that the log ended at
+    /// `end` when the request was decided. This applies even without records, because the decision saw everything
+    /// before `end`, some of which may be uncommitted. For example, "topic exists" must not be reported for a topic
+    /// that a new leader might not have.
     pub fn waits_for(&self, end: Offset) -> Offset {
         Offset(end.0 + self.records.len() as i64)
     }
 
-    /// The same decision with another form of its reply.
+    /// Transforms the reply and keeps the records.
     pub fn map<Other>(self, form: impl FnOnce(Reply) -> Other) -> Decision<Record, Other> {
         Decision { records: self.records, reply: form(self.reply) }
     }

@@ -1,8 +1,7 @@
-//! For tests: the law of replicated state. After every decision, the state in memory equals the state that replaying
-//! the whole log from nothing gives, with every record written to bytes and read back on the way.
+//! A test harness for the invariant of replicated state: after every decision, the state in memory equals the state
+//! from replaying the whole log, and every record survives a round trip through its bytes.
 //!
-//! Given: an empty state, and how a record passes through its bytes. Gives: `perform`, which decides, appends, replays
-//! and compares.
+//! It takes an empty state and a round-trip function. [`Harness::perform`] decides, appends, replays and compares.
 
 use core::fmt::Debug;
 
@@ -10,7 +9,7 @@ use ottla_vocabulary::Offset;
 
 use crate::{Decision, Machine};
 
-/// A state together with the log that made it.
+/// A state together with the log that produced it.
 pub struct Harness<State: Machine + Clone + PartialEq + Debug> {
     empty: State,
     /// The state in memory.
@@ -25,20 +24,20 @@ where
     State: Machine + Clone + PartialEq + Debug,
     State::Record<'static>: Clone + PartialEq + Debug,
 {
-    /// Begins with an empty log. `through_bytes` writes a record as the log would and reads it again.
+    /// Creates a harness with an empty log. `through_bytes` encodes a record as the log would and decodes it again.
     pub fn new(empty: State, through_bytes: fn(&State::Record<'static>) -> State::Record<'static>) -> Harness<State> {
         Harness { state: empty.clone(), empty, log: Vec::new(), through_bytes }
     }
 
-    /// Where the next record goes.
+    /// Returns the offset of the next record.
     pub fn end(&self) -> Offset {
         Offset(self.log.len() as i64)
     }
 
-    /// Decides, appends the records, replays them, and holds the result against the law.
+    /// Decides, appends and replays the records, and checks the invariant.
     ///
     /// # Panics
-    /// When a record does not survive its bytes, when replay refuses one, or when the states differ.
+    /// Panics if a record changes in the round trip, if replay refuses a record, or if the states differ.
     pub fn perform<Reply>(&mut self, decide: impl FnOnce(&State) -> Decision<State::Record<'static>, Reply>) -> Reply {
         let Decision { records, reply } = decide(&self.state);
         for record in records {
@@ -50,10 +49,10 @@ where
         reply
     }
 
-    /// The state that the log alone gives.
+    /// Returns the state from replaying the whole log.
     ///
     /// # Panics
-    /// When replay refuses a record.
+    /// Panics if replay refuses a record.
     pub fn replayed(&self) -> State {
         let mut state = self.empty.clone();
         for (offset, record) in self.log.iter().enumerate() {
@@ -67,7 +66,7 @@ where
 mod tests {
     use super::*;
 
-    /// A counter; with `forgetful` set it breaks the law by keeping what is in no record.
+    /// A counter. Setting `hidden` breaks the invariant, because no record contains it.
     #[derive(Clone, Debug, PartialEq)]
     struct Counter {
         sum: i64,

@@ -1,14 +1,14 @@
-//! The shape of all replicated state: a request is *decided* into records and a reply, and only *replay* of records
-//! changes state.
+//! The pattern of all replicated state: a request is *decided* into records and a reply, and only the *replay* of
+//! records changes state.
 //!
-//! One rule makes it safe and simple: a reply that saw uncommitted state waits, with a deadline and Kafka's code, until
-//! the log is committed up to the end it saw; what reads committed state never waits. So no state ever needs rolling
-//! back: on lost leadership the state is dropped and rebuilt by replay.
+//! One rule keeps this safe and simple. A reply that saw uncommitted state waits until the log is committed up to the
+//! end that it saw, or fails with Kafka's error code at a deadline. Reads of committed state never wait. State
+//! therefore never needs a rollback: when leadership is lost, it is dropped and rebuilt by replay.
 //!
-//! Deliberately not here: the log, its commits (`quorum`, `replication`), and what any record means.
+//! The log, its commits (`quorum`, `node`) and the meaning of records are in other crates.
 //!
-//! Reading order: [`machine`] the state, [`decision`] what a request makes of it, [`shards`] a map that such a state is made of,
-//! [`harness`] the law that every such state is tested by.
+//! Reading order: [`machine`] (the state), [`decision`] (the result of a request), [`shards`] (a copy-on-write map for
+//! such state), [`harness`] (tests the invariant).
 //!
 //! ```
 //! use ottla_replicated::{Decision, Machine};

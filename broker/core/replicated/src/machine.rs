@@ -1,20 +1,20 @@
-//! State that is what the records of a log have made of it.
+//! State that is derived from the records of a log.
 
 use ottla_vocabulary::Offset;
 
 /// State built by replaying a log from its beginning (or from a snapshot, which is itself a list of records).
 ///
-/// Whoever owns one reads it freely and changes it by nothing but [`Machine::replay`].
+/// The owner reads it freely, and changes it only through [`Machine::replay`].
 pub trait Machine {
-    /// One record. It may borrow from the bytes it was read from; what a decision makes is a `Record<'static>`.
+    /// One record. It may borrow from the bytes that it was read from; decisions produce `Record<'static>`.
     type Record<'a>;
-    /// Why a record cannot be applied. The log is then not one that this code can have written or can read, and the
-    /// owner stops rather than goes on with a wrong state.
+    /// Why a record cannot be applied. This code cannot have written such a log and cannot read it, so the owner stops
+    /// instead of continuing with a wrong state.
     type Refusal: core::error::Error;
 
     /// Applies the record at this offset.
     ///
     /// # Errors
-    /// When the record contradicts the state; the state is then of no more use.
+    /// Fails if the record contradicts the state. The state must not be used afterwards.
     fn replay(&mut self, offset: Offset, record: &Self::Record<'_>) -> Result<(), Self::Refusal>;
 }

@@ -1,29 +1,27 @@
-//! A map that is shared by many readers and changed by one writer, cheaply for both.
+//! A copy-on-write map for one writer and many readers.
 //!
-//! It is cut into pieces, and each piece is shared by reference count. A copy of the whole costs one count for each
-//! piece; a change copies the piece it falls into, and only if a reader still holds it. So publishing an image after
-//! each of 10,000 creations copies a sixty-fourth of the names each time, and a request that creates 1,000 topics
-//! copies every piece once.
+//! The map is split into reference-counted pieces. Cloning it increments one count per piece. A change copies only the
+//! piece that contains the key, and only if a reader still holds it. Publishing an image after each of 10,000 topic
+//! creations thus copies 1/64 of the names each time, and a request that creates 1,000 topics copies each piece once.
 //!
-//! A persistent tree would copy less and cost a dependency and every look-up; nothing measured asks for it.
+//! A persistent tree would copy less, but add a dependency and slow down every lookup. No measurement calls for it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_vocabulary::{Principal, TopicId, TopicName, Uuid};
 
-/// Into how many pieces. A copy of the map costs this many reference counts; a change after it copies one of as many
-/// parts.
+/// The number of pieces. A clone costs this many reference counts, and the next change copies one piece.
 const PIECES: usize = 64;
 
-/// What can be a key: it says which piece it belongs to, the same in every run.
+/// A key that maps to the same piece in every run.
 pub trait Sharded: Ord + Clone {
-    /// Any number; its lowest bits choose the piece.
+    /// Returns a hash whose lowest bits select the piece.
     fn shard(&self) -> u64;
 }
 
-/// A number that spreads texts over pieces (FNV-1a). Whoever chooses names to fill one piece gets a map in one piece,
-/// no worse.
+/// Hashes bytes to spread keys over the pieces (FNV-1a). An attacker who chooses colliding names only degrades the map
+/// to a single piece.
 pub fn spread(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
@@ -58,7 +56,7 @@ impl Sharded for String {
     }
 }
 
-/// The map.
+/// An ordered map split into copy-on-write pieces.
 #[derive(Clone, Debug)]
 pub struct Shards<K, V> {
     pieces: Vec<Arc<BTreeMap<K, V>>>,
@@ -79,22 +77,22 @@ impl<K, V> Default for Shards<K, V> {
 }
 
 impl<K: Sharded, V: Clone> Shards<K, V> {
-    /// How many entries.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether there are none.
+    /// Returns whether the map is empty.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The value of a key.
+    /// Returns the value of a key.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.pieces[piece_of(key)].get(key)
     }
 
-    /// The value of a key, to be changed.
+    /// Returns a mutable reference to the value of a key.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         let piece = &mut self.pieces[piece_of(key)];
         if !piece.contains_key(key) {
@@ -103,14 +101,14 @@ impl<K: Sharded, V: Clone> Shards<K, V> {
         Arc::make_mut(piece).get_mut(key)
     }
 
-    /// Puts a value in; answers the one that was there.
+    /// Inserts a value, and returns the previous one.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let former = Arc::make_mut(&mut self.pieces[piece_of(&key)]).insert(key, value);
         self.len += usize::from(former.is_none());
         former
     }
 
-    /// Takes a value out.
+    /// Removes a key, and returns its value.
     pub fn remove(&mut self, key: &K) -> Option<V> {
         let piece = &mut self.pieces[piece_of(key)];
         if !piece.contains_key(key) {
@@ -121,13 +119,13 @@ impl<K: Sharded, V: Clone> Shards<K, V> {
         former
     }
 
-    /// All entries; in the same order in every run, and in no order that means anything.
+    /// Iterates over all entries, in an arbitrary but deterministic order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> {
         self.pieces.iter().flat_map(|piece| piece.iter())
     }
 
-    /// The entries in which `self` may differ from `former`: those of the pieces that are not one and the same. Each as
-    /// key, former value, present value.
+    /// Iterates over the entries that may differ from `former`, which are those of the pieces that the two do not
+    /// share. Yields the key, the former value and the current value.
     pub fn differing<'a>(&'a self, former: &'a Self) -> impl Iterator<Item = (&'a K, Option<&'a V>, Option<&'a V>)> {
         self.pieces.iter().zip(&former.pieces).filter(|(now, then)| !Arc::ptr_eq(now, then)).flat_map(|(now, then)| {
             let gone =
