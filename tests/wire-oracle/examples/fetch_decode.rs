@@ -1,9 +1,9 @@
-//! How long it takes to read a Fetch request of a thousand partitions, ours beside `kafka-protocol`:
+//! Compares our time to decode a Fetch request of a thousand partitions with that of `kafka-protocol`:
 //! `cargo run --release -p ottla-wire-oracle --example fetch_decode`.
 //!
-//! Reads every partition, as a broker does. A quick measure for whoever changes the reader; not a test.
+//! It reads every partition, as a broker does. This is a quick benchmark for changes to the reader, not a test.
 
-// For a person at a terminal.
+// The output is meant for a terminal.
 #![allow(clippy::print_stdout)]
 
 use std::hint::black_box;
@@ -53,7 +53,7 @@ fn read_by_them(bytes: &Bytes, version: i16) -> i64 {
     request.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.fetch_offset).sum()
 }
 
-/// The best of many rounds: anything longer was somebody else's work.
+/// Returns the fastest of many rounds. Slower rounds include noise from other processes.
 fn time(read: impl Fn() -> i64) -> Duration {
     (0..ROUNDS)
         .map(|_| {

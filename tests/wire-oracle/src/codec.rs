@@ -1,4 +1,4 @@
-//! Every message of `wire` behind function pointers, so that a test can go through all of them.
+//! A table of function pointers for every message of `wire`, so that tests can iterate over all of them.
 
 use ottla_wire::{Message, Reader, WireError};
 
@@ -13,25 +13,25 @@ pub struct Codec {
     pub version_min: i16,
     /// The newest version.
     pub version_max: i16,
-    /// Reads a message at the beginning of the bytes, and tells how many of them it takes.
+    /// Reads a message from the start of the bytes, and returns its length.
     pub measure: fn(&[u8], i16) -> Result<usize, WireError>,
-    /// Reads bytes of one version, all of them, and writes them in another.
+    /// Decodes a whole message in one version, and encodes it in another.
     pub convert: Convert,
-    /// Reads bytes and shows every field.
+    /// Decodes a message, and returns its `Debug` output.
     pub show: fn(&[u8], i16) -> Result<String, WireError>,
-    /// Writes the default.
+    /// Encodes the default message.
     pub default: fn(i16) -> Result<Vec<u8>, WireError>,
 }
 
-/// From bytes and their version, and another version, to bytes of that.
+/// Converts a message's bytes from one version to another.
 pub type Convert = fn(&[u8], i16, i16) -> Result<Vec<u8>, Failure>;
 
-/// On which way a conversion failed.
+/// The step at which a conversion failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// The bytes are no message.
+    /// The bytes cannot be decoded.
     Read(WireError),
-    /// The message has no bytes in that version.
+    /// The message cannot be encoded in the target version.
     Write(WireError),
 }
 
@@ -56,25 +56,25 @@ macro_rules! table {
     };
 }
 
-/// All of them.
+/// The codecs of all messages.
 pub const CODECS: &[Codec] = ottla_wire::every_message!(table);
 
 impl Codec {
-    /// The codec of a name.
+    /// Returns the codec of the message with this name.
     pub fn named(name: &str) -> Option<&'static Codec> {
         CODECS.iter().find(|codec| codec.name == name)
     }
 
-    /// Every version.
+    /// Returns all versions.
     pub fn versions(&self) -> std::ops::RangeInclusive<i16> {
         self.version_min..=self.version_max
     }
 
-    /// The law that any bytes from outside must keep: they are refused, or what they say can be written in the same
-    /// version and says the same when read again. Tells the message and version when it is broken.
+    /// Checks the property that must hold for any input: either it is refused, or it can be encoded in the same version
+    /// and survives another round trip. Returns whether the input was accepted.
     ///
     /// # Panics
-    /// When the law is broken.
+    /// Panics with the message's name and version if the property does not hold.
     pub fn check_any_bytes(&self, bytes: &[u8], version: i16) -> bool {
         let Ok(length) = (self.measure)(bytes, version) else { return false };
         let written = (self.convert)(&bytes[..length], version, version)

@@ -1,4 +1,5 @@
-//! Bytes as a value, by walking the schema: the inverse of [`encode`](mod@crate::encode), without our generated code.
+//! Decodes bytes into a value by interpreting the schema, without the generated code. The inverse of
+//! [`encode`](mod@crate::encode).
 
 use ottla_wire::{Reader, WireError};
 use ottla_wire_schema::{Field, Message, Struct, Type};
@@ -10,7 +11,7 @@ use crate::value::Value;
 /// Null is accepted wherever the encoding can express it, so that a caller sees a null that the schema forbids.
 ///
 /// # Errors
-/// When the bytes end too early.
+/// Fails if the bytes end too early.
 pub fn decode(message: &Message, version: i16, reader: &mut Reader<'_>) -> Result<Value, WireError> {
     Decoder { message, version, flexible: message.flexible.contains(version) }.part(message.top(), reader)
 }

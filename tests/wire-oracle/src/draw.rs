@@ -1,24 +1,25 @@
 //! Draws random values of a message in one of its versions.
 //!
-//! Extremes are as likely as the usual, strings have letters of every width, and sometimes a length needs two bytes.
+//! Extreme values are as likely as ordinary ones, strings contain characters of every UTF-8 width, and some lengths
+//! need two bytes.
 
 use ottla_wire_schema::{Field, Message, Struct, Type};
 
 use crate::random::Random;
 use crate::value::Value;
 
-/// How much of a message is something else than its default.
+/// How many fields of a message differ from their defaults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fill {
-    /// Nothing.
+    /// None.
     Default,
-    /// A field here and there: so a version that lacks a field is tried for each field alone.
+    /// A few, so that each field is tested on its own against versions that lack it.
     Sparse,
     /// Nearly all.
     Dense,
 }
 
-/// A random value of the whole message; fields that the version lacks have their default.
+/// Returns a random value of the whole message. Fields that the version lacks have their default.
 pub fn draw(message: &Message, version: i16, fill: Fill, random: &mut Random) -> Value {
     Draw { message, version, fill, random }.part(message.top(), 0)
 }
@@ -41,11 +42,11 @@ impl Draw<'_> {
             Fill::Sparse => 15,
             Fill::Dense => 85,
         };
-        // A collection must hold something for its elements' fields to be tried at all.
+        // The fields of a collection's elements are only tested if it has elements.
         let filled = if matches!(field.ty, Type::Array(_) | Type::Struct(_)) { filled * 2 } else { filled };
         let present = field.versions.contains(self.version);
         let default = Value::default_of(self.message, field);
-        // A default that is null and may not be so in this version is no value of it (a fetch's records of old).
+        // A null default is invalid in a version where the field is not nullable (the records of an old fetch).
         let needs_value = default == Value::Null && !field.nullable.contains(self.version);
         if !present || !(needs_value || self.random.chance(filled)) {
             return default;
@@ -76,7 +77,7 @@ impl Draw<'_> {
             Type::Array(element) => {
                 let structs = matches!(**element, Type::Struct(_));
                 let count = if structs { 1 + self.random.below(3) as usize } else { self.length() };
-                // Deep down one element is enough: messages of four storeys would grow beyond reason.
+                // Keep deeply nested arrays short, or messages with four levels would become huge.
                 let count = if depth > 1 { count.min(2) } else { count };
                 Value::Array((0..count).map(|_| self.value(element, depth + 1)).collect())
             }

@@ -1,10 +1,10 @@
-//! A value as bytes, by walking the schema: a second opinion on the generated code that shares nothing with it.
+//! Encodes a value by interpreting the schema. It shares no code with the generated encoders, so it can check them.
 
 use ottla_wire_schema::{Field, Message, Struct, Type};
 
 use crate::value::Value;
 
-/// The bytes of a message in one of its versions.
+/// Encodes a message in one of its versions.
 pub fn encode(message: &Message, version: i16, value: &Value) -> Vec<u8> {
     let mut encoder = Encoder { message, version, flexible: message.flexible.contains(version), bytes: Vec::new() };
     encoder.part(message.top(), value);

@@ -1,8 +1,8 @@
-//! What the tests of `wire` need that go through all messages: a table of every codec, and random values drawn from
-//! the schema with what they should look like as JSON and as our structs.
+//! Support for tests that cover every message of `wire`: a table of all codecs, and random values drawn from the
+//! schema, with their expected JSON and `Debug` output.
 //!
-//! The tests themselves are in `tests/`: against Java's own classes, against the crate `kafka-protocol`, against
-//! mutated bytes, and against the memory that decoding may take. The fuzz targets use the table too.
+//! The tests are in `tests/`. They compare with Kafka's Java classes and with the `kafka-protocol` crate, decode
+//! mutated bytes, and check the memory limit of decoding. The fuzz targets use the table too.
 //!
 //! Reading order: [`codec`], [`random`], [`value`], [`draw`], [`render`], [`encode`](mod@encode), [`decode`](mod@decode), [`schema`].
 

@@ -1,4 +1,4 @@
-//! A value as the JSON that Kafka's own converters read, and as the text that our structs show.
+//! Renders a value as the JSON that Kafka's converters read, and as the `Debug` output of our structs.
 
 use std::fmt::Write;
 
@@ -8,7 +8,7 @@ use serde_json::{Map, Value as Json};
 
 use crate::value::Value;
 
-/// As JSON, with the fields that the version has.
+/// Renders a value as JSON, with the fields that the version has.
 pub fn json(message: &Message, version: i16, value: &Value) -> Json {
     json_struct(message, message.top(), version, value)
 }
@@ -40,7 +40,7 @@ fn json_value(message: &Message, ty: &Type, version: i16, value: &Value) -> Json
     }
 }
 
-/// As our struct shows it.
+/// Renders a value like the `Debug` output of our struct.
 pub fn debug(message: &Message, value: &Value) -> String {
     let mut text = String::new();
     debug_struct(message, message.top(), value, &mut text);
@@ -100,7 +100,7 @@ fn fields<'v>(part: &'v Struct, value: &'v Value) -> impl Iterator<Item = (&'v F
     part.fields.iter().zip(values)
 }
 
-/// Written apart from the generator's, on purpose: two that must agree.
+/// Converts a name to snake case. Deliberately independent of the generator's version, so that each checks the other.
 fn snake(name: &str) -> String {
     let mut snake = String::new();
     let mut before = ' ';
@@ -116,7 +116,7 @@ fn snake(name: &str) -> String {
 }
 
 fn uuid(bytes: [u8; 16]) -> String {
-    // The standard alphabet with two letters exchanged and without padding: Kafka's text of an id.
+    // Kafka's UUID format: URL-safe base64 without padding.
     base64(&bytes).trim_end_matches('=').replace('+', "-").replace('/', "_")
 }
 

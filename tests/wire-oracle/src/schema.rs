@@ -1,14 +1,14 @@
-//! Every schema file, read.
+//! Loads all schema files.
 
 use std::fs;
 use std::path::Path;
 
 use ottla_wire_schema::{Message, parse};
 
-/// All messages that have a version.
+/// Returns all messages that have at least one version.
 ///
 /// # Panics
-/// When a file cannot be read or is wrong, with its name.
+/// Panics with the file's name if a file cannot be read or parsed.
 pub fn messages() -> Vec<Message> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../broker/core/wire/schema");
     let mut messages = Vec::new();

@@ -2,14 +2,14 @@
 
 use ottla_wire_schema::{Field, Message, Struct, Type};
 
-/// What a field may hold.
+/// The value of a field.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
-    /// Nothing.
+    /// Null.
     Null,
     /// `bool`.
     Bool(bool),
-    /// Any whole number.
+    /// An integer of any width.
     Number(i64),
     /// `float64`.
     Float(f64),
@@ -26,10 +26,10 @@ pub enum Value {
 }
 
 impl Value {
-    /// The default of a field: what the schema says, otherwise zero or empty; null only where it says so.
+    /// Returns a field's default: the one in the schema, or else zero or empty. It is null only if the schema says so.
     ///
     /// # Panics
-    /// When the schema's default is not of the field's type.
+    /// Panics if the schema's default does not match the field's type.
     pub fn default_of(message: &Message, field: &Field) -> Value {
         if field.is_null_by_default() {
             return Value::Null;
@@ -47,7 +47,7 @@ impl Value {
         }
     }
 
-    /// A struct of defaults.
+    /// Returns a struct whose fields all have their defaults.
     pub fn default_struct(message: &Message, part: &Struct) -> Value {
         Value::Struct(part.fields.iter().map(|field| Value::default_of(message, field)).collect())
     }

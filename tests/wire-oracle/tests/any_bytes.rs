@@ -1,6 +1,6 @@
-//! Bytes that nobody sent on purpose: random ones, and messages with flipped, lost, doubled and exchanged bytes. Each
-//! is refused, or says the same when it is written and read again; nothing panics. The fuzz target looks for the same
-//! with more patience; this one is quick and always the same.
+//! Decodes random bytes, and valid messages with flipped, dropped, duplicated or replaced bytes. Each input must be
+//! refused or survive a round trip, and nothing may panic. The fuzz target checks the same property for longer; this
+//! test is quick and deterministic.
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +18,7 @@ fn random_bytes_are_refused_or_make_sense() {
         for version in codec.versions() {
             for _ in 0..40 {
                 let count = random.below(80) as usize;
-                // Small bytes are small lengths: with any others hardly a reader comes beyond the first array.
+                // Small bytes make small lengths. With larger ones a reader rarely gets past the first array.
                 let limit = [2, 4, 256][random.below(3) as usize];
                 let bytes: Vec<u8> = (0..count).map(|_| random.below(limit) as u8).collect();
                 accepted += u32::from(codec.check_any_bytes(&bytes, version));
@@ -47,7 +47,7 @@ fn broken_messages_are_refused_or_make_sense() {
     assert!(accepted > 1000 && refused > 1000, "{accepted} accepted and {refused} refused: one is too few");
 }
 
-/// Every frame costs time in proportion to its length, also where arrays lie in arrays and all is read again.
+/// Decoding time is proportional to the frame's length, even though nested arrays are read repeatedly.
 #[test]
 fn no_frame_of_a_megabyte_takes_a_second() {
     for codec in CODECS {

@@ -1,8 +1,8 @@
-//! Against Java: Kafka's own message classes read JSON that was drawn from the schema and write bytes; ours must read
-//! every field of these and write the very same bytes, in all messages and all versions. And where a value has no
-//! place in another version, ours must refuse exactly when Kafka's do.
+//! Compares with Kafka's Java message classes, for all messages and versions. They encode random values, given as JSON;
+//! our code must decode every field and encode identical bytes. Where a value cannot be represented in another version,
+//! our code must refuse exactly when Kafka's does.
 //!
-//! One JVM for all of it. Without Java and Maven these tests fail; they never skip.
+//! All tests share one JVM. Without Java and Maven they fail; they never skip.
 
 mod jvm;
 
@@ -83,7 +83,7 @@ fn versions_and_keys_are_kafkas() -> Result<()> {
     for message in schema::messages() {
         let codec = codec_of(&message);
         let theirs = ask(&format!("versions\t{}", message.name))?.map_err(anyhow::Error::msg)?;
-        // Only requests and responses know their key by themselves in Kafka; others are told by who reads them.
+        // In Kafka only requests, responses and metadata records know their own key. For others the reader supplies it.
         let key = if message.kind == Kind::Request || message.kind == Kind::Response || message.kind == Kind::Metadata {
             codec.key
         } else {
@@ -152,14 +152,14 @@ fn codec_of(message: &Message) -> &'static Codec {
     Codec::named(&message.name).unwrap_or_else(|| panic!("no codec of {}", message.name))
 }
 
-/// What Kafka writes, or why it does not.
+/// Returns the bytes that Kafka writes, or its error.
 fn ask_bytes(name: &str, from: i16, to: i16, json: &str) -> Result<Result<Vec<u8>, String>> {
     match ask(&format!("convert\t{name}\t{from}\t{to}\t{json}"))? {
         Ok(hex) => {
             let bytes = (0..hex.len()).step_by(2).map(|place| u8::from_str_radix(&hex[place..place + 2], 16));
             Ok(Ok(bytes.collect::<Result<_, _>>()?))
         }
-        // Our own JSON must always be understood: only writing may fail.
+        // Kafka must always accept our JSON; only encoding may fail.
         Err(why) if why.starts_with("json") || why.contains("ClassNotFound") => bail!("{name} v{from}: {why}\n{json}"),
         Err(why) => Ok(Err(why)),
     }

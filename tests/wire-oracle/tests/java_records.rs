@@ -1,5 +1,5 @@
-//! Against Java, what stands around the records of the metadata log and of the coordinators' topics: each kind in each
-//! version as we write it is read by Kafka's own serdes, which know it by its name and write the same bytes.
+//! Compares the framing of metadata and coordinator records with Kafka's. Kafka's serdes must read every type in every
+//! version as we write it, identify it by name, and write identical bytes.
 
 mod jvm;
 
@@ -19,7 +19,7 @@ use ottla_wire_schema::{Kind, Message};
 fn metadata_records_are_kafkas_with_all_that_stands_around_them() -> Result<()> {
     let mut records = 0;
     let messages = schema::messages();
-    // Kafka gives the same kind to the records about tiered segments, which have a topic and types of their own.
+    // Records about tiered segments have the same kind, but their own topic and type numbers.
     let tiered = |message: &&Message| message.name.starts_with("Remote");
     for message in messages.iter().filter(|message| message.kind == Kind::Metadata && !tiered(message)) {
         let kind = message.key.context("a metadata record has a type")?;
@@ -85,7 +85,7 @@ fn coordinator_records_are_kafkas_with_all_that_stands_around_them() -> Result<(
     Ok(())
 }
 
-/// From type, key body, version and value body to key and value as they stand in the log.
+/// Converts a type, key body, version and value body to the key and value as stored in the log.
 type Rewrite = fn(i16, &[u8], i16, &[u8]) -> Result<(Vec<u8>, Vec<u8>), WireError>;
 
 fn random_body(message: &Message, version: i16) -> Vec<u8> {

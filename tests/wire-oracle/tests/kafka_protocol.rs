@@ -1,5 +1,5 @@
-//! Against the crate `kafka-protocol`: what we write it reads, and it writes the same bytes again, in every request and
-//! response and every version that it knows. Needs no Java, so it is the quick second opinion.
+//! Compares with the `kafka-protocol` crate, which must decode our bytes and encode them identically, for every
+//! request, response and version that it knows. This needs no Java, so it is the quick cross-check.
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
@@ -10,8 +10,8 @@ use ottla_wire_oracle::random::Random;
 use ottla_wire_oracle::{render, schema};
 use ottla_wire_schema::{Kind, Message};
 
-/// Versions that its list of APIs names and its messages refuse: they were not stable yet in the Kafka it was made
-/// from. Java's classes read them (`java.rs`).
+/// Versions that the crate lists but refuses to decode, because they were unstable in the Kafka release that it was
+/// generated from. `java.rs` covers them.
 const DIFFERENT_THERE: [&str; 3] = ["InitProducerIdRequest v6", "OffsetCommitRequest v10", "OffsetFetchRequest v10"];
 
 #[test]

@@ -1,7 +1,7 @@
-//! The memory that decoding takes, counted by the allocator: a frame of a stranger takes none when it is read, and no
-//! more than twice itself and a mebibyte when all of it is collected; honest large frames pass.
+//! Measures the allocations of decoding. Reading an untrusted frame allocates nothing, collecting it allocates at most
+//! twice its size plus 1 MiB, and legitimate large frames are accepted.
 //!
-//! One test, because the allocator counts for the whole process.
+//! This is a single test because the allocator counts for the whole process.
 
 use std::alloc::System;
 
@@ -22,7 +22,7 @@ fn decoding_takes_no_more_memory_than_its_budget() {
 }
 
 fn six_bytes_that_claim_two_billion_elements() {
-    // A count of 2^31 - 1 topics, in the form of version 0; another library asks for 154 GB here and is aborted.
+    // A count of 2^31 - 1 topics in version 0. Another library tries to allocate 154 GB here and aborts.
     let bytes = [0x7f, 0xff, 0xff, 0xff, 0, 1];
     let (took, result) = allocated(|| MetadataRequest::from_bytes(&bytes, 0).map(|_| ()));
     assert!(matches!(result, Err(WireError::Count { count: 0x7fff_ffff, left: 2, .. })), "{result:?}");
@@ -35,7 +35,7 @@ fn six_bytes_that_claim_two_billion_elements() {
 
 fn twenty_million_tagged_fields() {
     const COUNT: usize = 20_000_000;
-    // No topics, no flags, then the tagged fields: each an unknown number and a size of zero.
+    // No topics and no flags, followed by tagged fields that each have an unknown tag and a size of zero.
     let mut bytes = vec![1, 0, 0, 0x80, 0xda, 0xc4, 0x09];
     assert_eq!(Reader::new(&bytes[3..]).unsigned_varint(), Ok(COUNT as u32));
     bytes.resize(bytes.len() + 2 * COUNT, 0);
@@ -48,7 +48,7 @@ fn twenty_million_tagged_fields() {
 }
 
 fn arrays_of_tiny_elements_are_not_collected_beyond_the_budget() {
-    // Empty strings take one byte each here and 24 in memory.
+    // An empty string takes one byte on the wire and 24 in memory.
     let count = 8 << 20;
     let mut bytes = vec![0x81, 0x80, 0x80, 0x04];
     assert_eq!(Reader::new(&bytes).unsigned_varint(), Ok(count + 1));
@@ -93,7 +93,7 @@ fn a_large_fetch_passes() {
         assert_eq!(count, 10_000);
         assert!(took <= 2 * frame.len() + (1 << 20), "{took} bytes for a frame of {}", frame.len());
     }
-    // Nothing is kept of a produce request but where its records lie.
+    // Decoding a produce request keeps only the position of its records.
     let produce = ProduceRequest::default().to_bytes(13).expect("a default is written in any version");
     let (took, _) = allocated(|| ProduceRequest::from_bytes(&produce, 13).map(|_| ()));
     assert_eq!(took, 0);
@@ -103,7 +103,7 @@ fn collect<'a, T: Element<'a>>(array: &Array<'a, T>, budget: &mut Budget) -> usi
     array.collect(budget).expect("an honest frame is within its budget").len()
 }
 
-/// How many bytes `act` asked the allocator for in all.
+/// Returns the total number of bytes that `act` allocated, and its result.
 fn allocated<T>(act: impl FnOnce() -> T) -> (usize, T) {
     let before = ALLOCATOR.total_allocated();
     let result = act();

@@ -1,4 +1,4 @@
-//! The JVM in which Kafka's own classes answer (`java/WireOracle.java`): one for all tests of a program.
+//! The JVM that runs Kafka's classes (`java/WireOracle.java`), shared by all tests of a binary.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -8,14 +8,14 @@ use std::sync::{Mutex, OnceLock};
 use anyhow::{Context, Result, bail};
 use ottla_harness::java::{Jars, compiled};
 
-/// What Kafka answers, or why it cannot.
+/// Sends a query, and returns Kafka's answer or error.
 pub(crate) fn ask(question: &str) -> Result<Result<String, String>> {
     static ORACLE: OnceLock<Mutex<Oracle>> = OnceLock::new();
     let oracle = ORACLE.get_or_init(|| Mutex::new(Oracle::start().expect("Kafka's classes in a JVM of ours")));
     oracle.lock().expect("no test panics while it asks").ask(question)
 }
 
-/// The JVM; it ends when its input does, with the test.
+/// The JVM. It exits when its input is closed at the end of the tests.
 struct Oracle {
     _process: Child,
     questions: ChildStdin,
