@@ -11,7 +11,7 @@ use ottla_wire::{
 use crate::asking::{found, read};
 use crate::broken;
 use crate::model::{Fate, Kept};
-use crate::question::{Question, Write, version};
+use crate::question::{Question, TIMEOUT_MS, Write, version};
 use crate::scenario::Mutant;
 use crate::workload::{Place, Role, Stage};
 use crate::world::World;
@@ -27,39 +27,9 @@ impl World {
         }
         match *question {
             Question::DeleteTopic { topic, is_again, .. } => {
-                let response: DeleteTopicsResponse<'_> = read(bytes, version::DELETE_TOPICS, correlation)?;
-                let Some(told) = response.responses.iter().next() else {
-                    broken!("DeleteTopics is answered for no topic")
-                };
-                match self.code(correlation, told.error_code) {
-                    ErrorCode::None => self.model.deleted(topic),
-                    // The previous attempt may have deleted it while the image used for name lookups still had it.
-                    ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again => {
-                        self.model.deleted(topic);
-                    }
-                    code => return self.excused(question, code),
-                }
-                Ok(())
+                self.topic_deleted(correlation, question, (topic, is_again), bytes)
             }
-            Question::CreateTopic(ref topic, place) => {
-                let response: CreateTopicsResponse<'_> = read(bytes, version::CREATE_TOPICS, correlation)?;
-                let Some(told) = response.topics.iter().next() else {
-                    broken!("CreateTopics is answered for no topic")
-                };
-                match self.code(correlation, told.error_code) {
-                    ErrorCode::None => {
-                        if self.model.topics[place].exists {
-                            broken!("{} is made twice", topic.name);
-                        }
-                        self.model.topic_seen(place, told.topic_id)
-                    }
-                    ErrorCode::TopicAlreadyExists => {
-                        self.model.topics[place].exists = true;
-                        Ok(())
-                    }
-                    code => self.excused(question, code),
-                }
-            }
+            Question::CreateTopic(_, place) => self.topic_created(correlation, question, place, bytes),
             Question::Metadata => self.metadata(correlation, bytes),
             Question::DeleteRecords { ref partition, before } => {
                 let response: DeleteRecordsResponse<'_> = read(bytes, version::DELETE_RECORDS, correlation)?;
@@ -122,6 +92,41 @@ impl World {
     /// Returns whether a request was for the current incarnation of its topic.
     fn is_of_now(&self, place: &Place) -> bool {
         self.model.topics[self.model.partitions[place.number].topic].incarnation == place.incarnation
+    }
+
+    fn topic_deleted(
+        &mut self,
+        correlation: i32,
+        question: &Question,
+        (topic, is_again): (usize, bool),
+        bytes: &[u8],
+    ) -> Kept {
+        let response: DeleteTopicsResponse<'_> = read(bytes, version::DELETE_TOPICS, correlation)?;
+        let Some(told) = response.responses.iter().next() else { broken!("DeleteTopics is answered for no topic") };
+        match self.code(correlation, told.error_code) {
+            ErrorCode::None => {}
+            // The previous attempt may have deleted it while the image used for name lookups still had it.
+            ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again => {}
+            code => return self.excused(question, code),
+        }
+        self.model.deleted(topic);
+        Ok(())
+    }
+
+    fn topic_created(&mut self, correlation: i32, question: &Question, place: usize, bytes: &[u8]) -> Kept {
+        let response: CreateTopicsResponse<'_> = read(bytes, version::CREATE_TOPICS, correlation)?;
+        let Some(told) = response.topics.iter().next() else { broken!("CreateTopics is answered for no topic") };
+        match self.code(correlation, told.error_code) {
+            ErrorCode::None if self.model.topics[place].exists => {
+                broken!("{} is created twice", self.scenario.topics[place].name)
+            }
+            ErrorCode::None => self.model.topic_seen(place, told.topic_id),
+            ErrorCode::TopicAlreadyExists => {
+                self.model.topics[place].exists = true;
+                Ok(())
+            }
+            code => self.excused(question, code),
+        }
     }
 
     fn metadata(&mut self, correlation: i32, bytes: &[u8]) -> Kept {
@@ -242,7 +247,7 @@ impl World {
             broken!("{place} ends at {} and {} is in it", told.high_watermark, self.known.end - 1);
         }
         // A fetch on a hanging disk eventually returns empty.
-        let had_its_time = 5000 <= self.waited_ms;
+        let had_its_time = TIMEOUT_MS as u64 <= self.waited_ms;
         if all.is_empty() && offset < told.high_watermark && !had_its_time {
             broken!("a fetch of {place} from {offset} shows nothing, and it ends at {}", told.high_watermark);
         }
@@ -324,6 +329,11 @@ impl World {
             _ => return Ok(()),
         };
         let code = self.code(correlation, code);
+        self.advance_member(client, question, code, wanted)
+    }
+
+    /// Moves a member to the stage `wanted` after a successful request, or to the stage that the error requires.
+    fn advance_member(&mut self, client: usize, question: &Question, code: ErrorCode, wanted: Stage) -> Kept {
         let is_of_member = matches!(
             code,
             ErrorCode::None

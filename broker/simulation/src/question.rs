@@ -262,21 +262,10 @@ impl Question {
                 frame(&request, version::INIT_PRODUCER_ID, correlation)
             }
             Question::Produce { partition, acks, bytes, .. } => {
-                let records = Some(Records::Bytes(bytes));
-                let data = PartitionProduceData { index: partition.index, records };
-                let name = partition.topic.as_str().into();
-                let topic = TopicProduceData { name, partition_data: vec![data].into(), ..Default::default() };
-                let topic_data = vec![topic].into();
-                let request = ProduceRequest { acks: *acks, timeout_ms: TIMEOUT_MS, topic_data, ..Default::default() };
-                frame(&request, version::PRODUCE, correlation)
+                frame(&produce(partition, *acks, bytes), version::PRODUCE, correlation)
             }
             Question::ListOffset { partition, is_latest } => {
-                let timestamp = if *is_latest { -1 } else { -2 };
-                let index = partition.index;
-                let asked = ListOffsetsPartition { partition_index: index, current_leader_epoch: -1, timestamp };
-                let topic = ListOffsetsTopic { name: partition.topic.as_str().into(), partitions: vec![asked].into() };
-                let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic].into(), ..Default::default() };
-                frame(&request, version::LIST_OFFSETS, correlation)
+                frame(&list_offset(partition, *is_latest), version::LIST_OFFSETS, correlation)
             }
             Question::Fetch { partition, offset, wait_ms, bytes_max } => {
                 frame(&fetch(partition, *offset, *wait_ms, *bytes_max), version::FETCH, correlation)
@@ -285,61 +274,15 @@ impl Question {
                 let request = FindCoordinatorRequest { key: GROUP.into(), key_type: 0, ..Default::default() };
                 frame(&request, version::FIND_COORDINATOR, correlation)
             }
-            Question::Join { member } => {
-                let protocol = JoinGroupRequestProtocol { name: "range".into(), metadata: b"all".as_slice().into() };
-                let request = JoinGroupRequest {
-                    group_id: GROUP.into(),
-                    session_timeout_ms: 10_000,
-                    rebalance_timeout_ms: 10_000,
-                    member_id: member.as_str().into(),
-                    protocol_type: "consumer".into(),
-                    protocols: vec![protocol].into(),
-                    ..JoinGroupRequest::default()
-                };
-                frame(&request, version::JOIN, correlation)
-            }
+            Question::Join { member } => frame(&join(member), version::JOIN, correlation),
             Question::Sync { member, generation, leads } => {
-                let assignments = leads.iter().map(|member| SyncGroupRequestAssignment {
-                    member_id: member.as_str().into(),
-                    assignment: member.as_bytes().into(),
-                });
-                let request = SyncGroupRequest {
-                    group_id: GROUP.into(),
-                    generation_id: *generation,
-                    member_id: member.as_str().into(),
-                    protocol_type: Some("consumer".into()),
-                    protocol_name: Some("range".into()),
-                    assignments: assignments.collect::<Vec<_>>().into(),
-                    ..SyncGroupRequest::default()
-                };
-                frame(&request, version::SYNC, correlation)
+                frame(&sync(member, *generation, leads), version::SYNC, correlation)
             }
             Question::Heartbeat { member, generation } => {
-                let request = HeartbeatRequest {
-                    group_id: GROUP.into(),
-                    generation_id: *generation,
-                    member_id: member.as_str().into(),
-                    ..HeartbeatRequest::default()
-                };
-                frame(&request, version::HEARTBEAT, correlation)
+                frame(&heartbeat(member, *generation), version::HEARTBEAT, correlation)
             }
             Question::Commit { member, generation, partition, offset, .. } => {
-                let asked = OffsetCommitRequestPartition {
-                    partition_index: partition.index,
-                    committed_offset: *offset,
-                    committed_leader_epoch: -1,
-                    committed_metadata: Some("".into()),
-                };
-                let name = partition.topic.as_str().into();
-                let topic = OffsetCommitRequestTopic { name, partitions: vec![asked].into(), ..Default::default() };
-                let request = OffsetCommitRequest {
-                    group_id: GROUP.into(),
-                    generation_id_or_member_epoch: *generation,
-                    member_id: member.as_str().into(),
-                    topics: vec![topic].into(),
-                    ..OffsetCommitRequest::default()
-                };
-                frame(&request, version::COMMIT, correlation)
+                frame(&commit(member, *generation, partition, *offset), version::COMMIT, correlation)
             }
             Question::OffsetFetch(places) => {
                 let topics = places.iter().map(|place| OffsetFetchRequestTopic {
@@ -391,5 +334,78 @@ pub fn fetch(partition: &Place, offset: i64, wait_ms: i32, bytes_max: i32) -> Fe
         session_epoch: -1,
         topics: vec![topic].into(),
         ..FetchRequest::default()
+    }
+}
+
+fn produce<'a>(partition: &'a Place, acks: i16, bytes: &'a [u8]) -> ProduceRequest<'a> {
+    let records = Some(Records::Bytes(bytes));
+    let data = PartitionProduceData { index: partition.index, records };
+    let name = partition.topic.as_str().into();
+    let topic = TopicProduceData { name, partition_data: vec![data].into(), ..Default::default() };
+    let topic_data = vec![topic].into();
+    ProduceRequest { acks, timeout_ms: TIMEOUT_MS, topic_data, ..Default::default() }
+}
+
+fn list_offset(partition: &Place, is_latest: bool) -> ListOffsetsRequest<'_> {
+    let timestamp = if is_latest { -1 } else { -2 };
+    let index = partition.index;
+    let asked = ListOffsetsPartition { partition_index: index, current_leader_epoch: -1, timestamp };
+    let topic = ListOffsetsTopic { name: partition.topic.as_str().into(), partitions: vec![asked].into() };
+    ListOffsetsRequest { replica_id: -1, topics: vec![topic].into(), ..Default::default() }
+}
+
+fn join(member: &str) -> JoinGroupRequest<'_> {
+    let protocol = JoinGroupRequestProtocol { name: "range".into(), metadata: b"all".as_slice().into() };
+    JoinGroupRequest {
+        group_id: GROUP.into(),
+        session_timeout_ms: 10_000,
+        rebalance_timeout_ms: 10_000,
+        member_id: member.into(),
+        protocol_type: "consumer".into(),
+        protocols: vec![protocol].into(),
+        ..JoinGroupRequest::default()
+    }
+}
+
+fn sync<'a>(member: &'a str, generation: i32, leads: &'a [String]) -> SyncGroupRequest<'a> {
+    let assignments = leads.iter().map(|member| SyncGroupRequestAssignment {
+        member_id: member.as_str().into(),
+        assignment: member.as_bytes().into(),
+    });
+    SyncGroupRequest {
+        group_id: GROUP.into(),
+        generation_id: generation,
+        member_id: member.into(),
+        protocol_type: Some("consumer".into()),
+        protocol_name: Some("range".into()),
+        assignments: assignments.collect::<Vec<_>>().into(),
+        ..SyncGroupRequest::default()
+    }
+}
+
+fn heartbeat(member: &str, generation: i32) -> HeartbeatRequest<'_> {
+    HeartbeatRequest {
+        group_id: GROUP.into(),
+        generation_id: generation,
+        member_id: member.into(),
+        ..HeartbeatRequest::default()
+    }
+}
+
+fn commit<'a>(member: &'a str, generation: i32, partition: &'a Place, offset: i64) -> OffsetCommitRequest<'a> {
+    let asked = OffsetCommitRequestPartition {
+        partition_index: partition.index,
+        committed_offset: offset,
+        committed_leader_epoch: -1,
+        committed_metadata: Some("".into()),
+    };
+    let name = partition.topic.as_str().into();
+    let topic = OffsetCommitRequestTopic { name, partitions: vec![asked].into(), ..Default::default() };
+    OffsetCommitRequest {
+        group_id: GROUP.into(),
+        generation_id_or_member_epoch: generation,
+        member_id: member.into(),
+        topics: vec![topic].into(),
+        ..OffsetCommitRequest::default()
     }
 }

@@ -2,11 +2,7 @@
 //!
 //! `OTTLA_WORLDS=0..5000` selects other seeds. For long runs and to replay a seed, use this crate's program.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    reason = "tests fail by panicking and print their figures"
-)]
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
 use std::ops::Range;
 

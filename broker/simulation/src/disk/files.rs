@@ -1,14 +1,15 @@
-//! The simulated disk, and its implementation of the `Files` trait of `commit-log`.
+//! The simulated disk: its state, its controls for tests, and the injection of faults into operations.
+
+mod operations;
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::io::IoSlice;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_commit_log::{Act, Descriptor, Entry, Facts, FileError, FileFault, Files, LogFile};
-use ottla_vocabulary::{Now, Timestamp};
+use ottla_commit_log::{Act, FileError, FileFault};
+use ottla_vocabulary::Now;
 use parking_lot::Mutex;
 
 use super::fault::{DishonestSyncs, Fault, Faults, Refusal};
@@ -365,204 +366,6 @@ impl State {
         self.image.write(inode, position, &bytes[..written]);
         self.image.set_modified(inode, self.now.wall);
         if grows > room { Err(FileFault::Full) } else { Ok(()) }
-    }
-}
-
-impl Files for SimulatedDisk {
-    type File = SimulatedFile;
-    type Lock = SimulatedLock;
-
-    fn file(&self, path: &Path) -> SimulatedFile {
-        SimulatedFile { disk: self.clone(), path: path.to_owned() }
-    }
-
-    fn create(&self, path: &Path) -> Result<SimulatedFile, FileError> {
-        self.change(Act::Create, path, |state, fault| {
-            let has_folder = path.parent().is_none_or(|folder| state.image.name(folder) == Some(Name::Folder));
-            if !has_folder {
-                return Err(FileFault::NotFound);
-            }
-            if state.faults.capacity.is_some_and(|capacity| state.image.used() >= capacity) {
-                return Err(FileFault::Full);
-            }
-            if fault.is_none() || (fault == Some(Fault::PowerLoss) && state.random.percent(50)) {
-                match state.image.inode(path) {
-                    Some(inode) => state.image.truncate(inode, 0),
-                    None => {
-                        let inode = state.image.create_file(path);
-                        state.image.set_modified(inode, state.now.wall);
-                    }
-                }
-            }
-            Ok(())
-        })?;
-        Ok(self.file(path))
-    }
-
-    fn facts(&self, path: &Path) -> Result<Option<Facts>, FileError> {
-        self.look(Act::Measure, path, |state| {
-            Ok(state.image.name(path).map(|name| match name {
-                Name::Folder => Facts { is_folder: true, length: 0, modified: Timestamp(0) },
-                Name::File(inode) => {
-                    Facts { is_folder: false, length: state.image.length(inode), modified: state.image.modified(inode) }
-                }
-            }))
-        })
-    }
-
-    fn list(&self, folder: &Path) -> Result<Vec<Entry>, FileError> {
-        self.look(Act::List, folder, |state| {
-            if state.image.name(folder) != Some(Name::Folder) {
-                return Err(FileFault::NotFound);
-            }
-            let entry = |(path, name): (&Path, Name)| {
-                let last = path.file_name()?.to_str()?.to_owned();
-                Some(Entry { name: last, is_folder: name == Name::Folder })
-            };
-            Ok(state.image.names_in(folder).filter_map(entry).collect())
-        })
-    }
-
-    fn create_folder(&self, path: &Path) -> Result<(), FileError> {
-        if self.facts(path)?.is_some() {
-            return Ok(());
-        }
-        self.change_names(Act::Create, path, |state| state.image.create_folder(path))
-    }
-
-    fn rename(&self, from: &Path, to: &Path) -> Result<(), FileError> {
-        if self.facts(from)?.is_none() {
-            return Err(FileError::new(Act::Rename, from, FileFault::NotFound));
-        }
-        self.change_names(Act::Rename, from, |state| state.image.rename(from, to))
-    }
-
-    fn remove(&self, path: &Path) -> Result<(), FileError> {
-        if self.facts(path)?.is_none() {
-            return Ok(());
-        }
-        self.change_names(Act::Remove, path, |state| state.image.remove(path))
-    }
-
-    fn remove_folder(&self, path: &Path) -> Result<(), FileError> {
-        self.remove(path)
-    }
-
-    fn sync_folder(&self, folder: &Path) -> Result<(), FileError> {
-        self.change(Act::Sync, folder, |state, fault| {
-            if state.image.name(folder) != Some(Name::Folder) {
-                return Err(FileFault::NotFound);
-            }
-            if fault.is_none() {
-                state.image.sync_folder(folder);
-            }
-            Ok(())
-        })
-    }
-
-    fn memory(&self) -> Option<String> {
-        Some(self.state.lock().memory.to_string())
-    }
-
-    fn lock(&self, path: &Path) -> Result<SimulatedLock, FileError> {
-        if self.facts(path)?.is_none() {
-            self.create(path)?;
-        }
-        if !self.state.lock().locks.insert(path.to_owned()) {
-            return Err(FileError::new(Act::Lock, path, FileFault::Locked));
-        }
-        Ok(SimulatedLock { disk: self.clone(), path: path.to_owned() })
-    }
-}
-
-impl Drop for SimulatedLock {
-    fn drop(&mut self) {
-        self.disk.state.lock().locks.remove(&self.path);
-    }
-}
-
-impl LogFile for SimulatedFile {
-    type Descriptor = SimulatedDescriptor;
-
-    fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
-        self.descriptor()?.read_at(position, buffer)
-    }
-
-    fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError> {
-        let mut bytes: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
-        self.disk.change(Act::Write, &self.path, |state, fault| {
-            let inode = state.image.inode(&self.path).ok_or(FileFault::NotFound)?;
-            state.faults.tamper(&self.path, &mut bytes);
-            state.write(inode, position, &bytes, fault)
-        })
-    }
-
-    fn sync(&self) -> Result<(), FileError> {
-        self.disk.sync_inode(&self.path, |image| image.inode(&self.path))
-    }
-
-    fn forget_cached(&self) -> Result<(), FileError> {
-        let inode = self.descriptor()?.inode;
-        self.disk.state.lock().image.forget_cached(inode);
-        Ok(())
-    }
-
-    fn length(&self) -> Result<u64, FileError> {
-        self.disk.look(Act::Measure, &self.path, |state| {
-            let inode = state.image.inode(&self.path).ok_or(FileFault::NotFound)?;
-            Ok(state.image.length(inode))
-        })
-    }
-
-    fn truncate(&self, length: u64) -> Result<(), FileError> {
-        self.disk.change(Act::Truncate, &self.path, |state, fault| {
-            let inode = state.image.inode(&self.path).ok_or(FileFault::NotFound)?;
-            if fault.is_none() || (fault == Some(Fault::PowerLoss) && state.random.percent(50)) {
-                state.image.truncate(inode, length);
-            }
-            Ok(())
-        })
-    }
-
-    fn unreadable(&self) -> Option<Range<u64>> {
-        let state = self.disk.state.lock();
-        let (path, stretch, is_known) = state.faults.spoiled.as_ref()?;
-        (*is_known && *path == self.path).then(|| stretch.clone())
-    }
-
-    fn descriptor(&self) -> Result<SimulatedDescriptor, FileError> {
-        let inode =
-            self.disk.look(Act::Open, &self.path, |state| state.image.inode(&self.path).ok_or(FileFault::NotFound))?;
-        Ok(SimulatedDescriptor { disk: self.disk.clone(), path: self.path.clone(), inode })
-    }
-}
-
-impl Descriptor for SimulatedDescriptor {
-    fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
-        if let Some((path, stretch, is_known)) = &mut self.disk.state.lock().faults.spoiled
-            && *path == self.path
-            && stretch.start < position + buffer.len() as u64
-            && position < stretch.end
-        {
-            *is_known = true;
-            let fault = FileFault::Io("input/output error".to_owned());
-            return Err(FileError::new(Act::Read, path, fault));
-        }
-        self.disk.look(Act::Read, &self.path, |state| {
-            let bytes = state.image.bytes(self.inode);
-            let from = usize::try_from(position).unwrap_or(usize::MAX).min(bytes.len());
-            let read = buffer.len().min(bytes.len() - from);
-            buffer[..read].copy_from_slice(&bytes[from..from + read]);
-            Ok(read)
-        })
-    }
-
-    fn read_cached(&self, position: u64, buffer: &mut [u8]) -> Result<Option<usize>, FileError> {
-        self.read_at(position, buffer).map(Some)
-    }
-
-    fn sync(&self) -> Result<(), FileError> {
-        self.disk.sync_inode(&self.path, |_| Some(self.inode))
     }
 }
 
