@@ -89,9 +89,7 @@ pub(crate) fn found(partition: usize, bytes: &[u8], counts: impl Fn(usize) -> Op
     for batch in batches(bytes) {
         let unsound = |error: &dyn std::fmt::Display| {
             let last = all.last().map(|found: &Found| found.base);
-            Violation(format!(
-                "a fetch of partition {partition} shows an unsound batch after that at {last:?}: {error}"
-            ))
+            Violation(format!("a fetch of partition {partition} shows a corrupt batch after that at {last:?}: {error}"))
         };
         let batch = batch.map_err(|error| unsound(&error))?;
         batch.check_crc().map_err(|error| unsound(&error))?;
@@ -102,8 +100,8 @@ pub(crate) fn found(partition: usize, bytes: &[u8], counts: impl Fn(usize) -> Op
             let record = record.map_err(|error| unsound(&error))?;
             let value = String::from_utf8_lossy(record.value.unwrap_or_default()).into_owned();
             let mut words = value.split(':').map(str::parse::<usize>);
-            let told = (words.next(), words.next(), words.next());
-            let (Some(Ok(of)), Some(Ok(batch)), Some(Ok(place))) = told else {
+            let reported = (words.next(), words.next(), words.next());
+            let (Some(Ok(of)), Some(Ok(batch)), Some(Ok(place))) = reported else {
                 broken!("offset {base} has a value that nobody sent: {value}");
             };
             if of != partition || place != places || number.is_some_and(|number| number != batch) {

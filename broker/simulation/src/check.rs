@@ -22,7 +22,7 @@ const MISDIRECTED_FOR: Duration = Duration::from_secs(5);
 impl World {
     /// Checks a response and updates the model.
     pub(crate) fn answered(&mut self, client: usize, correlation: i32, question: &Question, bytes: &[u8]) -> Kept {
-        if question.place().is_some_and(|place| !self.is_of_now(place)) {
+        if question.place().is_some_and(|place| !self.is_current(place)) {
             return Ok(()); // the topic was deleted meanwhile
         }
         match *question {
@@ -33,13 +33,13 @@ impl World {
             Question::Metadata => self.metadata(correlation, bytes),
             Question::DeleteRecords { ref partition, before } => {
                 let response: DeleteRecordsResponse<'_> = read(bytes, version::DELETE_RECORDS, correlation)?;
-                let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-                let Some(told) = told else { broken!("DeleteRecords is answered for no partition") };
-                match self.code(correlation, told.error_code) {
-                    ErrorCode::None if told.low_watermark < before => {
-                        broken!("{partition} begins at {} after {before} was asked for", told.low_watermark)
+                let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+                let Some(reported) = reported else { broken!("DeleteRecords response has no partition") };
+                match self.code(correlation, reported.error_code) {
+                    ErrorCode::None if reported.low_watermark < before => {
+                        broken!("{partition} begins at {} after {before} was asked for", reported.low_watermark)
                     }
-                    ErrorCode::None => self.model.partitions[partition.number].deleted(told.low_watermark),
+                    ErrorCode::None => self.model.partitions[partition.number].deleted(reported.low_watermark),
                     code => self.excused(question, code),
                 }
             }
@@ -60,21 +60,22 @@ impl World {
             }
             Question::Produce { ref partition, batch, write, .. } => {
                 let response: ProduceResponse<'_> = read(bytes, version::PRODUCE, correlation)?;
-                let told = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
-                let Some(told) = told else { broken!("Produce is answered for no partition") };
-                let code = self.code(correlation, told.error_code);
-                self.produced(client, question, (partition, batch, write), code, told.base_offset)
+                let reported =
+                    response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
+                let Some(reported) = reported else { broken!("Produce response has no partition") };
+                let code = self.code(correlation, reported.error_code);
+                self.produced(client, question, (partition, batch, write), code, reported.base_offset)
             }
             Question::ListOffset { ref partition, is_latest } => {
                 let response: ListOffsetsResponse<'_> = read(bytes, version::LIST_OFFSETS, correlation)?;
-                let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-                let Some(told) = told else { broken!("ListOffsets is answered for no partition") };
-                let code = self.code(correlation, told.error_code);
+                let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+                let Some(reported) = reported else { broken!("ListOffsets response has no partition") };
+                let code = self.code(correlation, reported.error_code);
                 if code != ErrorCode::None {
                     return self.excused(question, code);
                 }
                 self.model.partitions[partition.number].is_open = true;
-                self.listed(client, partition.number, is_latest, told.offset)
+                self.listed(client, partition.number, is_latest, reported.offset)
             }
             Question::Fetch { ref partition, offset, .. } => {
                 self.fetched(client, correlation, question, (partition, offset), bytes)
@@ -85,12 +86,12 @@ impl World {
 
     fn code(&mut self, correlation: i32, code: i16) -> ErrorCode {
         let code = ErrorCode::from_code(code);
-        self.trace.tell(format_args!("{correlation} is told {}", code.name()));
+        self.trace.record(format_args!("{correlation} gets {}", code.name()));
         code
     }
 
     /// Returns whether a request was for the current incarnation of its topic.
-    fn is_of_now(&self, place: &Place) -> bool {
+    fn is_current(&self, place: &Place) -> bool {
         self.model.topics[self.model.partitions[place.number].topic].incarnation == place.incarnation
     }
 
@@ -102,8 +103,8 @@ impl World {
         bytes: &[u8],
     ) -> Kept {
         let response: DeleteTopicsResponse<'_> = read(bytes, version::DELETE_TOPICS, correlation)?;
-        let Some(told) = response.responses.iter().next() else { broken!("DeleteTopics is answered for no topic") };
-        match self.code(correlation, told.error_code) {
+        let Some(reported) = response.responses.iter().next() else { broken!("DeleteTopics response has no topic") };
+        match self.code(correlation, reported.error_code) {
             ErrorCode::None => {}
             // The previous attempt may have deleted it while the image used for name lookups still had it.
             ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again => {}
@@ -115,12 +116,12 @@ impl World {
 
     fn topic_created(&mut self, correlation: i32, question: &Question, place: usize, bytes: &[u8]) -> Kept {
         let response: CreateTopicsResponse<'_> = read(bytes, version::CREATE_TOPICS, correlation)?;
-        let Some(told) = response.topics.iter().next() else { broken!("CreateTopics is answered for no topic") };
-        match self.code(correlation, told.error_code) {
+        let Some(reported) = response.topics.iter().next() else { broken!("CreateTopics response has no topic") };
+        match self.code(correlation, reported.error_code) {
             ErrorCode::None if self.model.topics[place].exists => {
                 broken!("{} is created twice", self.scenario.topics[place].name)
             }
-            ErrorCode::None => self.model.topic_seen(place, told.topic_id),
+            ErrorCode::None => self.model.topic_seen(place, reported.topic_id),
             ErrorCode::TopicAlreadyExists => {
                 self.model.topics[place].exists = true;
                 Ok(())
@@ -132,18 +133,19 @@ impl World {
     fn metadata(&mut self, correlation: i32, bytes: &[u8]) -> Kept {
         let response: MetadataResponse<'_> = read(bytes, version::METADATA, correlation)?;
         for (place, topic) in self.scenario.topics.clone().iter().enumerate() {
-            let told = response.topics.iter().find(|told| told.name.as_deref() == Some(topic.name.as_str()));
-            match told {
+            let reported =
+                response.topics.iter().find(|reported| reported.name.as_deref() == Some(topic.name.as_str()));
+            match reported {
                 Some(_) if self.model.topics[place].is_leaving => {}
-                Some(told) => {
-                    let count = told.partitions.len() as i32;
-                    if told.error_code != 0 || count != topic.partitions {
-                        let code = ErrorCode::from_code(told.error_code);
-                        broken!("{} is told with {count} partitions and {}", topic.name, code.name());
+                Some(reported) => {
+                    let count = reported.partitions.len() as i32;
+                    if reported.error_code != 0 || count != topic.partitions {
+                        let code = ErrorCode::from_code(reported.error_code);
+                        broken!("{} is reported with {count} partitions and {}", topic.name, code.name());
                     }
-                    self.model.topic_seen(place, told.topic_id)?;
+                    self.model.topic_seen(place, reported.topic_id)?;
                 }
-                None if self.model.topics[place].exists => broken!("{} is there no more", topic.name),
+                None if self.model.topics[place].exists => broken!("{} has disappeared", topic.name),
                 None => {}
             }
         }
@@ -162,7 +164,7 @@ impl World {
         let known = &mut self.model.partitions[partition.number];
         let (code, base) = match (code, self.scenario.mutant) {
             (ErrorCode::KafkaStorageError, Some(Mutant::RefusalsAcknowledged)) => (ErrorCode::None, known.end()),
-            told => (told.0, base),
+            reported => (reported.0, base),
         };
         let Role::Producer(producer) = &mut self.clients[client].role else { return Ok(()) };
         match code {
@@ -174,7 +176,7 @@ impl World {
                 known.is_open = true;
                 self.tally.acknowledged += 1;
                 self.tally.repeated += u64::from(matches!(write, Write::Again(_)));
-                self.trace.tell(format_args!("batch {batch} is at {base} of {partition}"));
+                self.trace.record(format_args!("batch {batch} is at {base} of {partition}"));
                 (producer.again, producer.last) = (None, Some(batch));
                 self.clients[client].is_served |= self.is_healed;
                 Ok(())
@@ -220,9 +222,9 @@ impl World {
         bytes: &[u8],
     ) -> Kept {
         let response: FetchResponse<'_> = read(bytes, version::FETCH, correlation)?;
-        let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let Some(told) = told else { broken!("a fetch of {place} is answered for no partition") };
-        let code = match self.code(correlation, told.error_code) {
+        let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let Some(reported) = reported else { broken!("the fetch of {place}: the response has no partition") };
+        let code = match self.code(correlation, reported.error_code) {
             ErrorCode::None if self.is_misdirected(place) => ErrorCode::KafkaStorageError,
             code => code,
         };
@@ -238,18 +240,18 @@ impl World {
             code => return self.excused(question, code),
         }
         known.is_open = true;
-        let records = match told.records {
+        let records = match reported.records {
             Some(Records::Bytes(records)) => records,
             _ => &[],
         };
         let all = found(place.number, records, |batch| known.batches.get(batch).map(|batch| batch.count))?;
-        if told.high_watermark < self.known.end {
-            broken!("{place} ends at {} and {} is in it", told.high_watermark, self.known.end - 1);
+        if reported.high_watermark < self.known.end {
+            broken!("{place} ends at {} and {} is in it", reported.high_watermark, self.known.end - 1);
         }
         // A fetch on a hanging disk eventually returns empty.
-        let had_its_time = TIMEOUT_MS as u64 <= self.waited_ms;
-        if all.is_empty() && offset < told.high_watermark && !had_its_time {
-            broken!("a fetch of {place} from {offset} shows nothing, and it ends at {}", told.high_watermark);
+        let has_timed_out = TIMEOUT_MS as u64 <= self.waited_ms;
+        if all.is_empty() && offset < reported.high_watermark && !has_timed_out {
+            broken!("a fetch of {place} from {offset} shows nothing, and it ends at {}", reported.high_watermark);
         }
         let mut next = offset;
         for one in all {
@@ -265,8 +267,8 @@ impl World {
             next = end;
         }
         *position = Some(next);
-        self.trace.tell(format_args!("{place} is read up to {next} of {}", told.high_watermark));
-        self.clients[client].is_served |= self.is_healed && next == told.high_watermark;
+        self.trace.record(format_args!("{place} is read up to {next} of {}", reported.high_watermark));
+        self.clients[client].is_served |= self.is_healed && next == reported.high_watermark;
         Ok(())
     }
 
@@ -304,9 +306,9 @@ impl World {
             }
             Question::Commit { partition, offset, is_old, .. } => {
                 let response: OffsetCommitResponse<'_> = read(bytes, version::COMMIT, correlation)?;
-                let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-                let Some(told) = told else { broken!("a commit is answered for no partition") };
-                if told.error_code == 0 {
+                let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+                let Some(reported) = reported else { broken!("an OffsetCommit response has no partition") };
+                if reported.error_code == 0 {
                     if *is_old {
                         broken!("a member of a former generation commits {offset}");
                     }
@@ -319,7 +321,7 @@ impl World {
                     self.tally.commits += 1;
                     self.clients[client].is_served |= self.is_healed;
                 }
-                (told.error_code, Stage::Stable)
+                (reported.error_code, Stage::Stable)
             }
             Question::OffsetFetch(places) => {
                 let response: OffsetFetchResponse<'_> = read(bytes, version::OFFSET_FETCH, correlation)?;
@@ -375,19 +377,19 @@ impl World {
         if response.error_code != 0 {
             return Ok(());
         }
-        for place in places.iter().filter(|place| self.is_of_now(place)).collect::<Vec<_>>() {
+        for place in places.iter().filter(|place| self.is_current(place)).collect::<Vec<_>>() {
             let topics = response.topics.iter().filter(|topic| topic.name == place.topic);
-            let mut told = topics.flat_map(|topic| topic.partitions.iter().collect::<Vec<_>>());
-            let Some(told) = told.find(|told| told.partition_index == place.index) else {
-                broken!("the committed offset of {place} is not told")
+            let mut reported = topics.flat_map(|topic| topic.partitions.iter().collect::<Vec<_>>());
+            let Some(reported) = reported.find(|reported| reported.partition_index == place.index) else {
+                broken!("the committed offset of {place} is missing")
             };
-            if told.error_code != 0 {
-                let code = ErrorCode::from_code(told.error_code);
+            if reported.error_code != 0 {
+                let code = ErrorCode::from_code(reported.error_code);
                 broken!("the committed offset of {place} is answered {}", code.name());
             }
-            self.trace.tell(format_args!("{place} is committed up to {}", told.committed_offset));
+            self.trace.record(format_args!("{place} is committed up to {}", reported.committed_offset));
             let floor = self.known.committed.get(place.number).copied().unwrap_or(-1);
-            self.model.offset_fetched(place.number, told.committed_offset, floor)?;
+            self.model.offset_fetched(place.number, reported.committed_offset, floor)?;
         }
         Ok(())
     }

@@ -11,9 +11,9 @@ mod committed;
 pub mod consumers;
 mod copy;
 pub mod groups;
-mod mail;
 mod member;
 pub mod mutant;
+mod network;
 pub mod records;
 pub mod scenario;
 mod sent;
@@ -35,11 +35,11 @@ use parking_lot::Mutex;
 
 use self::agreement::Agreement;
 pub use self::copy::Stored;
-pub use self::mail::Faults as MailFaults;
-use self::mail::Mail;
 pub use self::member::DIRECTORIES;
 use self::member::Member;
 use self::mutant::Mutant;
+pub use self::network::Faults as NetworkFaults;
+use self::network::SimulatedNetwork;
 use self::sent::Sent;
 use crate::asking;
 use crate::disk::{Refusal, SimulatedDisk};
@@ -49,7 +49,7 @@ use crate::random::Random;
 /// A cluster and the network between its nodes.
 pub struct Cluster {
     members: Vec<Member>,
-    mail: Arc<Mutex<Mail>>,
+    network: Arc<Mutex<SimulatedNetwork>>,
     random: Random,
     now: Now,
     agreement: Agreement,
@@ -97,15 +97,15 @@ impl Cluster {
     pub fn new(layout: Layout, seed: u64) -> Cluster {
         let mut random = Random::new(seed ^ 0x0c1a_55e5_0c1a_55e5);
         let now = Now { instant: Instant::from_millis(1000), wall: Timestamp(1_700_000_000_000) };
-        let mail = Arc::new(Mutex::new(Mail::new(random.number())));
-        let members = member::all(layout, &mail, &mut random, now);
-        Cluster { members, mail, random, now, agreement: Agreement::new(layout), mutant: None }
+        let network = Arc::new(Mutex::new(SimulatedNetwork::new(random.number())));
+        let members = member::all(layout, &network, &mut random, now);
+        Cluster { members, network, random, now, agreement: Agreement::new(layout), mutant: None }
     }
 
     /// Plants a bug.
     pub fn plant(&mut self, mutant: Mutant) {
         self.mutant = Some(mutant);
-        self.mail.lock().mutant = Some(mutant);
+        self.network.lock().mutant = Some(mutant);
         self.members.iter_mut().for_each(|member| member.plant(mutant));
     }
 
@@ -133,7 +133,7 @@ impl Cluster {
     pub fn end(&mut self, place: usize, death: Death) {
         let seed = self.random.number();
         self.members[place].end(death, seed);
-        self.mail.lock().forget(self.members[place].id);
+        self.network.lock().forget(self.members[place].id);
         self.on_end(place, death);
     }
 
@@ -142,7 +142,7 @@ impl Cluster {
         self.agreement.on_end(id);
         // After a kill, the kernel closes the connections. After a power loss, nothing does.
         if death == Death::Kill {
-            let peer = mail::peer(id, ListenerRole::Controller);
+            let peer = network::peer(id, ListenerRole::Controller);
             let others = self.members.iter().filter(|member| !member.is_frozen);
             others.filter_map(|member| member.apis.as_ref()).for_each(|apis| apis.on_closed(&peer));
         }
@@ -152,7 +152,7 @@ impl Cluster {
     pub fn lose_disk(&mut self, place: usize) {
         self.end(place, Death::Kill);
         self.members[place].lose_disk(&mut self.random, self.now);
-        self.mail.lock().forget_votes(self.members[place].id);
+        self.network.lock().forget_votes(self.members[place].id);
     }
 
     /// Fails the disk of one log directory. After a restart it works again, with its earlier contents.
@@ -174,13 +174,13 @@ impl Cluster {
     /// Blocks or unblocks the network from one node to another, in this direction only.
     pub fn cut(&mut self, from: usize, to: usize, is_cut: bool) {
         let (from, to) = (self.members[from].id, self.members[to].id);
-        self.mail.lock().cut(from, to, is_cut);
+        self.network.lock().cut(from, to, is_cut);
     }
 
     /// Restores the network, resumes frozen processes, and clears hangs, capacity limits and sync failures on all
     /// disks.
     pub fn heal(&mut self) {
-        self.mail.lock().heal();
+        self.network.lock().heal();
         for member in &mut self.members {
             member.is_frozen = false;
             member.hang_syncs(false);
@@ -256,13 +256,13 @@ impl Cluster {
     }
 
     /// Sets the faults of the network.
-    pub fn spoil_mail(&mut self, faults: MailFaults) {
-        self.mail.lock().faults = faults;
+    pub fn set_network_faults(&mut self, faults: NetworkFaults) {
+        self.network.lock().faults = faults;
     }
 
     /// Delays all inter-node requests of one API by `millis`.
     pub fn hold(&mut self, api: ApiKey, millis: u64) {
-        self.mail.lock().held_api = Some((api, Duration::from_millis(millis)));
+        self.network.lock().held_api = Some((api, Duration::from_millis(millis)));
     }
 
     /// Returns whether a broker may now lose its unsynced writes without the loss of committed records. If so, it is
@@ -317,7 +317,7 @@ impl Cluster {
 
     /// Returns a checksum over all messages and scheduling choices so far, for comparing two runs.
     pub fn trace(&self) -> u64 {
-        let mut trace = self.mail.lock().trace;
+        let mut trace = self.network.lock().trace;
         for member in &self.members {
             trace.add(&member.runtime.fingerprint().to_be_bytes());
         }
@@ -347,22 +347,22 @@ impl Cluster {
         let next = soon.max(self.next_event().unwrap_or(until)).min(until);
         self.now.wall.0 += next.since(self.now.instant).as_millis() as i64;
         self.now.instant = next;
-        self.mail.lock().now = next;
+        self.network.lock().now = next;
         for place in self.order() {
-            let _told = tracing::info_span!("at", ms = next.as_millis(), node = self.members[place].id);
+            let span = tracing::info_span!("at", ms = next.as_millis(), node = self.members[place].id);
             let was_open = self.members[place].apis.is_some();
-            _told.in_scope(|| self.members[place].pass(next));
+            span.in_scope(|| self.members[place].pass(next));
             if was_open && self.members[place].apis.is_none() {
                 self.on_end(place, Death::Kill);
             }
         }
-        mail::carry(&self.mail, &self.members)?;
+        network::deliver_due(&self.network, &self.members)?;
         self.agreement.check(&self.members)
     }
 
     fn next_event(&self) -> Option<Instant> {
         let nodes = self.members.iter().filter(|member| !member.is_frozen);
-        nodes.filter_map(|member| member.runtime.next_event()).chain(self.mail.lock().next_due()).min()
+        nodes.filter_map(|member| member.runtime.next_event()).chain(self.network.lock().next_due()).min()
     }
 
     /// Advances time until `test` holds, for at most `millis_max`. Returns whether it holds.

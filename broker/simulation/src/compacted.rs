@@ -96,7 +96,7 @@ impl History {
 
     /// Walks the batches as Kafka's consumer does. Returns the offsets of all records.
     fn check_batches(&self, reading: &Reading) -> Kept<Vec<i64>> {
-        let unsound = |error| Violation(format!("a compacted log has an unsound batch: {error}"));
+        let unsound = |error| Violation(format!("a compacted log has a corrupt batch: {error}"));
         let (mut found, mut next, mut decompressor) = (Vec::new(), 0, Decompressor::new());
         let (mut listed, mut aborting) = (reading.aborted.clone(), BTreeSet::new());
         // For each producer, the first record that has no marker yet, and whether the marker must be a commit.

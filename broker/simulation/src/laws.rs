@@ -28,7 +28,7 @@ use crate::world::{DIRECTORY, OFFSETS_PARTITIONS, World};
 const METADATA: &str = "__cluster_metadata-0";
 
 /// The number of disk failures listed in a violation.
-const TOLD_MAX: usize = 5;
+const LISTED_MAX: usize = 5;
 
 impl World {
     /// Accepts an error that has a cause.
@@ -39,7 +39,7 @@ impl World {
         if self.is_explained(question, code) {
             return Ok(());
         }
-        broken!("{question} is answered {}, and no law explains that: {}", code.name(), self.refused().told())
+        broken!("{question} is answered {}, and no law explains that: {}", code.name(), self.refused().describe())
     }
 
     /// Accepts a closed connection in place of a response, which is how some errors are reported.
@@ -57,21 +57,24 @@ impl World {
         if codes.iter().any(|code| self.is_explained(question, *code)) {
             return Ok(());
         }
-        broken!("the connection of {question} is closed ({close}), and no law explains that: {}", self.refused().told())
+        broken!(
+            "the connection of {question} is closed ({close}), and no law explains that: {}",
+            self.refused().describe()
+        )
     }
 
     fn is_explained(&self, question: &Question, code: ErrorCode) -> bool {
         let refused = self.refused();
-        let had_its_time = TIMEOUT_MS as u64 <= self.waited_ms;
+        let has_timed_out = TIMEOUT_MS as u64 <= self.waited_ms;
         // A broker that was fenced, or that cannot follow the metadata afterwards, leads nothing.
         let may_lead_nothing = self.may_lead_nothing || refused.hides_metadata();
         let is_explained = match code {
-            ErrorCode::RequestTimedOut => had_its_time && question.has_timeout(),
+            ErrorCode::RequestTimedOut => has_timed_out && question.has_timeout(),
             ErrorCode::NotLeaderOrFollower => may_lead_nothing,
             // No broker is available to lead a new partition.
             ErrorCode::InvalidReplicationFactor => may_lead_nothing && matches!(question, Question::CreateTopic(..)),
             // The member's write did not reach the disk in time.
-            ErrorCode::CoordinatorNotAvailable if had_its_time => question.is_of_group(),
+            ErrorCode::CoordinatorNotAvailable if has_timed_out => question.is_of_group(),
             ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress | ErrorCode::NotCoordinator => {
                 // A coordinator that has not responded yet may still be loading. It must finish only once the world is
                 // healed.
@@ -198,11 +201,11 @@ impl Refused {
     }
 
     /// Describes the latest failures, for a violation message.
-    pub(crate) fn told(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         if self.all.is_empty() {
             return "the disk refused nothing".to_owned();
         }
-        let latest = self.all.iter().rev().take(TOLD_MAX);
+        let latest = self.all.iter().rev().take(LISTED_MAX);
         let latest: Vec<String> = latest.map(|one| format!("at {} ms {}", one.at.as_millis(), one.error)).collect();
         format!("the disk refused {} operations, the latest first: {}", self.all.len(), latest.join("; "))
     }

@@ -85,20 +85,20 @@ fn main() -> ExitCode {
     };
     if arguments.trace {
         let level = if arguments.cluster { Level::DEBUG } else { Level::INFO };
-        let told = tracing_subscriber::fmt().with_max_level(level).without_time().with_ansi(false);
-        told.with_writer(std::io::stdout).init();
+        let logger = tracing_subscriber::fmt().with_max_level(level).without_time().with_ansi(false);
+        logger.with_writer(std::io::stdout).init();
     }
     let seeds = arguments.seeds.or(arguments.seed.map(|seed| seed..seed.saturating_add(1))).unwrap_or(0..0);
     let patience = arguments.minutes.map(|minutes| Duration::from_secs(60 * minutes));
     let began = Instant::now();
-    let mut told = began;
+    let mut reported = began;
     let mut total = Totals::default();
     for seed in seeds {
         if patience.is_some_and(|patience| patience <= began.elapsed()) {
             break;
         }
         let outcome = match world {
-            World::Cluster(mutant) => in_trouble(seed, mutant).map(|tally| total.add_cluster(&tally)),
+            World::Cluster(mutant) => run_cluster(seed, mutant).map(|tally| total.add_cluster(&tally)),
             World::Node(mutant) => run(seed, mutant, arguments.trace).map(|summary| total.add(&summary)),
         };
         match outcome {
@@ -111,8 +111,8 @@ fn main() -> ExitCode {
                 }
             }
         }
-        if PROGRESS <= told.elapsed() {
-            told = Instant::now();
+        if PROGRESS <= reported.elapsed() {
+            reported = Instant::now();
             eprintln!("{} s, seed {seed}: {total}", began.elapsed().as_secs());
         }
     }
@@ -121,7 +121,7 @@ fn main() -> ExitCode {
 }
 
 /// Runs a cluster.
-fn in_trouble(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
+fn run_cluster(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
     let planted = mutant.map_or(String::new(), |mutant| format!(" --mutant {}", mutant.name()));
     let again = format!("again with: cargo run -p ottla-simulation -- --cluster --seed {seed}{planted} --trace");
     match catch_unwind(|| trouble::run(seed, mutant)) {

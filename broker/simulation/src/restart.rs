@@ -37,7 +37,7 @@ impl World {
 
     /// Occasionally checks a log that may have lost records but failed to open at the start. The node keeps retrying to
     /// open it.
-    pub(crate) fn look_again(&mut self) -> Kept {
+    pub(crate) fn recheck_torn_log(&mut self) -> Kept {
         if self.hangs() {
             return Ok(()); // no answer would come in time
         }
@@ -70,14 +70,14 @@ impl World {
                 continue;
             };
             for (index, partition) in &topic.partitions {
-                let Some(now) = now.partition(*index) else { broken!("{}-{index} is there no more", topic.name) };
+                let Some(now) = now.partition(*index) else { broken!("{}-{index} has disappeared", topic.name) };
                 if now.replicas != partition.replicas || now.leader_epoch < partition.leader_epoch {
                     broken!("{}-{index} was {partition:?} and is {now:?}", topic.name);
                 }
             }
             let resource = Resource::topic(topic.name.as_str());
             if before.configs.get(&resource) != after.configs.get(&resource) {
-                broken!("the configuration of {} is another than before", topic.name);
+                broken!("the configuration of {} has changed", topic.name);
             }
         }
         for topic in after.topics.iter().filter(|topic| before.topics.get(topic.id).is_none()) {
@@ -88,7 +88,7 @@ impl World {
         }
         if before.end.0 != 0 && (before.features != after.features || after.next_producer_id < before.next_producer_id)
         {
-            broken!("features or producer ids are others than before");
+            broken!("features or producer ids have changed");
         }
         Ok(())
     }
@@ -101,12 +101,12 @@ impl World {
             let question = Question::ListOffset { partition: place.clone(), is_latest };
             let Some(bytes) = self.ask_at_once(&question)? else { return Ok(self.disk.has_power()) };
             let response: ListOffsetsResponse<'_> = read(&bytes, version::LIST_OFFSETS, 0)?;
-            let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-            let Some(told) = told else { broken!("ListOffsets is answered for no partition") };
-            if told.error_code != 0 {
-                return self.not_there(&question, told.error_code).map(|()| true);
+            let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+            let Some(reported) = reported else { broken!("ListOffsets response has no partition") };
+            if reported.error_code != 0 {
+                return self.check_read_error(&question, reported.error_code).map(|()| true);
             }
-            *end = told.offset;
+            *end = reported.offset;
         }
         let [start, end] = ends;
         let mut all: Vec<Found> = Vec::new();
@@ -116,12 +116,12 @@ impl World {
                 Question::Fetch { partition: place.clone(), offset: next, wait_ms: 0, bytes_max: READ_BYTES };
             let Some(bytes) = self.ask_at_once(&question)? else { return Ok(self.disk.has_power()) };
             let response: FetchResponse<'_> = read(&bytes, version::FETCH, 0)?;
-            let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
-            let Some(told) = told else { broken!("Fetch is answered for no partition") };
-            if told.error_code != 0 {
-                return self.not_there(&question, told.error_code).map(|()| true);
+            let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+            let Some(reported) = reported else { broken!("Fetch response has no partition") };
+            if reported.error_code != 0 {
+                return self.check_read_error(&question, reported.error_code).map(|()| true);
             }
-            let Some(Records::Bytes(records)) = told.records else { broken!("{place} has nothing at {next}") };
+            let Some(Records::Bytes(records)) = reported.records else { broken!("{place} has nothing at {next}") };
             let known = &self.model.partitions[number];
             let count = |batch: usize| known.batches.get(batch).map(|batch| batch.count);
             let more = found(number, records, count)?;
@@ -129,22 +129,22 @@ impl World {
             next = last.base + count(last.batch).unwrap_or(1);
             all.extend(more);
         }
-        self.trace.tell(format_args!("{place} has {start}..{end} in {} batches", all.len()));
+        self.trace.record(format_args!("{place} has {start}..{end} in {} batches", all.len()));
         self.model.partitions[number].reopened(start, end, &all)?;
         Ok(true)
     }
 
     /// Checks that a read error has a cause. The log's contents are checked later, possibly in the next process.
-    fn not_there(&mut self, question: &Question, code: i16) -> Kept {
+    fn check_read_error(&mut self, question: &Question, code: i16) -> Kept {
         let (code, refused) = (ErrorCode::from_code(code), self.refused());
         if !refused.explains(question, code, false) {
             broken!(
                 "after a start {question} is answered {}, and no law explains that: {}",
                 code.name(),
-                refused.told()
+                refused.describe()
             );
         }
-        self.trace.tell(format_args!("{question} is answered {}", code.name()));
+        self.trace.record(format_args!("{question} is answered {}", code.name()));
         Ok(())
     }
 
@@ -153,7 +153,7 @@ impl World {
         let Some(reply) = self.handle_at_once(question)? else { return Ok(None) };
         let bytes = crate::asking::whole(&reply)?;
         if bytes.is_none() && self.disk.has_power() {
-            self.not_there(question, ErrorCode::KafkaStorageError.code())?;
+            self.check_read_error(question, ErrorCode::KafkaStorageError.code())?;
         }
         Ok(bytes)
     }

@@ -33,7 +33,7 @@ pub struct Summary {
 pub fn run(seed: u64, mutant: Option<Mutant>, is_shown: bool) -> Result<Summary, String> {
     let scenario = Scenario::of(seed, mutant);
     let mut trace = Trace::new(is_shown);
-    trace.tell(format_args!("{scenario:?}"));
+    trace.record(format_args!("{scenario:?}"));
     let mut world = World::new(scenario, trace);
     let kept = catch_unwind(AssertUnwindSafe(|| live(&mut world)));
     match kept {

@@ -46,7 +46,7 @@ impl Trace {
     }
 
     /// Adds an event.
-    pub fn tell(&mut self, what: fmt::Arguments<'_>) {
+    pub fn record(&mut self, what: fmt::Arguments<'_>) {
         let line = what.to_string();
         self.sum.add(line.as_bytes());
         self.sum.add(b"\n");
@@ -69,7 +69,7 @@ impl Trace {
     }
 
     /// Prints details that are not part of the trace, if lines are printed.
-    pub fn whisper(&self, lines: &[String]) {
+    pub fn print_details(&self, lines: &[String]) {
         for line in lines.iter().filter(|_| self.is_shown) {
             #[allow(clippy::print_stdout)] // as above
             {

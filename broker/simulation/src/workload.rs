@@ -151,7 +151,7 @@ pub fn clients(scenario: &Scenario) -> Vec<Client> {
 impl World {
     /// Sends a client's next request, unless one is pending.
     pub(crate) fn act(&mut self, client: usize) -> Kept {
-        self.look_again()?;
+        self.recheck_torn_log()?;
         if self.clients[client].waits_for.is_some() {
             return Ok(());
         }
@@ -159,7 +159,7 @@ impl World {
             Role::Administrator => self.administer(),
             Role::Producer(producer) => self.produce(client, producer),
             Role::Consumer { partition, position } => self.consume(partition, position),
-            Role::Member(member) => self.take_part(member),
+            Role::Member(member) => self.act_as_member(member),
         };
         question.map_or(Ok(()), |question| self.ask(client, question))
     }
@@ -296,7 +296,7 @@ impl World {
         }
     }
 
-    fn take_part(&mut self, member: Member) -> Option<Question> {
+    fn act_as_member(&mut self, member: Member) -> Option<Question> {
         match member.stage {
             Stage::Lost => Some(Question::FindCoordinator),
             Stage::Joining => Some(Question::Join { member: member.id }),

@@ -162,9 +162,9 @@ impl World {
                 break;
             }
         }
-        self.hear()?;
-        self.whisper();
-        self.bury_the_dead()
+        self.check_responses()?;
+        self.print_details();
+        self.restart_if_dead()
     }
 
     /// Makes one kind of disk work hang for a while. Requests that need no disk continue.
@@ -177,7 +177,7 @@ impl World {
         let work = Work::ALL[self.random.index(Work::ALL.len())];
         self.hangs_until = Some(self.now.instant + Duration::from_millis(stall_ms));
         self.runtime.hang(disk, work, true);
-        self.trace.tell(format_args!("{work:?} on {disk:?} hangs for {stall_ms} ms"));
+        self.trace.record(format_args!("{work:?} on {disk:?} hangs for {stall_ms} ms"));
     }
 
     /// Returns whether some disk work is hanging.
@@ -186,9 +186,9 @@ impl World {
     }
 
     /// Prints the disk's operations, if the trace is shown.
-    fn whisper(&self) {
+    fn print_details(&self) {
         if self.trace.is_shown() {
-            self.trace.whisper(&self.disk.story());
+            self.trace.print_details(&self.disk.story());
         }
     }
 
@@ -212,7 +212,7 @@ impl World {
         self.now = self.runtime.now();
         self.disk.set_now(self.now);
         self.tally.millis += millis;
-        self.trace.tell(format_args!("{} ms, {:x}", self.now.instant.as_millis(), self.runtime.fingerprint()));
+        self.trace.record(format_args!("{} ms, {:x}", self.now.instant.as_millis(), self.runtime.fingerprint()));
     }
 
     /// Returns the node, if its process is running.
@@ -226,7 +226,7 @@ impl World {
         let number = self.next_number;
         self.next_number += 1;
         let frame = question.frame(number);
-        self.trace.tell(format_args!("{client} asks {number}: {question}"));
+        self.trace.record(format_args!("{client} asks {number}: {question}"));
         let place = question.place().map(|place| &self.model.partitions[place.number]);
         let (end, start_min) = place.map_or((0, 0), |known| (known.end(), known.start_min));
         let is_open = place.is_some_and(|known| known.is_open);
@@ -271,7 +271,7 @@ impl World {
             Answer::Reply(reply) => self.reply(client, number, question, &reply),
             Answer::Silent { .. } => Ok(()),
             Answer::Close(close) => {
-                self.trace.tell(format_args!("{number} closed: {close}"));
+                self.trace.record(format_args!("{number} closed: {close}"));
                 self.close_excused(question, &close)
             }
         }
@@ -313,7 +313,7 @@ impl World {
     }
 
     /// Checks the responses that have arrived.
-    pub(crate) fn hear(&mut self) -> Kept {
+    pub(crate) fn check_responses(&mut self) -> Kept {
         for client in 0..self.clients.len() {
             if !self.disk.has_power() {
                 return Ok(());
@@ -332,15 +332,15 @@ impl World {
 
     /// Formats a violation with the events before it and the command that reproduces it.
     pub fn describe(&self, violation: &Violation) -> String {
-        let mut told = String::new();
+        let mut events = String::new();
         for line in self.trace.tail() {
-            told.push_str("  ");
-            told.push_str(line);
-            told.push('\n');
+            events.push_str("  ");
+            events.push_str(line);
+            events.push('\n');
         }
         let mutant = self.scenario.mutant.map_or(String::new(), |mutant| format!(" --mutant {}", mutant.name()));
         format!(
-            "{told}broken: {}\nagain with: cargo run -p ottla-simulation -- --seed {}{mutant} --trace",
+            "{events}broken: {}\nagain with: cargo run -p ottla-simulation -- --seed {}{mutant} --trace",
             violation.0, self.scenario.seed
         )
     }

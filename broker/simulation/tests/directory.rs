@@ -39,7 +39,7 @@ fn settings() -> Arc<LogSettings> {
 }
 
 /// Returns each partition's offset in a checkpoint file.
-fn told(disk: &SimulatedDisk, file: &str) -> Vec<(i32, i64)> {
+fn checkpointed(disk: &SimulatedDisk, file: &str) -> Vec<(i32, i64)> {
     let offsets = read_offsets(disk, &Path::new("/data").join(file)).unwrap();
     offsets.iter().map(|(partition, offset)| (partition.partition.0, offset.0)).collect()
 }
@@ -101,9 +101,9 @@ fn what_is_checkpointed_of_a_log_stays_while_it_is_not_opened_and_goes_with_its_
     for which in [Checkpoint::HighWatermarks, Checkpoint::All, Checkpoint::LogStarts] {
         directory.begin_checkpoint(which).run([(&partitions[0], position)]).unwrap();
     }
-    assert_eq!(told(&disk, HIGH_WATERMARKS), [(0, 21), (1, 20)]);
-    assert_eq!(told(&disk, RECOVERY_POINTS), [(0, 20), (1, 20)]);
-    assert_eq!(told(&disk, LOG_STARTS), [(0, 10), (1, 10)]);
+    assert_eq!(checkpointed(&disk, HIGH_WATERMARKS), [(0, 21), (1, 20)]);
+    assert_eq!(checkpointed(&disk, RECOVERY_POINTS), [(0, 20), (1, 20)]);
+    assert_eq!(checkpointed(&disk, LOG_STARTS), [(0, 10), (1, 10)]);
 }
 
 #[test]
@@ -119,7 +119,7 @@ fn a_slow_checkpoint_does_not_bring_back_a_recovery_point_that_was_lowered() {
     directory.lower_recovery_points([(&flights(0), &mut log)]).unwrap();
     log.truncate_to(Offset(5), Now::default()).unwrap();
     slow.run([(&flights(0), positions)]).unwrap();
-    assert_eq!(told(&disk, RECOVERY_POINTS), [(0, 5)]);
+    assert_eq!(checkpointed(&disk, RECOVERY_POINTS), [(0, 5)]);
 }
 
 #[test]
@@ -134,13 +134,13 @@ fn a_slow_checkpoint_says_nothing_of_a_topic_that_was_created_again_or_after_a_c
     directory.delete_log(&flights(0), log, Uuid::ONE).unwrap();
     let log = create(&mut directory, 0, SECOND);
     slow.run([(&flights(0), positions)]).unwrap();
-    assert_eq!(told(&disk, RECOVERY_POINTS), []);
+    assert_eq!(checkpointed(&disk, RECOVERY_POINTS), []);
 
     let last = log.positions();
     log.close(Now::default()).unwrap();
     directory.close([(&flights(0), last)], BrokerEpoch(1)).unwrap();
     slower.run([(&flights(0), positions)]).unwrap();
-    assert_eq!(told(&disk, RECOVERY_POINTS), [(0, 0)]);
+    assert_eq!(checkpointed(&disk, RECOVERY_POINTS), [(0, 0)]);
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn a_large_topic_is_deleted_with_one_sync_before_the_first_file_goes() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_removed_is_told_and_keeps_no_other() {
+fn a_folder_that_cannot_be_removed_is_reported_and_blocks_no_other() {
     let disk = SimulatedDisk::new(1);
     let mut directory = open(&disk);
     let logs = [0, 1].map(|index| create(&mut directory, index, FIRST));

@@ -38,7 +38,7 @@ fn unsynced() -> (SimulatedDisk, Log<SimulatedDisk>) {
 }
 
 /// Runs a flush whose syncs fail, and discards its outcome. As on Linux, later syncs succeed.
-fn fail_unheard(disk: &SimulatedDisk, work: FlushWork<SimulatedDisk>) {
+fn fail_unnoticed(disk: &SimulatedDisk, work: FlushWork<SimulatedDisk>) {
     disk.set_syncs_fail(true);
     drop(work.run());
     disk.set_syncs_fail(false);
@@ -49,7 +49,7 @@ fn a_flush_does_not_vouch_for_what_another_one_lost() {
     let (disk, mut log) = unsynced();
     let first = log.begin_flush().unwrap().unwrap();
     let second = log.begin_flush().unwrap().unwrap();
-    fail_unheard(&disk, first);
+    fail_unnoticed(&disk, first);
     log.finish_flush(second.run()).unwrap_err();
     assert_eq!(log.recovery_point(), Offset(0));
 }
@@ -67,10 +67,10 @@ fn a_flush_that_went_well_does_not_vouch_for_a_log_that_failed_meanwhile() {
 }
 
 #[test]
-fn a_stop_is_not_a_clean_one_after_a_flush_that_failed_unheard() {
+fn a_stop_is_unclean_after_a_flush_that_failed_unnoticed() {
     let (disk, mut log) = unsynced();
     let work = log.begin_flush().unwrap().unwrap();
-    fail_unheard(&disk, work);
+    fail_unnoticed(&disk, work);
     log.close(Now::default()).unwrap_err();
     assert!(disk.file(&Path::new("/data/flights-0").join(SYNC_FAILED)).length().is_ok(), "the next process is told");
 }

@@ -97,7 +97,7 @@ fn batches_that_came_together_are_divided_among_small_segments() {
 }
 
 #[test]
-fn what_a_disk_cannot_read_hides_nothing_before_it() {
+fn batches_before_a_bad_sector_stay_readable() {
     let disk = log_of(0..2);
     let mut log = open(&disk);
     let length = batch(0).len() as u64;

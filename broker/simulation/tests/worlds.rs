@@ -34,7 +34,7 @@ fn whatever_a_world_does_to_a_node_it_keeps_its_promises() {
 }
 
 #[test]
-fn a_seed_tells_the_same_story_twice() {
+fn a_seed_gives_the_same_trace_twice() {
     for seed in [0, 7, 12, 47, 259] {
         assert_eq!(run(seed, None, false), run(seed, None, false), "seed {seed}");
     }
@@ -42,7 +42,7 @@ fn a_seed_tells_the_same_story_twice() {
 }
 
 #[test]
-fn every_planted_bug_is_found_and_its_story_says_how_to_see_it_again() {
+fn every_planted_bug_is_found_and_reported_with_a_command_to_reproduce_it() {
     for mutant in Mutant::ALL {
         let name = mutant.name();
         let found = (0..FOUND_WITHIN).find_map(|seed| Some((seed, run(seed, Some(mutant), false).err()?)));

@@ -97,7 +97,7 @@ impl Committed {
     /// # Errors
     /// If an invariant is violated.
     pub(super) fn check(&mut self, replicas: &[Replica<'_>], copies_min: usize) -> Kept {
-        let mut is_news = false;
+        let mut has_changed = false;
         for replica in replicas {
             let known = self.copies.entry(replica.node).or_default();
             let seen = Some((replica.disk.operations(), replica.belief, replica.is_candidate));
@@ -105,7 +105,7 @@ impl Committed {
                 continue;
             }
             let before = std::mem::replace(&mut known.seen, seen).and_then(|(_, belief, _)| belief);
-            is_news = true;
+            has_changed = true;
             let kept = replica.disk.inspect(|image| known.copy.read(image, &copy::folder(image, &self.folder)));
             known.agreed = known.agreed.min(kept);
             if known.agreed == 0 {
@@ -124,7 +124,7 @@ impl Committed {
                 }
             }
         }
-        if !is_news {
+        if !has_changed {
             return Ok(());
         }
         self.agree();
@@ -176,7 +176,7 @@ impl Committed {
         if !self.commit(node, belief) {
             let (name, end) = (&self.name, self.end());
             broken!(
-                "node {node} takes {name} for committed with {belief:?}, and its log parts from the history before {end}"
+                "node {node} considers {name} committed with {belief:?}, and its log parts from the history before {end}"
             );
         }
         Ok(())
@@ -226,7 +226,7 @@ impl Committed {
             {
                 let (own, known) = (known.copy.batches.get(known.agreed), self.batches.get(known.lacks()));
                 broken!(
-                    "node {node} takes {name} for committed with {belief:?}, and has the history up to {has}: then {own:?}, and not \
+                    "node {node} considers {name} committed with {belief:?}, and has the history up to {has}: then {own:?}, and not \
                      {known:?}"
                 );
             }

@@ -24,7 +24,7 @@ const GROUP: &str = "readers";
 pub struct Commits {
     tried: i64,
     /// The highest offset that was acknowledged or fetched.
-    told: i64,
+    reported: i64,
 }
 
 impl Commits {
@@ -92,10 +92,10 @@ impl Commits {
         };
         let Some(bytes) = cluster.ask(coordinator, &request, 9, 2000)? else { return Ok(false) };
         let response: OffsetCommitResponse<'_> = cluster.read(&bytes, 9)?;
-        let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let is_committed = told.is_some_and(|told| told.error_code == 0);
+        let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let is_committed = reported.is_some_and(|reported| reported.error_code == 0);
         if is_committed {
-            self.told = self.told.max(offset);
+            self.reported = self.reported.max(offset);
         }
         Ok(is_committed)
     }
@@ -120,18 +120,22 @@ impl Commits {
         let Some(bytes) = cluster.ask(coordinator, &request, 9, 2000)? else { return Ok(false) };
         let response: OffsetFetchResponse<'_> = cluster.read(&bytes, 9)?;
         let Some(group) = response.groups.iter().next().filter(|group| group.error_code == 0) else { return Ok(false) };
-        let told = group.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let Some(told) = told.filter(|told| told.error_code == 0) else { return Ok(false) };
-        let offset = told.committed_offset.max(0);
+        let reported = group.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let Some(reported) = reported.filter(|reported| reported.error_code == 0) else { return Ok(false) };
+        let offset = reported.committed_offset.max(0);
         // A deposed coordinator that does not know it yet returns stale offsets, as in Kafka.
-        if offset < self.told && !Commits::knows_latest(cluster, coordinator) {
+        if offset < self.reported && !Commits::knows_latest(cluster, coordinator) {
             return Ok(false);
         }
-        if !(self.told..=self.tried).contains(&offset) {
+        if !(self.reported..=self.tried).contains(&offset) {
             let node = coordinator + 1;
-            broken!("node {node} tells offset {offset}, and the group committed {} up to {}", self.told, self.tried);
+            broken!(
+                "node {node} returns offset {offset}, and the group committed {} up to {}",
+                self.reported,
+                self.tried
+            );
         }
-        self.told = offset;
+        self.reported = offset;
         Ok(true)
     }
 }

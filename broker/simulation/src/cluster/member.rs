@@ -15,8 +15,8 @@ use ottla_waiting::{Disk, Runtime, Work};
 use ottla_wire::add_raft_voter_request::Listener;
 use parking_lot::Mutex;
 
-use super::mail::{Mail, Post};
 use super::mutant::Mutant;
+use super::network::{Endpoint, SimulatedNetwork};
 use super::{Death, Layout, Voting};
 use crate::disk::{DishonestSyncs, SimulatedDisk};
 use crate::random::Random;
@@ -53,7 +53,7 @@ pub(super) struct Member {
     mutant: Option<Mutant>,
     /// The file `quorum-state` as it was a while ago, for [`Mutant::VotesUnsynced`].
     old_votes: (Instant, Option<Vec<u8>>),
-    mail: Arc<Mutex<Mail>>,
+    network: Arc<Mutex<SimulatedNetwork>>,
 }
 
 /// Returns the node id and the listener role for an address.
@@ -66,7 +66,12 @@ pub(super) fn node_of(address: &Address) -> Option<(i32, ListenerRole)> {
 }
 
 /// Creates the nodes of a cluster, with formatted disks.
-pub(super) fn all(layout: Layout, mail: &Arc<Mutex<Mail>>, random: &mut Random, now: Now) -> Vec<Member> {
+pub(super) fn all(
+    layout: Layout,
+    network: &Arc<Mutex<SimulatedNetwork>>,
+    random: &mut Random,
+    now: Now,
+) -> Vec<Member> {
     let count =
         if layout.is_combined { layout.controllers.max(layout.brokers) } else { layout.controllers + layout.brokers };
     let controllers: Vec<i32> = (1..=layout.controllers as i32).collect();
@@ -107,7 +112,7 @@ pub(super) fn all(layout: Layout, mail: &Arc<Mutex<Mail>>, random: &mut Random, 
                 is_frozen: false,
                 mutant: None,
                 old_votes: (Instant::default(), None),
-                mail: Arc::clone(mail),
+                network: Arc::clone(network),
             }
         })
         .collect()
@@ -164,7 +169,7 @@ fn config(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32], la
         DIRECTORIES[1]
     );
     let properties = Properties::parse(&text).expect("the simulator's properties have no bad escape");
-    BrokerConfig::load(&properties).expect("the simulator's configuration is one").0
+    BrokerConfig::load(&properties).expect("the simulator's configuration is valid").0
 }
 
 impl Drop for Member {
@@ -193,7 +198,7 @@ impl Member {
             seed,
             volumes: None,
             runtime: Arc::new(self.runtime.clone()),
-            network: Arc::new(Post { from: self.id, mail: Arc::clone(&self.mail) }),
+            network: Arc::new(Endpoint { from: self.id, network: Arc::clone(&self.network) }),
         };
         self.opening = Some(self.runtime.start(Node::open(setup)));
     }
@@ -208,7 +213,7 @@ impl Member {
         if death == Death::PowerLoss && self.mutant == Some(Mutant::VotesUnsynced) {
             self.forget_votes();
         }
-        self.lie();
+        self.plant_disk_bug();
     }
 
     /// Returns the node's voter key: its id and the id of its metadata directory.
@@ -240,10 +245,10 @@ impl Member {
 
     pub(super) fn plant(&mut self, mutant: Mutant) {
         self.mutant = Some(mutant);
-        self.lie();
+        self.plant_disk_bug();
     }
 
-    fn lie(&self) {
+    fn plant_disk_bug(&self) {
         if self.mutant == Some(Mutant::MetadataUnsynced) {
             self.disk.set_dishonest(Some(DishonestSyncs::Skipped("__cluster_metadata")));
         }
@@ -287,7 +292,7 @@ impl Member {
     /// Restarts the process after a failed start, as a supervisor would.
     fn restart(&mut self) {
         self.end(Death::Kill, 1);
-        self.mail.lock().forget(self.id);
+        self.network.lock().forget(self.id);
         self.start(u64::from(self.runtime.fingerprint() as u32));
     }
 
@@ -317,19 +322,19 @@ impl Member {
                 let _closed = failing.stop(LEAVE_MAX).await;
             }));
             self.apis = Some(Apis::new(node, Hooks::default()));
-            self.mail.lock().listening.insert((self.id, ListenerRole::Controller));
+            self.network.lock().listening.insert((self.id, ListenerRole::Controller));
         }
         match self.entering.as_ref().and_then(Outcome::take) {
             Some(Ok(())) => {
                 (self.entering, self.is_serving) = (None, true);
-                self.mail.lock().listening.insert((self.id, ListenerRole::Broker));
+                self.network.lock().listening.insert((self.id, ListenerRole::Broker));
             }
             Some(Err(_)) => self.restart(),
             None => {}
         }
         if self.failing.as_ref().and_then(Outcome::take).is_some() {
             self.end(Death::Kill, 1);
-            self.mail.lock().forget(self.id);
+            self.network.lock().forget(self.id);
         }
     }
 }

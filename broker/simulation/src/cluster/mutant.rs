@@ -132,9 +132,9 @@ impl Mutant {
 
 /// The followers, partitions and leader epochs that [`Mutant::CutToHighWatermark`] has already handled.
 #[derive(Debug, Default)]
-pub(super) struct Cuts(BTreeSet<(i32, Uuid, i32, i32)>);
+pub(super) struct Truncations(BTreeSet<(i32, Uuid, i32, i32)>);
 
-impl Cuts {
+impl Truncations {
     /// Responds in place of the leader to a follower's first fetch in a leader epoch. The response reports a divergence
     /// at the follower's high watermark, which `high_watermark` looks up.
     pub(super) fn answer(

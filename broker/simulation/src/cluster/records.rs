@@ -33,7 +33,7 @@ pub(super) const TOPIC: &str = "flights";
 pub struct Ledger {
     next: u64,
     /// The acknowledged batches, by partition and offset.
-    told: BTreeMap<(i32, i64), u64>,
+    reported: BTreeMap<(i32, i64), u64>,
     /// The batches known to be committed, by partition and offset.
     read: BTreeMap<(i32, i64), u64>,
     /// The next sequence number of the producer that writes to [`IDEMPOTENT`], and the batch that it must resend
@@ -90,8 +90,8 @@ impl Ledger {
         let request = AlterPartitionReassignmentsRequest { topics: vec![topic].into(), ..Default::default() };
         let Some(bytes) = cluster.ask(asked, &request, 1, 1000)? else { return Ok(false) };
         let response: AlterPartitionReassignmentsResponse<'_> = cluster.read(&bytes, 1)?;
-        let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
-        Ok(told.is_some_and(|told| (response.error_code, told.error_code) == (0, 0)))
+        let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+        Ok(reported.is_some_and(|reported| (response.error_code, reported.error_code) == (0, 0)))
     }
 
     /// Asks a broker to move its replica of a partition to another log directory.
@@ -167,9 +167,9 @@ impl Ledger {
             return Ok(false);
         };
         let response: ProduceResponse<'_> = cluster.read(&bytes, 13)?;
-        let told = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
-        let Some(told) = told else { broken!("a produce is answered for no partition") };
-        if told.error_code != 0 {
+        let reported = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
+        let Some(reported) = reported else { broken!("a Produce response has no partition") };
+        if reported.error_code != 0 {
             self.unknown += 1;
             return Ok(false);
         }
@@ -177,15 +177,15 @@ impl Ledger {
         if partition == IDEMPOTENT {
             (self.pending, self.sequence) = (None, self.sequence + 1);
         }
-        let place = (partition, told.base_offset);
-        if let Some(other) = self.told.insert(place, number).filter(|other| *other != number) {
-            broken!("batches {other} and {number} were both told that they are at {place:?}");
+        let place = (partition, reported.base_offset);
+        if let Some(other) = self.reported.insert(place, number).filter(|other| *other != number) {
+            broken!("batches {other} and {number} were both acknowledged at {place:?}");
         }
         let end = cluster.agreement.committed_end(partition);
         let node = cluster.node(leader);
         let known = node.and_then(|node| node.measure_partition(TopicId(topic_id), PartitionIndex(partition)));
         // If the leader was replaced, the others learn of its last commits only later.
-        if end <= told.base_offset && known.is_some_and(|known| known.high_watermark.0 <= told.base_offset) {
+        if end <= reported.base_offset && known.is_some_and(|known| known.high_watermark.0 <= reported.base_offset) {
             broken!("batch {number} is acknowledged at {place:?}, and the partition is committed up to {end}");
         }
         self.hold(place, number)?;
@@ -210,22 +210,22 @@ impl Ledger {
         let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic].into(), ..Default::default() };
         let Some(bytes) = cluster.ask(leader, &request, 7, 1000)? else { return Ok(false) };
         let response: ListOffsetsResponse<'_> = cluster.read(&bytes, 7)?;
-        let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let Some(mut told) = told else { broken!("the end of no partition is told") };
+        let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let Some(mut reported) = reported else { broken!("a ListOffsets response has no partition") };
         if cluster.mutant == Some(Mutant::StaleEndsTold)
-            && told.error_code == ErrorCode::OffsetNotAvailable.code()
+            && reported.error_code == ErrorCode::OffsetNotAvailable.code()
             && let Some(measures) = measure(cluster)
         {
-            (told.error_code, told.offset) = (0, measures.high_watermark.0);
+            (reported.error_code, reported.offset) = (0, measures.high_watermark.0);
         }
-        if told.error_code == 0 && told.offset < known {
-            let (node, end) = (leader + 1, told.offset);
+        if reported.error_code == 0 && reported.offset < known {
+            let (node, end) = (leader + 1, reported.offset);
             broken!(
-                "node {node} tells that partition {partition} ends at {end}, and it is known to be committed up to {known}: {:?}",
+                "node {node} reports that partition {partition} ends at {end}, and it is known to be committed up to {known}: {:?}",
                 measure(cluster)
             );
         }
-        Ok(told.error_code == 0)
+        Ok(reported.error_code == 0)
     }
 
     /// Fetches committed records from the leader. Returns the next offset, if the leader responds.
@@ -258,21 +258,21 @@ impl Ledger {
             FetchRequest { max_wait_ms: wait_ms, min_bytes: 1, topics: vec![topic].into(), ..FetchRequest::default() };
         let Some(bytes) = cluster.ask(broker, &request, 17, 2000)? else { return Ok(None) };
         let response: FetchResponse<'_> = cluster.read(&bytes, 17)?;
-        let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let Some(told) = told.filter(|told| told.error_code == 0) else { return Ok(None) };
-        let Some(Records::Bytes(records)) = told.records else { return Ok(None) };
+        let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let Some(reported) = reported.filter(|reported| reported.error_code == 0) else { return Ok(None) };
+        let Some(Records::Bytes(records)) = reported.records else { return Ok(None) };
         let mut next = from;
         for batch in batches(records) {
             let batch = batch.map_err(|error| crate::model::Violation(format!("a consumer gets no batch: {error}")))?;
             let base = batch.header().base_offset.0;
             for record in batch.records(&mut Decompressor::new(), 1 << 20).into_iter().flatten().flatten() {
                 let value = record.value.and_then(|value| value.try_into().ok()).map(u64::from_be_bytes);
-                let Some(value) = value else { broken!("{partition}@{base} holds what nobody wrote") };
+                let Some(value) = value else { broken!("{partition}@{base} holds a record that was never written") };
                 let place = (partition, base);
-                if self.told.get(&place).is_some_and(|told| *told != value) {
+                if self.reported.get(&place).is_some_and(|reported| *reported != value) {
                     broken!(
-                        "{place:?} holds batch {value}, and the producer of {:?} was told it is there",
-                        self.told[&place]
+                        "{place:?} holds batch {value}, but batch {:?} was acknowledged there",
+                        self.reported[&place]
                     );
                 }
                 self.hold(place, value)?;

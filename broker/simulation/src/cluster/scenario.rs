@@ -18,11 +18,11 @@ pub enum Trouble {
     /// A process is paused or resumed.
     Freeze,
     /// Messages are lost.
-    LostLetters,
+    LostMessages,
     /// Requests arrive up to a minute late.
-    HeldLetters,
+    HeldMessages,
     /// Requests arrive again, up to a minute later.
-    RepeatedLetters,
+    RepeatedMessages,
     /// Syncs of a disk hang, until all is healed or the process ends.
     HangingSyncs,
     /// Syncs of a disk fail.
@@ -46,9 +46,9 @@ impl Trouble {
         Trouble::Cut,
         Trouble::Isolation,
         Trouble::Freeze,
-        Trouble::LostLetters,
-        Trouble::HeldLetters,
-        Trouble::RepeatedLetters,
+        Trouble::LostMessages,
+        Trouble::HeldMessages,
+        Trouble::RepeatedMessages,
         Trouble::HangingSyncs,
         Trouble::FailingSyncs,
         Trouble::HangingDirectory,

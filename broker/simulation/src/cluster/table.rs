@@ -200,13 +200,13 @@ impl Table {
             let request = FetchRequest { isolation_level: 1, topics: vec![topic].into(), ..FetchRequest::default() };
             let Some(bytes) = cluster.ask(broker, &request, FETCH, 1000)? else { return Ok(false) };
             let response: FetchResponse<'_> = cluster.read(&bytes, FETCH)?;
-            let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
-            let Some(told) = told.filter(|told| told.error_code == 0) else { return Ok(false) };
-            let Some(Records::Bytes(records)) = told.records else { return Ok(false) };
+            let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+            let Some(reported) = reported.filter(|reported| reported.error_code == 0) else { return Ok(false) };
+            let Some(Records::Bytes(records)) = reported.records else { return Ok(false) };
             let Some(last) = batches(records).flatten().last() else { return Ok(false) };
             next = last.header().next_offset().0;
             reading.batches.extend_from_slice(records);
-            let aborted = told.aborted_transactions.iter().flatten();
+            let aborted = reported.aborted_transactions.iter().flatten();
             reading.aborted.extend(aborted.map(|one| (one.producer_id, one.first_offset)));
         }
         let found =
@@ -251,8 +251,8 @@ fn produce(
     let request = ProduceRequest { transactional_id, acks: -1, timeout_ms: 2000, topic_data: vec![topic].into() };
     let Some(bytes) = cluster.ask(leader, &request, PRODUCE, 500)? else { return Ok(None) };
     let response: ProduceResponse<'_> = cluster.read(&bytes, PRODUCE)?;
-    let told = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
-    Ok(told.filter(|told| told.error_code == 0).map(|told| told.base_offset))
+    let reported = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
+    Ok(reported.filter(|reported| reported.error_code == 0).map(|reported| reported.base_offset))
 }
 
 /// Returns whether the marker was acknowledged.
@@ -268,5 +268,5 @@ fn write_marker(cluster: &mut Cluster, leader: usize, id: i64, epoch: i16, commi
     let Some(bytes) = cluster.ask(leader, &request, 1, 500)? else { return Ok(false) };
     let response: WriteTxnMarkersResponse<'_> = cluster.read(&bytes, 1)?;
     let topic = response.markers.iter().next().and_then(|marker| marker.topics.iter().next());
-    Ok(topic.and_then(|topic| topic.partitions.iter().next()).is_some_and(|told| told.error_code == 0))
+    Ok(topic.and_then(|topic| topic.partitions.iter().next()).is_some_and(|reported| reported.error_code == 0))
 }

@@ -21,7 +21,7 @@ use super::records::{Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
 use super::table::Table;
 use super::transactions::Copiers;
-use super::{Cluster, Death, MailFaults, Voting};
+use super::{Cluster, Death, NetworkFaults, Voting};
 use crate::broken;
 use crate::model::{Kept, Violation};
 use crate::random::Random;
@@ -88,14 +88,14 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         copiers: None,
         scenario,
         random,
-        told: BTreeSet::new(),
-        mail: MailFaults::default(),
+        reported: BTreeSet::new(),
+        network_faults: NetworkFaults::default(),
         ledger: Ledger::default(),
         table: None,
         tally: Tally::default(),
     };
     if run.commits.is_some() && seed % COPIERS_EVERY == 1 {
-        let delays = |trouble: &Trouble| matches!(trouble, Trouble::HeldLetters | Trouble::RepeatedLetters);
+        let delays = |trouble: &Trouble| matches!(trouble, Trouble::HeldMessages | Trouble::RepeatedMessages);
         run.copiers = Some(Copiers::new(seed, run.brokers(), run.scenario.troubles.iter().any(delays)));
         run.scenario.steps = COPIERS_STEPS;
     }
@@ -138,8 +138,8 @@ struct Run {
     scenario: Scenario,
     random: Random,
     /// The topics whose creation was acknowledged.
-    told: BTreeSet<String>,
-    mail: MailFaults,
+    reported: BTreeSet<String>,
+    network_faults: NetworkFaults,
     ledger: Ledger,
     /// `None` if a power loss could destroy the coordinators' unsynced writes on two replicas.
     commits: Option<Commits>,
@@ -223,12 +223,12 @@ impl Run {
                 self.cluster.start(place);
             }
             82..85 => {
-                self.mail = MailFaults::default();
+                self.network_faults = NetworkFaults::default();
                 self.cluster.heal();
             }
             _ => {
                 let trouble = self.scenario.troubles[self.random.index(self.scenario.troubles.len())];
-                self.happen(trouble)?;
+                self.inject(trouble)?;
             }
         }
         Ok(())
@@ -242,7 +242,7 @@ impl Run {
     }
 
     /// Injects a fault.
-    fn happen(&mut self, trouble: Trouble) -> Kept {
+    fn inject(&mut self, trouble: Trouble) -> Kept {
         let (place, other) = (self.random.index(self.cluster.len()), self.random.index(self.cluster.len()));
         tracing::info!(?trouble, node = place + 1, other = other + 1, "trouble");
         match trouble {
@@ -266,9 +266,9 @@ impl Run {
                 let is_frozen = self.random.percent(60);
                 self.cluster.freeze(place, is_frozen);
             }
-            Trouble::LostLetters => self.mail.lost = self.random.below(30),
-            Trouble::HeldLetters => self.mail.held = self.random.below(10),
-            Trouble::RepeatedLetters => self.mail.repeated = self.random.below(30),
+            Trouble::LostMessages => self.network_faults.lost = self.random.below(30),
+            Trouble::HeldMessages => self.network_faults.held = self.random.below(10),
+            Trouble::RepeatedMessages => self.network_faults.repeated = self.random.below(30),
             Trouble::HangingSyncs => self.cluster.hang_syncs(place, true),
             // A failed sync may lose its writes, like a power loss.
             Trouble::FailingSyncs if self.cluster.begin_loss(place, self.scenario.syncs) => {
@@ -297,7 +297,7 @@ impl Run {
                 self.change_voters(place, votes)?;
             }
         }
-        self.cluster.spoil_mail(self.mail);
+        self.cluster.set_network_faults(self.network_faults);
         Ok(())
     }
 
@@ -345,11 +345,11 @@ impl Run {
             broken!("a partition is still being reassigned a minute after all trouble ended");
         }
         self.audit()?;
-        let told = self.told.clone();
+        let reported = self.reported.clone();
         let know_all = |cluster: &Cluster| {
             let knows = |place| {
                 let image = cluster.image(place)?;
-                Some(told.iter().all(|topic| image.topics.by_text(topic).is_some()))
+                Some(reported.iter().all(|topic| image.topics.by_text(topic).is_some()))
             };
             (0..cluster.len()).all(|place| knows(place) == Some(true))
         };
@@ -458,7 +458,7 @@ impl Run {
         // A retry after a lost response finds that the topic exists.
         let is_there = matches!(code, Some(ErrorCode::None | ErrorCode::TopicAlreadyExists));
         if is_there {
-            self.told.insert(name.to_owned());
+            self.reported.insert(name.to_owned());
             self.tally.created += 1;
         }
         Ok(is_there)

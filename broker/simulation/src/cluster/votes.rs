@@ -73,13 +73,16 @@ impl Votes {
     /// When the node announced a higher epoch before, or voted for another candidate in this one.
     pub(super) fn answers(&mut self, voter: i32, ballot: &Ballot, answer: &[u8]) -> Kept {
         let response: VoteResponse<'_> = asking::read(answer, ballot.version, ballot.correlation)?;
-        let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let Some(told) = told.filter(|told| told.error_code == 0) else { return Ok(()) };
-        if let Some(highest) = self.epochs.get(&voter).filter(|highest| told.leader_epoch < **highest) {
-            broken!("node {voter} told epoch {highest} of the metadata log, and now epoch {}", told.leader_epoch);
+        let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let Some(reported) = reported.filter(|reported| reported.error_code == 0) else { return Ok(()) };
+        if let Some(highest) = self.epochs.get(&voter).filter(|highest| reported.leader_epoch < **highest) {
+            broken!(
+                "node {voter} announced epoch {highest} of the metadata log, and now epoch {}",
+                reported.leader_epoch
+            );
         }
-        self.fresh.push((voter, told.leader_epoch));
-        if told.vote_granted && !ballot.is_pre_vote { self.grants(voter, ballot) } else { Ok(()) }
+        self.fresh.push((voter, reported.leader_epoch));
+        if reported.vote_granted && !ballot.is_pre_vote { self.grants(voter, ballot) } else { Ok(()) }
     }
 
     /// Ends a step. From now on, an epoch below one announced in this step is a violation.

@@ -273,13 +273,13 @@ impl SimulatedDisk {
             state.syncs_failed.push(path.to_owned());
         }
         let is_folder = state.image.name(path) == Some(Name::Folder);
-        let lies = |dishonest: &DishonestSyncs| match dishonest {
+        let is_affected = |dishonest: &DishonestSyncs| match dishonest {
             DishonestSyncs::Skipped(part) => path.to_string_lossy().contains(part),
             DishonestSyncs::OfFoldersSkipped => is_folder,
             DishonestSyncs::FailuresHidden => true,
         };
         let dishonest =
-            state.faults.dishonest.filter(|_| act == Act::Sync && fault != Some(Fault::PowerLoss)).filter(lies);
+            state.faults.dishonest.filter(|_| act == Act::Sync && fault != Some(Fault::PowerLoss)).filter(is_affected);
         if dishonest.is_some_and(|dishonest| dishonest != DishonestSyncs::FailuresHidden) {
             fault = Some(Fault::PowerLoss); // with this fault, a sync changes nothing
         }

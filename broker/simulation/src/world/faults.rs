@@ -50,27 +50,27 @@ impl World {
         } else if is_chosen(faults.failing_syncs) {
             self.syncs_fail = !self.syncs_fail;
             self.disk.set_syncs_fail(self.syncs_fail);
-            self.trace.tell(format_args!("syncs fail: {}", self.syncs_fail));
+            self.trace.record(format_args!("syncs fail: {}", self.syncs_fail));
         } else if is_chosen(faults.input_output) {
             let operation = self.disk.operations() + self.random.below(20);
             self.disk.plan(operation, if self.random.percent(80) { Fault::Io } else { Fault::Full });
-            self.trace.tell(format_args!("operation {operation} will fail"));
+            self.trace.record(format_args!("operation {operation} will fail"));
         } else if is_chosen(faults.full) {
             self.is_full = !self.is_full;
             let room = self.random.below(400);
             self.disk.set_capacity(self.is_full.then(|| self.disk.used() + room));
-            self.trace.tell(format_args!("the disk is full: {}", self.is_full));
+            self.trace.record(format_args!("the disk is full: {}", self.is_full));
         } else if is_chosen(faults.clock) {
             // Jump back no further than clients' timestamps may be ahead, and forward no further than producers are
             // remembered.
             self.clock_ms = self.random.below(740 * 60_000) as i64 - 20 * 60_000;
             let wall = super::WALL_AT_START + self.now.instant.as_millis() as i64 + self.clock_ms;
             self.runtime.set_wall(Timestamp(wall));
-            self.trace.tell(format_args!("the wall clock is {} ms off", self.clock_ms));
+            self.trace.record(format_args!("the wall clock is {} ms off", self.clock_ms));
         } else {
             self.reads_fail = !self.reads_fail;
             self.disk.set_reads_fail(self.reads_fail);
-            self.trace.tell(format_args!("reads fail: {}", self.reads_fail));
+            self.trace.record(format_args!("reads fail: {}", self.reads_fail));
         }
         Ok(())
     }
@@ -79,7 +79,7 @@ impl World {
         let operation = self.disk.operations() + self.random.below(30);
         self.disk.plan(operation, Fault::PowerLoss);
         self.planned_end.get_or_insert(how);
-        self.trace.tell(format_args!("{how:?} within operation {operation}"));
+        self.trace.record(format_args!("{how:?} within operation {operation}"));
     }
 
     /// Clears the disk's faults without a restart.
@@ -93,7 +93,7 @@ impl World {
         // Let the node process earlier failures before `needs_restart` inspects it.
         self.runtime.run();
         self.is_healed = true;
-        self.trace.tell(format_args!("the disk works again"));
+        self.trace.record(format_args!("the disk works again"));
     }
 
     /// Returns whether a failure has occurred that only a restart clears.
@@ -109,25 +109,25 @@ impl World {
     }
 
     /// Occasionally plans a disk fault for the next start.
-    pub(super) fn spoil_start(&mut self) {
+    pub(super) fn plan_start_fault(&mut self) {
         let faults = self.scenario.faults;
         let planned = self.disk.operations() + self.random.below(60);
         if faults.power_midway + faults.kill_midway > 0 && self.random.percent(15) {
             self.planned_end = Some(if faults.power_midway > 0 { End::Power } else { End::Kill });
             self.disk.plan(planned, Fault::PowerLoss);
-            self.trace.tell(format_args!("the start ends within operation {planned}"));
+            self.trace.record(format_args!("the start ends within operation {planned}"));
         } else if faults.input_output > 0 && self.random.percent(15) {
             self.disk.plan(planned, Fault::Io);
-            self.trace.tell(format_args!("operation {planned} of the start will fail"));
+            self.trace.record(format_args!("operation {planned} of the start will fail"));
         } else if faults.full > 0 && self.random.percent(15) {
             self.is_full = true;
             self.disk.set_capacity(Some(self.disk.used() + self.random.below(2000)));
-            self.trace.tell(format_args!("the disk is full during the start"));
+            self.trace.record(format_args!("the disk is full during the start"));
         }
     }
 
     /// Configures the disk for the planted bug.
-    pub(super) fn lie(&self) {
+    pub(super) fn plant_disk_bug(&self) {
         self.disk.set_dishonest(match self.scenario.mutant {
             Some(Mutant::SyncsAreLies) => Some(DishonestSyncs::Skipped("")),
             Some(Mutant::MetadataUnsynced) => Some(DishonestSyncs::Skipped("__cluster_metadata")),

@@ -50,7 +50,7 @@ impl World {
     /// # Errors
     /// When the node does not start.
     pub fn begin(&mut self) -> Kept {
-        self.lie();
+        self.plant_disk_bug();
         let config = config(&self.scenario);
         let formatted = format_if_new(&self.disk, &config, self.random.number(), self.now);
         if let Err(error) = formatted {
@@ -59,7 +59,7 @@ impl World {
         self.start()
     }
 
-    pub(super) fn bury_the_dead(&mut self) -> Kept {
+    pub(super) fn restart_if_dead(&mut self) -> Kept {
         if self.disk.has_power() {
             return Ok(());
         }
@@ -74,8 +74,8 @@ impl World {
     }
 
     fn die(&mut self, how: End) {
-        self.whisper();
-        self.trace.tell(format_args!("{how:?}"));
+        self.print_details();
+        self.trace.record(format_args!("{how:?}"));
         if let Some(apis) = self.apis.take() {
             self.last_image = apis.node().image();
         }
@@ -109,12 +109,12 @@ impl World {
             })
         });
         (self.syncs_fail, self.is_full, self.reads_fail) = (false, false, false);
-        self.lie();
+        self.plant_disk_bug();
     }
 
     /// Stops the process gracefully and starts a new one.
     pub(crate) fn stop(&mut self) -> Kept {
-        self.trace.tell(format_args!("told to end"));
+        self.trace.record(format_args!("graceful stop"));
         self.may_lead_nothing = true;
         let Some(node) = self.apis.take().map(|apis| Arc::clone(apis.node())) else { return Ok(()) };
         self.last_image = node.image();
@@ -125,7 +125,7 @@ impl World {
         let stopped = loop {
             self.runtime.run();
             match stopping.take() {
-                _ if !self.disk.has_power() => return self.bury_the_dead(),
+                _ if !self.disk.has_power() => return self.restart_if_dead(),
                 Some(stopped) => break stopped,
                 None if LEAVE_MAX + STOP_MAX < self.now.instant.since(began) => broken!("a stop does not end"),
                 None => self.advance(10),
@@ -133,13 +133,13 @@ impl World {
         };
         let refused = Refused { all: self.disk.refusals(), before: refusals };
         if LEAVE_MAX <= self.now.instant.since(began) && !refused.delays_leave() {
-            broken!("the controller does not let the broker go, and no law explains that: {}", refused.told());
+            broken!("the controller does not let the broker go, and no law explains that: {}", refused.describe());
         }
         match stopped {
             Ok(()) => self.end(End::Clean),
-            Err(error) if !refused.leads_to(&error) => broken!("a stop fails: {error}; {}", refused.told()),
+            Err(error) if !refused.leads_to(&error) => broken!("a stop fails: {error}; {}", refused.describe()),
             Err(_) => {
-                self.trace.tell(format_args!("the stop is not a clean one"));
+                self.trace.record(format_args!("the stop is not a clean one"));
                 let how = self.planned_end.unwrap_or(End::Kill);
                 self.end(how)
             }
@@ -153,7 +153,7 @@ impl World {
             self.may_lead_nothing = stalls;
             let is_faulty = !self.is_healed && attempt < FAULTY_STARTS_MAX && self.tally.answers > 0;
             if is_faulty {
-                self.spoil_start();
+                self.plan_start_fault();
             }
             let setup = Setup {
                 files: self.disk.clone(),
@@ -163,25 +163,25 @@ impl World {
                 runtime: Arc::new(self.runtime.clone()),
                 network: Arc::new(Alone),
             };
-            self.whisper();
+            self.print_details();
             match self.open(setup) {
                 Ok(node) if self.disk.has_power() => {
                     self.apis = Some(Apis::new(node, Hooks::default()));
                     break;
                 }
                 Err(error) if self.disk.has_power() && !self.refused().prevents_start(&error) => {
-                    broken!("the node does not start: {error}; {}", self.refused().told())
+                    broken!("the node does not start: {error}; {}", self.refused().describe())
                 }
                 outcome => {
                     self.tally.failed_starts += 1;
                     let why = outcome.map_or_else(|error: BootError| error.to_string(), |_| "it died".to_owned());
-                    self.trace.tell(format_args!("no start: {why}"));
+                    self.trace.record(format_args!("no start: {why}"));
                     let how = self.planned_end.unwrap_or(End::Kill);
                     self.die(if self.disk.has_power() { End::Kill } else { how });
                 }
             }
         }
-        self.trace.tell(format_args!("started"));
+        self.trace.record(format_args!("started"));
         self.check_reopened()
     }
 
@@ -210,5 +210,5 @@ fn config(scenario: &Scenario) -> BrokerConfig {
         properties.push_str("metadata.log.max.record.bytes.between.snapshots=2000\n");
     }
     let properties = Properties::parse(&properties).expect("the simulator's properties have no bad escape");
-    BrokerConfig::load(&properties).expect("the simulator's configuration is one").0
+    BrokerConfig::load(&properties).expect("the simulator's configuration is valid").0
 }

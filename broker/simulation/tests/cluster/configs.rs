@@ -28,10 +28,10 @@ pub(crate) fn set(cluster: &mut Cluster, place: usize, asked: &[(i8, &str, &str,
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     let bytes = cluster.ask(place, &request, 1, 10_000).unwrap().unwrap();
     let response: IncrementalAlterConfigsResponse<'_> = cluster.read(&bytes, 1).unwrap();
-    let told: BTreeMap<(i8, String), ErrorCode> = (response.responses.iter())
+    let reported: BTreeMap<(i8, String), ErrorCode> = (response.responses.iter())
         .map(|one| ((one.resource_type, one.resource_name.into_owned()), ErrorCode::from_code(one.error_code)))
         .collect();
-    asked.iter().map(|(kind, resource, _, _)| told[&(*kind, (*resource).to_owned())]).collect()
+    asked.iter().map(|(kind, resource, _, _)| reported[&(*kind, (*resource).to_owned())]).collect()
 }
 
 /// Replaces the configuration of each of these brokers with one value. Returns their error codes.
@@ -50,10 +50,10 @@ fn replace(cluster: &mut Cluster, place: usize, brokers: &[&str], (name, value):
     let request = AlterConfigsRequest { resources: resources.collect::<Vec<_>>().into(), validate_only: false };
     let bytes = cluster.ask(place, &request, 2, 10_000).unwrap().unwrap();
     let response: AlterConfigsResponse<'_> = cluster.read(&bytes, 2).unwrap();
-    let told: BTreeMap<String, ErrorCode> = (response.responses.iter())
+    let reported: BTreeMap<String, ErrorCode> = (response.responses.iter())
         .map(|one| (one.resource_name.into_owned(), ErrorCode::from_code(one.error_code)))
         .collect();
-    brokers.iter().map(|broker| told[*broker]).collect()
+    brokers.iter().map(|broker| reported[*broker]).collect()
 }
 
 /// Waits until a broker has applied a retention setting from the metadata log.

@@ -4,7 +4,7 @@ use ottla_simulation::cluster::records::Ledger;
 use ottla_simulation::cluster::{Cluster, Layout, Voting};
 
 #[test]
-fn a_broker_deletes_no_replica_for_what_was_so_in_the_past() {
+fn replaying_old_metadata_deletes_no_current_replica() {
     let mut cluster = Cluster::new(Layout { controllers: 1, brokers: 2, is_combined: false, voting: Voting::Named }, 6);
     cluster.start_all();
     assert!(cluster.until(30_000, |cluster| (0..3).all(|place| cluster.serves(place))).unwrap());

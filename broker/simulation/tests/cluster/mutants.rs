@@ -125,7 +125,7 @@ fn ask_for_the_end_after_a_restart(seed: u64, mutant: Option<Mutant>) -> Kept<bo
 }
 
 #[test]
-fn a_restarted_leader_that_tells_a_stale_end_is_found() {
+fn a_restarted_leader_that_reports_a_stale_end_is_found() {
     let is_found = |seed: &u64| ask_for_the_end_after_a_restart(*seed, Some(Mutant::StaleEndsTold)).is_err();
     let seed = (0..20).find(is_found).unwrap();
     assert!(ask_for_the_end_after_a_restart(seed, None).unwrap());

@@ -32,7 +32,7 @@ fn started(layout: Layout, seed: u64) -> Cluster {
 }
 
 #[test]
-fn three_nodes_elect_one_and_whoever_is_asked_the_cluster_decides() {
+fn a_leader_is_elected_and_every_broker_forwards_changes_to_it() {
     for layout in [
         THREE,
         Layout { voting: Voting::Static, ..THREE },
@@ -146,7 +146,7 @@ fn voters_are_removed_until_one_is_left_the_leader_among_them() {
 }
 
 #[test]
-fn controllers_say_by_themselves_where_they_are_reached() {
+fn controllers_update_their_own_endpoints() {
     let mut cluster = started(THREE, 6);
     let leader = cluster.active()[0];
     for place in (0..3).filter(|place| *place != leader) {

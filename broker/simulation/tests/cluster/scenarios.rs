@@ -49,7 +49,7 @@ fn run(script: &str) -> String {
             writeln!(text, "{line}").unwrap();
         } else if let Some(command) = line.strip_prefix("> ") {
             writeln!(text, "{line}").unwrap();
-            stage.obey(command);
+            stage.execute(command);
             for happened in stage.happened.drain(..) {
                 writeln!(text, "  {happened}").unwrap();
             }
@@ -84,7 +84,7 @@ impl Stage {
         stage
     }
 
-    fn obey(&mut self, command: &str) {
+    fn execute(&mut self, command: &str) {
         let words: Vec<&str> = command.split_whitespace().collect();
         match words[..] {
             ["create", replicas] => self.create(&nodes(replicas)),
@@ -139,7 +139,7 @@ impl Stage {
         let image = self.cluster.newest_image();
         let topic = image.and_then(|image| image.topics.by_text(TOPIC));
         let partition = topic.and_then(|topic| topic.partition(PartitionIndex(0))).cloned();
-        let tell = |partition: &Option<Arc<Partition>>| partition.as_ref().map(|partition| told(partition));
+        let tell = |partition: &Option<Arc<Partition>>| partition.as_ref().map(|partition| describe(partition));
         // The script omits some fields, such as the directories, so changes to those are not reported.
         self.happened.extend(tell(&partition).filter(|now| Some(now) != tell(&self.partition).as_ref()));
         self.partition = partition;
@@ -180,9 +180,9 @@ impl Stage {
             return;
         };
         let response: ProduceResponse<'_> = self.cluster.read(&bytes, 13).unwrap();
-        let told = response.responses.iter().next().unwrap().partition_responses.iter().next().unwrap();
-        self.happened.push(match ErrorCode::from_code(told.error_code) {
-            ErrorCode::None => format!("node {} acknowledges {value} at offset {}", place + 1, told.base_offset),
+        let reported = response.responses.iter().next().unwrap().partition_responses.iter().next().unwrap();
+        self.happened.push(match ErrorCode::from_code(reported.error_code) {
+            ErrorCode::None => format!("node {} acknowledges {value} at offset {}", place + 1, reported.base_offset),
             code => format!("node {} answers {}", place + 1, code.name()),
         });
         self.observe();
@@ -248,7 +248,7 @@ fn nodes(text: &str) -> Vec<i32> {
     text.split('+').map(|node| node.parse().unwrap()).collect()
 }
 
-fn told(partition: &Partition) -> String {
+fn describe(partition: &Partition) -> String {
     let list = |nodes: &[NodeId]| nodes.iter().map(|node| node.0.to_string()).collect::<Vec<_>>().join(" ");
     let leader = partition.leader.map_or("nobody leads".to_owned(), |leader| format!("node {leader} leads"));
     let mut text = format!(

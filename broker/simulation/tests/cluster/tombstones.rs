@@ -40,8 +40,8 @@ fn read(cluster: &mut Cluster, place: usize) -> String {
         let request = FetchRequest { topics: vec![topic].into(), ..Default::default() };
         let bytes = cluster.ask(place, &request, 12, 6000).unwrap().unwrap();
         let response: FetchResponse<'_> = cluster.read(&bytes, 12).unwrap();
-        let told = response.responses.iter().next().unwrap().partitions.iter().next().unwrap();
-        let Some(Records::Bytes(records @ [_, ..])) = told.records else { return found.join(" ") };
+        let reported = response.responses.iter().next().unwrap().partitions.iter().next().unwrap();
+        let Some(Records::Bytes(records @ [_, ..])) = reported.records else { return found.join(" ") };
         for batch in batches(records).flatten() {
             fetch_offset = batch.header().next_offset().0;
             for record in batch.records(&mut Decompressor::new(), 1 << 20).unwrap() {

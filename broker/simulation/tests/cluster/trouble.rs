@@ -73,7 +73,7 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
 }
 
 #[test]
-fn a_seed_does_the_same_twice() {
+fn a_seed_is_deterministic() {
     assert_eq!(run(3, None).unwrap(), run(3, None).unwrap());
 }
 

@@ -100,7 +100,7 @@ fn a_disk_error_at_any_moment_stops_writes_and_no_read() {
 }
 
 #[test]
-fn a_seed_does_the_same_twice() {
+fn a_seed_is_deterministic() {
     let (first, first_model) = run_with(3, None);
     let (second, second_model) = run_with(3, None);
     assert_eq!(first.operations(), second.operations());

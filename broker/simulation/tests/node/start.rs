@@ -21,13 +21,13 @@ impl World {
         let request = ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() };
         let answer = self.send(&request, 7).take().expect("it is answered at once");
         let response = read::<ListOffsetsResponse<'_>>(&answer, 7);
-        let told = response.topics.iter().next().unwrap().partitions.iter().next().unwrap();
-        if told.error_code == 0 { Ok(told.offset) } else { Err(ErrorCode::from_code(told.error_code)) }
+        let reported = response.topics.iter().next().unwrap().partitions.iter().next().unwrap();
+        if reported.error_code == 0 { Ok(reported.offset) } else { Err(ErrorCode::from_code(reported.error_code)) }
     }
 }
 
 #[test]
-fn whatever_a_start_is_refused_readers_see_all_that_was_acknowledged() {
+fn acknowledged_records_survive_a_disk_error_at_any_step_of_a_start() {
     let world = World::open(SimulatedDisk::new(1));
     world.create("flights", &[("flush.messages", "1")]).take().expect("it is made at once");
     assert_eq!(produced(&world.produce("flights", &batch(0, b"a"))), ErrorCode::None);

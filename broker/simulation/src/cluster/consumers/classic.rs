@@ -106,7 +106,7 @@ impl Member {
             ErrorCode::IllegalGeneration => self.lose_partitions(),
             // A static member is fenced by itself if a new coordinator knows an earlier or a later one of its member ids.
             ErrorCode::UnknownMemberId | ErrorCode::FencedInstanceId => self.reset(),
-            code => broken!("{self:?} was told {code:?}"),
+            code => broken!("{self:?} got {code:?}"),
         }
         Ok(())
     }

@@ -70,9 +70,9 @@ impl Member {
             | ErrorCode::CoordinatorNotAvailable
             | ErrorCode::CoordinatorLoadInProgress
             | ErrorCode::UnreleasedInstanceId => return Ok(()),
-            code => broken!("{self:?} was told {code:?}: {:?}", response.error_message),
+            code => broken!("{self:?} got {code:?}: {:?}", response.error_message),
         }
-        let Some(assignment) = response.assignment else { broken!("{self:?} was told no assignment") };
+        let Some(assignment) = response.assignment else { broken!("{self:?} got no assignment") };
         let mut partitions = Partitions::new();
         assignment.topic_partitions.iter().for_each(|topic| partitions.extend(&topic.partitions));
         self.epoch = response.member_epoch;

@@ -129,8 +129,9 @@ impl Caller<'_> {
             Some(vec![OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0].into() }].into());
         let request = OffsetFetchRequest { group_id: NAME.into(), topics, require_stable: true, ..Default::default() };
         exchange!(self, to, request, 7, |response: OffsetFetchResponse<'_>| {
-            let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-            told.map(|told| (told.error_code, Response::Offset(told.committed_offset.max(0))))
+            let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+            reported
+                .map(|reported| (reported.error_code, Response::Offset(reported.committed_offset.max(0))))
                 .or(Some((response.error_code, Response::Done)))
         })
     }
@@ -146,8 +147,8 @@ impl Caller<'_> {
         };
         exchange!(self, to, request, 3, |response: AddPartitionsToTxnResponse<'_>| {
             let topic = response.results_by_topic_v3_and_below.iter().next();
-            let told = topic.and_then(|topic| topic.results_by_partition.iter().next());
-            told.map(|told| (told.partition_error_code, Response::Done))
+            let reported = topic.and_then(|topic| topic.results_by_partition.iter().next());
+            reported.map(|reported| (reported.partition_error_code, Response::Done))
         })
     }
 
@@ -182,8 +183,8 @@ impl Caller<'_> {
         };
         let version = if self.bumps_epoch { 12 } else { 11 };
         exchange!(self, to, request, version, |response: ProduceResponse<'_>| {
-            let told = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
-            told.map(|told| (told.error_code, Response::Done))
+            let reported = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
+            reported.map(|reported| (reported.error_code, Response::Done))
         })
     }
 
@@ -199,8 +200,8 @@ impl Caller<'_> {
         };
         let version = if self.bumps_epoch { 5 } else { 4 };
         exchange!(self, to, request, version, |response: TxnOffsetCommitResponse<'_>| {
-            let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-            told.map(|told| (told.error_code, Response::Done))
+            let reported = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+            reported.map(|reported| (reported.error_code, Response::Done))
         })
     }
 

@@ -41,10 +41,10 @@ pub(super) fn fetch(
     let request = FetchRequest { isolation_level: 1, topics, ..Default::default() };
     let Some(bytes) = cluster.ask(broker, &request, 12, 1000)? else { return Ok(None) };
     let response: FetchResponse<'_> = cluster.read(&bytes, 12)?;
-    let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
-    let Some(told) = told.filter(|told| told.error_code == 0) else { return Ok(None) };
-    let Some(Records::Bytes(records)) = told.records else { return Ok(None) };
-    let mut aborted: Vec<_> = told.aborted_transactions.iter().flatten().collect();
+    let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+    let Some(reported) = reported.filter(|reported| reported.error_code == 0) else { return Ok(None) };
+    let Some(Records::Bytes(records)) = reported.records else { return Ok(None) };
+    let mut aborted: Vec<_> = reported.aborted_transactions.iter().flatten().collect();
     let (mut copies, mut next, mut skipped) = (Vec::new(), from, BTreeSet::new());
     for batch in batches(records) {
         let batch = batch.map_err(|error| Violation(format!("a consumer gets no batch: {error}")))?;
@@ -57,11 +57,11 @@ pub(super) fn fetch(
             for record in batch.records(&mut Decompressor::new(), 1 << 20).into_iter().flatten().flatten() {
                 let number = |bytes: Option<&[u8]>| Some(i64::from_be_bytes(bytes?.try_into().ok()?));
                 let Some(copy) = number(record.value).zip(number(record.key)) else {
-                    broken!("{OUTPUT}-{partition}@{} holds what nobody wrote", header.base_offset);
+                    broken!("{OUTPUT}-{partition}@{} holds a record that was never written", header.base_offset);
                 };
                 copies.push(copy);
             }
         }
     }
-    Ok(Some(Fetched { copies, next, is_all: next == told.high_watermark }))
+    Ok(Some(Fetched { copies, next, is_all: next == reported.high_watermark }))
 }

@@ -14,7 +14,7 @@ use ottla_wire::ApiKey;
 use parking_lot::Mutex;
 
 use super::member::{Member, node_of};
-use super::mutant::{Cuts, Mutant, api_of};
+use super::mutant::{Mutant, Truncations, api_of};
 use super::votes::{Ballot, Votes};
 use crate::asking;
 use crate::disk::SimulatedDisk;
@@ -23,9 +23,9 @@ use crate::random::Random;
 use crate::trace::Sum;
 
 /// The state of the network, with all messages in flight.
-pub(super) struct Mail {
+pub(super) struct SimulatedNetwork {
     random: Random,
-    letters: Vec<Letter>,
+    packets: Vec<Packet>,
     /// Requests that a node is handling.
     asked: Vec<Asked>,
     answers: Vec<Written>,
@@ -40,7 +40,7 @@ pub(super) struct Mail {
     pub(super) held_api: Option<(ApiKey, Duration)>,
     votes: Votes,
     pub(super) mutant: Option<Mutant>,
-    truncations: Cuts,
+    truncations: Truncations,
     pub(super) now: Instant,
     /// A checksum over all messages, with their endpoints and times.
     pub(super) trace: Sum,
@@ -60,7 +60,7 @@ pub struct Faults {
 /// The maximum delay of a held or repeated request.
 const HELD_MS_MAX: u64 = 60_000;
 
-struct Letter {
+struct Packet {
     from: i32,
     to: i32,
     role: ListenerRole,
@@ -84,11 +84,11 @@ struct Written {
     reply: oneshot::Sender<Vec<u8>>,
 }
 
-impl Mail {
-    pub(super) fn new(seed: u64) -> Mail {
-        Mail {
+impl SimulatedNetwork {
+    pub(super) fn new(seed: u64) -> SimulatedNetwork {
+        SimulatedNetwork {
             random: Random::new(seed),
-            letters: Vec::new(),
+            packets: Vec::new(),
             asked: Vec::new(),
             answers: Vec::new(),
             cuts: BTreeSet::new(),
@@ -98,7 +98,7 @@ impl Mail {
             held_api: None,
             votes: Votes::default(),
             mutant: None,
-            truncations: Cuts::default(),
+            truncations: Truncations::default(),
             now: Instant::default(),
             trace: Sum::default(),
         }
@@ -116,13 +116,13 @@ impl Mail {
         self.cuts.clear();
         self.faults = Faults::default();
         // Drop requests that are still held back.
-        self.letters.retain(|letter| letter.due <= self.now + Duration::from_secs(1));
+        self.packets.retain(|packet| packet.due <= self.now + Duration::from_secs(1));
     }
 
     /// Closes the listeners and connections of a process that ended.
     pub(super) fn forget(&mut self, node: i32) {
         self.listening.retain(|(open, _)| *open != node);
-        self.letters.retain(|letter| letter.from != node && letter.to != node);
+        self.packets.retain(|packet| packet.from != node && packet.to != node);
         self.asked.retain(|asked| asked.from != node && asked.to != node);
     }
 
@@ -133,8 +133,8 @@ impl Mail {
 
     /// Returns when the next request or response is due.
     pub(super) fn next_due(&self) -> Option<Instant> {
-        let letters = self.letters.iter().map(|letter| letter.due);
-        letters.chain(self.answers.iter().map(|answer| answer.due)).min()
+        let packets = self.packets.iter().map(|packet| packet.due);
+        packets.chain(self.answers.iter().map(|answer| answer.due)).min()
     }
 
     /// Draws a latency: usually a few milliseconds, sometimes up to 300.
@@ -163,27 +163,27 @@ impl Mail {
     }
 
     /// Schedules a duplicate of a request, with the configured probability.
-    fn repeat(&mut self, letter: &Letter) {
-        if letter.reply.is_some() && self.random.percent(self.faults.repeated) {
+    fn repeat(&mut self, packet: &Packet) {
+        if packet.reply.is_some() && self.random.percent(self.faults.repeated) {
             let due = self.now + Duration::from_millis(self.random.below(HELD_MS_MAX));
-            let (from, to, role, frame) = (letter.from, letter.to, letter.role, letter.frame.clone());
-            self.letters.push(Letter { from, to, role, due, frame, reply: None });
+            let (from, to, role, frame) = (packet.from, packet.to, packet.role, packet.frame.clone());
+            self.packets.push(Packet { from, to, role, due, frame, reply: None });
         }
     }
 
     /// Lets the mutant alter a request, or respond in place of its receiver.
-    fn plant(&mut self, letter: &mut Letter, members: &[Member]) -> Option<Vec<u8>> {
-        let sender = members.iter().find(|member| member.id == letter.from)?;
+    fn plant(&mut self, packet: &mut Packet, members: &[Member]) -> Option<Vec<u8>> {
+        let sender = members.iter().find(|member| member.id == packet.from)?;
         let mutant = self.mutant?;
         if mutant == Mutant::CutToHighWatermark {
             let node = sender.apis.as_ref()?.node();
             let measure = |topic, partition| node.measure_partition(TopicId(topic), PartitionIndex(partition));
             let high_watermark = |topic, partition| Some(measure(topic, partition)?.high_watermark.0);
-            return self.truncations.answer(letter.from, &letter.frame, high_watermark);
+            return self.truncations.answer(packet.from, &packet.frame, high_watermark);
         }
         let images = members.iter().filter_map(|member| Some(member.apis.as_ref()?.node().image()));
-        let epochs = images.filter_map(|image| Some(image.cluster.broker(NodeId(letter.from))?.epoch.0));
-        mutant.alter(&mut letter.frame, epochs.max());
+        let epochs = images.filter_map(|image| Some(image.cluster.broker(NodeId(packet.from))?.epoch.0));
+        mutant.alter(&mut packet.frame, epochs.max());
         None
     }
 
@@ -196,16 +196,16 @@ impl Mail {
 ///
 /// # Errors
 /// When voters contradict themselves.
-pub(super) fn carry(mail: &Mutex<Mail>, members: &[Member]) -> Kept {
-    let mut mail = mail.lock();
-    let now = mail.now;
-    let due: Vec<Letter> = mail.letters.extract_if(.., |letter| letter.due <= now).collect();
-    for letter in due {
-        deliver(&mut mail, members, letter)?;
+pub(super) fn deliver_due(network: &Mutex<SimulatedNetwork>, members: &[Member]) -> Kept {
+    let mut network = network.lock();
+    let now = network.now;
+    let due: Vec<Packet> = network.packets.extract_if(.., |packet| packet.due <= now).collect();
+    for packet in due {
+        deliver(&mut network, members, packet)?;
     }
-    for asked in std::mem::take(&mut mail.asked) {
+    for asked in std::mem::take(&mut network.asked) {
         let Some(answer) = asked.answer.take() else {
-            mail.asked.push(asked);
+            network.asked.push(asked);
             continue;
         };
         let whole = match &answer {
@@ -214,14 +214,14 @@ pub(super) fn carry(mail: &Mutex<Mail>, members: &[Member]) -> Kept {
         };
         let Some(bytes) = whole else { continue }; // the connection is closed
         if let Some(ballot) = &asked.ballot {
-            mail.votes.answers(asked.to, ballot, &bytes)?;
+            network.votes.answers(asked.to, ballot, &bytes)?;
         }
-        mail.answer((asked.to, asked.from), bytes, asked.reply);
+        network.answer((asked.to, asked.from), bytes, asked.reply);
     }
-    mail.votes.settle();
-    let due: Vec<Written> = mail.answers.extract_if(.., |answer| answer.due <= now).collect();
-    mail.lost.retain(|reply| !reply.is_canceled());
-    drop(mail);
+    network.votes.settle();
+    let due: Vec<Written> = network.answers.extract_if(.., |answer| answer.due <= now).collect();
+    network.lost.retain(|reply| !reply.is_canceled());
+    drop(network);
     for Written { bytes, reply, .. } in due {
         let _gave_up = reply.send(bytes);
     }
@@ -229,32 +229,32 @@ pub(super) fn carry(mail: &Mutex<Mail>, members: &[Member]) -> Kept {
 }
 
 /// Delivers a request to its node.
-fn deliver(mail: &mut Mail, members: &[Member], mut letter: Letter) -> Kept {
-    let (from, to) = (letter.from, letter.to);
-    if mail.loses(from, to) {
-        mail.lost.extend(letter.reply);
+fn deliver(network: &mut SimulatedNetwork, members: &[Member], mut packet: Packet) -> Kept {
+    let (from, to) = (packet.from, packet.to);
+    if network.loses(from, to) {
+        network.lost.extend(packet.reply);
         return Ok(());
     }
     let Some(member) = members.iter().find(|member| member.id == to) else { return Ok(()) };
     let Some(apis) = member.apis.clone() else { return Ok(()) }; // the connection is refused
-    if letter.role == ListenerRole::Broker && !member.serves() {
-        mail.letters.push(letter); // the socket is bound, but nobody accepts connections yet
+    if packet.role == ListenerRole::Broker && !member.serves() {
+        network.packets.push(packet); // the socket is bound, but nobody accepts connections yet
         return Ok(());
     }
-    mail.note(from, to, &letter.frame);
-    mail.repeat(&letter);
-    if let Some(answer) = mail.plant(&mut letter, members) {
-        mail.answer((to, from), answer, letter.reply);
+    network.note(from, to, &packet.frame);
+    network.repeat(&packet);
+    if let Some(answer) = network.plant(&mut packet, members) {
+        network.answer((to, from), answer, packet.reply);
         return Ok(());
     }
-    let ballot = Ballot::of(&letter.frame);
+    let ballot = Ballot::of(&packet.frame);
     if let Some(ballot) = &ballot {
-        mail.votes.asks(ballot)?;
+        network.votes.asks(ballot)?;
     }
-    let (peer, frame) = (peer(from, letter.role), letter.frame);
+    let (peer, frame) = (peer(from, packet.role), packet.frame);
     let now = Runtime::now(&member.runtime);
     let answer = member.runtime.start(async move { apis.handle(now, &peer, &frame[4..]).get().await });
-    mail.asked.push(Asked { from, to, answer, ballot, reply: letter.reply });
+    network.asked.push(Asked { from, to, answer, ballot, reply: packet.reply });
     Ok(())
 }
 
@@ -266,59 +266,63 @@ pub(super) fn peer(from: i32, role: ListenerRole) -> Peer {
 }
 
 /// One node's access to the network.
-pub(super) struct Post {
+pub(super) struct Endpoint {
     pub(super) from: i32,
-    pub(super) mail: Arc<Mutex<Mail>>,
+    pub(super) network: Arc<Mutex<SimulatedNetwork>>,
 }
 
-impl std::fmt::Debug for Post {
+impl std::fmt::Debug for Endpoint {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Post").field("from", &self.from).finish_non_exhaustive()
+        f.debug_struct("Endpoint").field("from", &self.from).finish_non_exhaustive()
     }
 }
 
-struct Way {
+struct Connection {
     from: i32,
     to: i32,
     role: ListenerRole,
-    mail: Arc<Mutex<Mail>>,
+    network: Arc<Mutex<SimulatedNetwork>>,
 }
 
-impl Network for Post {
+impl Network for Endpoint {
     fn connect(&self, to: &Address) -> BoxFuture<Result<Box<dyn Link>, Lost>> {
         let Some((node, role)) = node_of(to) else {
             return Box::pin(async { Err(Lost("there is no such node".to_owned())) });
         };
-        let way = Way { from: self.from, to: node, role, mail: Arc::clone(&self.mail) };
+        let connection = Connection { from: self.from, to: node, role, network: Arc::clone(&self.network) };
         Box::pin(async move {
             let (is_cut, listens) = {
-                let mail = way.mail.lock();
+                let network = connection.network.lock();
                 (
-                    mail.cuts.contains(&(way.from, node)) || mail.cuts.contains(&(node, way.from)),
-                    mail.listening.contains(&(node, role)),
+                    network.cuts.contains(&(connection.from, node)) || network.cuts.contains(&(node, connection.from)),
+                    network.listening.contains(&(node, role)),
                 )
             };
             if is_cut {
                 std::future::pending::<()>().await; // a blocked connection attempt hangs
             }
-            if listens { Ok(Box::new(way) as Box<dyn Link>) } else { Err(Lost("nobody listens there".to_owned())) }
+            if listens {
+                Ok(Box::new(connection) as Box<dyn Link>)
+            } else {
+                Err(Lost("nobody listens there".to_owned()))
+            }
         })
     }
 }
 
-impl Link for Way {
+impl Link for Connection {
     fn exchange(self: Box<Self>, frame: Vec<u8>) -> BoxFuture<Result<Exchanged, Lost>> {
         Box::pin(async move {
             let (reply, answer) = oneshot::channel();
             {
-                let mail = &mut *self.mail.lock();
-                let is_held = mail.random.percent(mail.faults.held);
-                let held = if is_held { mail.random.below(HELD_MS_MAX) } else { 0 };
-                let held_api = mail.held_api.filter(|(api, _)| *api == api_of(&frame));
+                let network = &mut *self.network.lock();
+                let is_held = network.random.percent(network.faults.held);
+                let held = if is_held { network.random.below(HELD_MS_MAX) } else { 0 };
+                let held_api = network.held_api.filter(|(api, _)| *api == api_of(&frame));
                 let held = Duration::from_millis(held) + held_api.map_or(Duration::ZERO, |(_, held)| held);
-                let due = mail.now + mail.delay() + held;
+                let due = network.now + network.delay() + held;
                 let (from, to, role) = (self.from, self.to, self.role);
-                mail.letters.push(Letter { from, to, role, due, frame, reply: Some(reply) });
+                network.packets.push(Packet { from, to, role, due, frame, reply: Some(reply) });
             }
             match answer.await {
                 Ok(bytes) => Ok((bytes, self as Box<dyn Link>)),
