@@ -60,7 +60,7 @@ impl Target {
                     |error| anyhow!("{error:#}\nhint: for any other cluster, give --bootstrap-server HOST:PORT");
                 let kafka = self.cluster(state, topic).map_err(elsewhere)?;
                 if self.command_config.is_none() {
-                    return own_way(state, &kafka);
+                    return operator_connection(state, &kafka);
                 }
                 let first = addresses(&kafka).into_iter().next();
                 let closed = || format!("{} has no open listener: `ottla status` says why", kafka.name());
@@ -103,7 +103,7 @@ impl Target {
 }
 
 /// Returns the addresses and settings with which the operator connects to a local cluster.
-fn own_way(state: &Path, kafka: &Kafka) -> Result<(Vec<String>, Settings)> {
+fn operator_connection(state: &Path, kafka: &Kafka) -> Result<(Vec<String>, Settings)> {
     let access = folder::access(state, kafka)?;
     if access.address.is_empty() {
         bail!("{} has no broker: `ottla status` says why", kafka.name());
@@ -146,7 +146,7 @@ pub(crate) fn process(state: &Path) -> Result<Option<i32>> {
 }
 
 /// Returns the state of a resource in one word, and the reason if it is not ready.
-pub(crate) fn standing<K: Marker>(resource: &CustomResource<K>) -> (String, Option<String>) {
+pub(crate) fn readiness<K: Marker>(resource: &CustomResource<K>) -> (String, Option<String>) {
     let conditions = conditions(resource);
     let find = |kind: &str| conditions.iter().find(|one| one["type"] == kind && one["status"] == "True");
     if find("Ready").is_some() {

@@ -13,7 +13,7 @@ use crate::clusters;
 use crate::tell::say;
 
 /// How often to check whether the supervisor has exited.
-const GLANCE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Options of `ottla down`.
 #[derive(Debug, Args)]
@@ -34,7 +34,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
             let pid = Pid::from_raw(process).context("the lock names no process")?;
             kill_process(pid, Signal::TERM).with_context(|| format!("tell process {process} to end"))?;
             while clusters::process(state)?.is_some() {
-                std::thread::sleep(GLANCE);
+                std::thread::sleep(POLL_INTERVAL);
             }
             say("everything has ended");
         }

@@ -32,7 +32,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     documents.extend(view.users.iter().map(|user| json!(user)));
     documents.extend(view.accesses.iter().map(|access| json!(access)));
     documents.extend(folder::objects(state)?);
-    let is_meant = |document: &Value| {
+    let is_selected = |document: &Value| {
         let kind = document["kind"].as_str().unwrap_or_default().to_lowercase();
         let is_of_kind = arguments.kind.as_ref().is_none_or(|asked| {
             let asked = asked.to_lowercase();
@@ -41,7 +41,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         });
         is_of_kind && arguments.name.as_ref().is_none_or(|name| document["metadata"]["name"] == name.as_str())
     };
-    documents.retain(is_meant);
+    documents.retain(is_selected);
     if documents.is_empty() {
         let asked: Vec<&str> = [&arguments.kind, &arguments.name].into_iter().flatten().map(String::as_str).collect();
         bail!("there is no {}: `ottla get` prints everything", asked.join(" "));

@@ -10,10 +10,10 @@ use clap::Args;
 
 use crate::clusters;
 use crate::status::table;
-use crate::tell::{is_read, say};
+use crate::tell::{say, try_say};
 
 /// How often the file is polled for new lines.
-const GLANCE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Options of `ottla logs`.
 #[derive(Debug, Args)]
@@ -43,9 +43,9 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let mut text = String::new();
     file.read_to_string(&mut text).with_context(|| format!("read {path}"))?;
     let lines: Vec<&str> = text.lines().collect();
-    let mut goes_on = is_read(&lines[lines.len().saturating_sub(arguments.lines)..].join("\n"));
+    let mut goes_on = try_say(&lines[lines.len().saturating_sub(arguments.lines)..].join("\n"));
     while arguments.follow && goes_on {
-        std::thread::sleep(GLANCE);
+        std::thread::sleep(POLL_INTERVAL);
         let position = file.stream_position()?;
         let length = std::fs::metadata(path).map_or(position, |facts| facts.len());
         if length < position {
@@ -57,7 +57,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         let whole = more.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
         file.seek(SeekFrom::Current(whole as i64 - more.len() as i64))?;
         if 0 < whole {
-            goes_on = is_read(String::from_utf8_lossy(&more[..whole]).trim_end());
+            goes_on = try_say(String::from_utf8_lossy(&more[..whole]).trim_end());
         }
     }
     Ok(())

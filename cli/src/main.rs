@@ -47,11 +47,11 @@ use crate::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
-  ottla up -f kafka.yaml          start what stands in the manifest, and follow it while it changes
+  ottla up -f kafka.yaml          start the clusters in the manifest, and apply changes to it
   ottla produce orders            send lines of text to a topic
   ottla consume orders            print its records
-  ottla status                    how everything is, and where clients connect
-  ottla down                      end it; the data stays for the next `ottla up`
+  ottla status                    show their state, and where clients connect
+  ottla down                      stop them; the data is kept for the next `ottla up`
   ottla topics -b kafka:9092      list the topics of any other cluster
 
 `ottla COMMAND --help` has examples for each command.";
@@ -217,5 +217,11 @@ mod tests {
     #[test]
     fn the_definition_of_the_command_line_is_consistent() {
         super::program().debug_assert();
+    }
+
+    #[test]
+    fn the_command_lines_in_the_pages_parse() {
+        let parse = |words: Vec<String>| super::program().try_get_matches_from(words).map(drop);
+        ottla_harness::pages::check_commands("ottla", parse).unwrap();
     }
 }

@@ -37,7 +37,7 @@ pub(crate) const EXAMPLES: Examples = &[
 const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
 /// The number of polls after which replicas that differ from the plan, with nothing moving, count as final. The
 /// connected broker learns of a completed move slightly later than the controller.
-const LOOKS_MAX: usize = 8;
+const POLLS_MAX: usize = 8;
 
 /// The replicas of each partition, the preferred leader first.
 type Plan = BTreeMap<PartitionName, Vec<NodeId>>;
@@ -195,13 +195,13 @@ async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result
 /// Waits until no partition of the plan is moving, and shows the bytes that have been copied.
 async fn wait(admin: &mut Admin, plan: &Plan) -> Result<()> {
     let bar = progress(Some(0), Unit::Bytes);
-    let (mut pause, mut looks) = (PAUSES.0, 0);
+    let (mut pause, mut polls) = (PAUSES.0, 0);
     loop {
         let mut moving = admin.describe_reassignments().await?;
         moving.retain(|name, _| plan.contains_key(name));
         if moving.is_empty() {
-            looks += 1;
-            if looks == LOOKS_MAX || replicas(admin, plan).await? == *plan {
+            polls += 1;
+            if polls == POLLS_MAX || replicas(admin, plan).await? == *plan {
                 return Ok(());
             }
         } else if !bar.is_hidden() {

@@ -7,7 +7,7 @@ use anyhow::Result;
 use ottla_local::View;
 use serde_json::Value;
 
-use crate::clusters::{self, addresses, standing};
+use crate::clusters::{self, addresses, readiness};
 use crate::tell::say;
 
 /// Prints the status of the clusters in a folder.
@@ -27,7 +27,7 @@ fn text(view: &View, is_running: bool) -> String {
     let kafkas = view.kafkas.iter().map(|kafka| {
         let brokers = kafka.status["readyBrokers"].as_str().unwrap_or_default();
         let brokers = if is_running { brokers } else { "" };
-        [clusters::full_name(view, kafka), of_run(standing(kafka).0), brokers.to_owned(), addresses(kafka).join(" ")]
+        [clusters::full_name(view, kafka), of_run(readiness(kafka).0), brokers.to_owned(), addresses(kafka).join(" ")]
     });
     parts.push(table(["KAFKA", "STATUS", "BROKERS", "ADDRESSES"], kafkas));
     if is_running && !view.nodes.is_empty() {
@@ -45,19 +45,19 @@ fn text(view: &View, is_running: bool) -> String {
         let number = |value: &Value| value.as_i64().map(|number| number.to_string()).unwrap_or_default();
         let topics = view.topics.iter().map(|topic| {
             let (partitions, replicas) = (number(&topic.spec["partitions"]), number(&topic.spec["replicas"]));
-            [topic.name().to_owned(), partitions, replicas, of_run(standing(topic).0)]
+            [topic.name().to_owned(), partitions, replicas, of_run(readiness(topic).0)]
         });
         parts.push(table(["TOPIC", "PARTITIONS", "REPLICAS", "STATUS"], topics));
     }
     if !view.users.is_empty() {
         let users = view.users.iter().map(|user| {
             let authentication = user.spec["authentication"]["type"].as_str().unwrap_or_default().to_owned();
-            [user.name().to_owned(), authentication, of_run(standing(user).0)]
+            [user.name().to_owned(), authentication, of_run(readiness(user).0)]
         });
         parts.push(table(["USER", "AUTHENTICATION", "STATUS"], users));
     }
     if !view.accesses.is_empty() {
-        let accesses = view.accesses.iter().map(|access| [access.name().to_owned(), of_run(standing(access).0)]);
+        let accesses = view.accesses.iter().map(|access| [access.name().to_owned(), of_run(readiness(access).0)]);
         parts.push(table(["ACCESS", "STATUS"], accesses));
     }
     parts.extend(troubles(view, is_running));
@@ -68,12 +68,12 @@ fn text(view: &View, is_running: bool) -> String {
 fn troubles(view: &View, is_running: bool) -> Vec<String> {
     let mut troubles = Vec::new();
     if is_running {
-        let of_kafkas = view.kafkas.iter().filter_map(|kafka| Some((kafka.name(), standing(kafka).1?)));
-        let of_pools = view.pools.iter().filter_map(|pool| Some((pool.name(), standing(pool).1?)));
-        let of_topics = view.topics.iter().filter_map(|topic| Some((topic.name(), standing(topic).1?)));
+        let of_kafkas = view.kafkas.iter().filter_map(|kafka| Some((kafka.name(), readiness(kafka).1?)));
+        let of_pools = view.pools.iter().filter_map(|pool| Some((pool.name(), readiness(pool).1?)));
+        let of_topics = view.topics.iter().filter_map(|topic| Some((topic.name(), readiness(topic).1?)));
         let of_nodes = view.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.trouble.clone()?)));
-        let of_users = view.users.iter().filter_map(|user| Some((user.name(), standing(user).1?)));
-        let of_accesses = view.accesses.iter().filter_map(|access| Some((access.name(), standing(access).1?)));
+        let of_users = view.users.iter().filter_map(|user| Some((user.name(), readiness(user).1?)));
+        let of_accesses = view.accesses.iter().filter_map(|access| Some((access.name(), readiness(access).1?)));
         let all = of_kafkas.chain(of_pools).chain(of_topics).chain(of_users).chain(of_accesses).chain(of_nodes);
         troubles = all.map(|(name, trouble)| format!("{name}: {trouble}")).collect();
     }

@@ -4,11 +4,11 @@ use std::io::Write;
 
 /// Prints a line to standard output.
 pub(crate) fn say(text: &str) {
-    let _ = is_read(text);
+    let _ = try_say(text);
 }
 
 /// Prints a line to standard output, and returns whether the write succeeded.
-pub(crate) fn is_read(text: &str) -> bool {
+pub(crate) fn try_say(text: &str) -> bool {
     writeln!(std::io::stdout(), "{text}").is_ok()
 }
 

@@ -16,11 +16,11 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
-use crate::clusters::{self, addresses, standing};
+use crate::clusters::{self, addresses, readiness};
 use crate::tell::{complain, say};
 
 /// How often the state of the clusters is polled.
-const GLANCE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a node must be failing before it is reported.
 const TROUBLE_MIN: Duration = Duration::from_secs(2);
 /// How long there may be no output before the pending steps are reported.
@@ -91,23 +91,23 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
             }
         };
         let (path, began) = (folder.path().to_owned(), Instant::now());
-        let telling = async {
+        let reporting = async {
             if arguments.behind {
                 return std::future::pending().await;
             }
-            let mut news = News::new(began);
+            let mut reporter = Reporter::new(began);
             loop {
                 if let Ok(view) = clusters::view(&path)
                     && view.process == std::process::id()
                 {
-                    news.tell(&view);
+                    reporter.report(&view);
                 }
-                tokio::time::sleep(GLANCE).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
         tokio::select! {
             done = ottla_local::run(folder, options, stop) => Ok(done?),
-            () = telling => Ok(()),
+            () = reporting => Ok(()),
         }
     })
 }
@@ -141,17 +141,17 @@ fn detach(state: &Path) -> Result<()> {
     let mut command = Command::new(std::env::current_exe().context("find this program")?);
     command.args(arguments).arg("--behind").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.process_group(0).spawn().context("start the process behind this one")?;
-    let mut news = News::new(began);
-    while !news.is_over {
-        std::thread::sleep(GLANCE);
+    let mut reporter = Reporter::new(began);
+    while !reporter.is_over {
+        std::thread::sleep(POLL_INTERVAL);
         if child.try_wait()?.is_some() {
-            bail!("{}", last_words(&mut child));
+            bail!("{}", error_output(&mut child));
         }
         if let Ok(view) = clusters::view(state)
             && view.process == child.id()
         {
-            news.tell(&view);
-            if news.is_over && !is_ready(&view) {
+            reporter.report(&view);
+            if reporter.is_over && !is_ready(&view) {
                 bail!("not everything is ready; it runs on, and `ottla down` ends it");
             }
         }
@@ -159,7 +159,7 @@ fn detach(state: &Path) -> Result<()> {
     Ok(())
 }
 
-fn last_words(child: &mut Child) -> String {
+fn error_output(child: &mut Child) -> String {
     let mut text = String::new();
     if let Some(mut error) = child.stderr.take() {
         let _ = error.read_to_string(&mut text);
@@ -168,9 +168,9 @@ fn last_words(child: &mut Child) -> String {
 }
 
 /// Reports the progress of the clusters, printing each line once.
-struct News {
+struct Reporter {
     began: Instant,
-    told: Instant,
+    last_output: Instant,
     /// The lines that were already reported or are suppressed.
     lines: BTreeSet<String>,
     /// When each node began to fail, and whether that was reported. A node that restarts immediately is not reported.
@@ -179,47 +179,47 @@ struct News {
     is_over: bool,
 }
 
-impl News {
-    fn new(began: Instant) -> News {
-        News { began, told: began, lines: BTreeSet::new(), troubles: BTreeMap::new(), is_over: false }
+impl Reporter {
+    fn new(began: Instant) -> Reporter {
+        Reporter { began, last_output: began, lines: BTreeSet::new(), troubles: BTreeMap::new(), is_over: false }
     }
 
-    fn tell(&mut self, view: &View) {
+    fn report(&mut self, view: &View) {
         self.troubles.retain(|name, _| view.nodes.iter().any(|node| node.name == *name && !node.is_ready));
         for (name, trouble) in view.nodes.iter().filter_map(|node| Some((&node.name, node.trouble.as_ref()?))) {
-            let (since, is_told) = self.troubles.entry(name.clone()).or_insert_with(|| (Instant::now(), false));
-            if TROUBLE_MIN < since.elapsed() && !std::mem::replace(is_told, true) {
+            let (since, is_reported) = self.troubles.entry(name.clone()).or_insert_with(|| (Instant::now(), false));
+            if TROUBLE_MIN < since.elapsed() && !std::mem::replace(is_reported, true) {
                 complain(&format!("  ✗ {name}: {trouble}"));
             }
         }
         match self.is_over {
-            false => self.tell_of_start(view),
-            true => self.tell_of_changes(view),
+            false => self.report_start(view),
+            true => self.report_changes(view),
         }
     }
 
-    fn tell_of_start(&mut self, view: &View) {
+    fn report_start(&mut self, view: &View) {
         let seconds = self.began.elapsed().as_secs_f64();
         for node in view.nodes.iter().filter(|node| node.is_ready) {
             self.once(&node.name, &format!("  ✓ {} is ready ({seconds:.1} s)", node.name));
         }
-        let (words, awaited): (Vec<String>, Vec<Option<String>>) = view.kafkas.iter().map(standing).unzip();
+        let (words, awaited): (Vec<String>, Vec<Option<String>>) = view.kafkas.iter().map(readiness).unzip();
         // Topics and users are served once their cluster is ready.
-        let mut served = view.topics.iter().map(standing).chain(view.users.iter().map(standing));
+        let mut served = view.topics.iter().map(readiness).chain(view.users.iter().map(readiness));
         let is_served = !is_ready(view) || served.all(|(word, _)| word != "Pending");
-        if words.iter().all(|word| is_judged(word)) && is_served {
+        if words.iter().all(|word| is_settled(word)) && is_served {
             self.is_over = true;
             return self.conclude(view, seconds);
         }
-        if SILENCE < self.told.elapsed() {
+        if SILENCE < self.last_output.elapsed() {
             let awaited: Vec<String> = awaited.into_iter().flatten().collect();
-            self.told = Instant::now();
+            self.last_output = Instant::now();
             complain(&format!("  … {}", awaited.join("; ")));
         }
     }
 
     /// Reports the failures and warnings that result from edits to the manifests.
-    fn tell_of_changes(&mut self, view: &View) {
+    fn report_changes(&mut self, view: &View) {
         let present = [failures(view), clusters::warnings(view)].concat();
         // Forget resolved problems, so that they are reported if they recur.
         self.lines.retain(|line| present.contains(line));
@@ -228,13 +228,13 @@ impl News {
 
     fn once(&mut self, key: &str, text: &str) {
         if self.lines.insert(key.to_owned()) {
-            self.told = Instant::now();
+            self.last_output = Instant::now();
             complain(text);
         }
     }
 
     fn conclude(&mut self, view: &View, seconds: f64) {
-        for kafka in view.kafkas.iter().filter(|kafka| standing(kafka).0 == "Ready") {
+        for kafka in view.kafkas.iter().filter(|kafka| readiness(kafka).0 == "Ready") {
             say(&format!("{} is ready after {seconds:.1} s", kafka.name()));
             addresses(kafka).iter().for_each(|address| say(&format!("  {address}")));
         }
@@ -257,25 +257,25 @@ impl News {
 }
 
 /// Returns whether a state is final rather than transitional.
-fn is_judged(word: &str) -> bool {
+fn is_settled(word: &str) -> bool {
     !["Pending", "Creating", "Updating"].contains(&word)
 }
 
 fn is_ready(view: &View) -> bool {
-    view.kafkas.iter().all(|kafka| standing(kafka).0 == "Ready")
+    view.kafkas.iter().all(|kafka| readiness(kafka).0 == "Ready")
 }
 
 /// Returns the problems that do not resolve by themselves.
 fn failures(view: &View) -> Vec<String> {
-    let of_kafkas = view.kafkas.iter().map(|kafka| (kafka.name(), standing(kafka)));
-    let of_topics = view.topics.iter().map(|topic| (topic.name(), standing(topic)));
-    let of_users = view.users.iter().map(|user| (user.name(), standing(user)));
+    let of_kafkas = view.kafkas.iter().map(|kafka| (kafka.name(), readiness(kafka)));
+    let of_topics = view.topics.iter().map(|topic| (topic.name(), readiness(topic)));
+    let of_users = view.users.iter().map(|user| (user.name(), readiness(user)));
     // A binding that waits for its cluster or its user has not failed.
-    let are_sources_ready = is_ready(view) && view.users.iter().all(|user| standing(user).0 == "Ready");
+    let are_sources_ready = is_ready(view) && view.users.iter().all(|user| readiness(user).0 == "Ready");
     let of_accesses =
-        view.accesses.iter().filter(|_| are_sources_ready).map(|access| (access.name(), standing(access)));
+        view.accesses.iter().filter(|_| are_sources_ready).map(|access| (access.name(), readiness(access)));
     let unready =
-        of_kafkas.chain(of_topics).chain(of_users).chain(of_accesses).filter(|(_, (word, _))| is_judged(word));
+        of_kafkas.chain(of_topics).chain(of_users).chain(of_accesses).filter(|(_, (word, _))| is_settled(word));
     let unready = unready.filter_map(|(name, (word, why))| Some(format!("{name} is not ready ({word}): {}", why?)));
     unready.chain(view.complaints.iter().cloned()).collect()
 }

@@ -276,6 +276,6 @@ pub(crate) fn millis(duration: Duration) -> i32 {
 
 /// Returns the error for an item that was requested but is missing from the response.
 pub(crate) fn unanswered(request: &'static str) -> ClientError {
-    let message = "the answer leaves out what was asked for".to_owned();
+    let message = "the response omits a requested item".to_owned();
     ClientError::Refused { request, code: ErrorCode::UnknownServerError, message }
 }

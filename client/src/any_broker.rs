@@ -16,7 +16,7 @@ use crate::socket::Bounds;
 /// The timeout before the next broker is tried. The last broker gets the full timeout, in case all are slow.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 /// How long a broker that failed is tried last. Longer than most restarts take.
-const DISTRUST: Duration = Duration::from_secs(30);
+const FAILURE_PENALTY: Duration = Duration::from_secs(30);
 
 /// The candidate brokers, each with its connection.
 #[derive(Debug)]
@@ -48,12 +48,9 @@ impl AnyBroker {
         request: &Request,
         read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        let is_distrusted = |one: &Candidate| one.failed.is_some_and(|failed| failed.elapsed() < DISTRUST);
-        self.candidates.sort_by_key(is_distrusted);
-        let mut failure = ClientError::Unreachable {
-            address: "none was given".to_owned(),
-            error: std::io::ErrorKind::InvalidInput.into(),
-        };
+        let has_failed_recently = |one: &Candidate| one.failed.is_some_and(|failed| failed.elapsed() < FAILURE_PENALTY);
+        self.candidates.sort_by_key(has_failed_recently);
+        let mut failure = ClientError::no_address();
         for index in 0..self.candidates.len() {
             let is_last = index + 1 == self.candidates.len();
             let patience = if is_last { self.settings.patience } else { SILENCE_MAX.min(self.settings.patience) };

@@ -130,10 +130,7 @@ impl Connection {
                 }
             }
         }
-        Err(failure.unwrap_or_else(|| ClientError::Unreachable {
-            address: "none was given".to_owned(),
-            error: std::io::ErrorKind::InvalidInput.into(),
-        }))
+        Err(failure.unwrap_or_else(ClientError::no_address))
     }
 }
 

@@ -18,7 +18,7 @@ pub enum ClientError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// No address accepted a connection. Retriable.
-    #[error("none of the bootstrap addresses answers; {address}: {error}")]
+    #[error("cannot connect to {address}: {error}")]
     Unreachable {
         /// The last address that was tried.
         address: String,
@@ -56,7 +56,7 @@ pub enum ClientError {
         millis: u128,
     },
     /// The response is malformed: the peer is not a Kafka broker, or a faulty one.
-    #[error("{address} sent what cannot be read as the answer to {request}: {error}")]
+    #[error("{address} sent a malformed response to {request}: {error}")]
     Garbled {
         /// The broker's address.
         address: String,
@@ -66,7 +66,7 @@ pub enum ClientError {
         error: ReadError,
     },
     /// The request cannot be expressed in the version that the broker supports.
-    #[error("{address} serves {request} only in a version that cannot say what was asked: {error}")]
+    #[error("{address} supports only a version of {request} that is too old for this request: {error}")]
     TooOld {
         /// The broker's address.
         address: String,
@@ -76,7 +76,7 @@ pub enum ClientError {
         error: WireError,
     },
     /// The broker is too old or too new: the two sides have no version of this request in common.
-    #[error("{address} serves {request} in versions {theirs:?}, and we know {ours:?}")]
+    #[error("{address} supports {request} in versions {theirs:?}, but this client supports {ours:?}")]
     NoCommonVersion {
         /// The broker's address.
         address: String,
@@ -132,7 +132,7 @@ pub enum ClientError {
     #[error("the group is rebalancing: commit or abort, then read on")]
     Rebalancing,
     /// The records cannot be encoded as a batch.
-    #[error("cannot make a batch: {0}")]
+    #[error("cannot build a batch: {0}")]
     Build(#[from] BuildError),
     /// A batch that a broker sent cannot be read.
     #[error("cannot read a batch: {0}")]
@@ -140,6 +140,12 @@ pub enum ClientError {
 }
 
 impl ClientError {
+    /// Returns the error for an empty list of addresses.
+    pub(crate) fn no_address() -> ClientError {
+        let error = std::io::Error::new(std::io::ErrorKind::InvalidInput, "no address was given");
+        ClientError::Unreachable { address: "a broker".to_owned(), error }
+    }
+
     /// Wraps the error of a partition whose first attempt was at `since`.
     pub(crate) fn of_partition(
         attempt: &'static str,

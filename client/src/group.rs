@@ -246,7 +246,7 @@ impl GroupConsumer {
             return Ok(());
         }
         let (answer, answered) = oneshot::channel();
-        self.tell(Command::Commit(positions, answer), answered).await
+        self.send_command(Command::Commit(positions, answer), answered).await
     }
 
     /// Commits if [`GroupSettings::auto_commit`] is on, and leaves the group, so that its partitions are reassigned
@@ -257,11 +257,11 @@ impl GroupConsumer {
     pub async fn leave(mut self) -> Result<(), ClientError> {
         let committed = if self.auto_commit { self.commit().await } else { Ok(()) };
         let (answer, answered) = oneshot::channel();
-        let left = self.tell(Command::Leave(answer), answered).await;
+        let left = self.send_command(Command::Leave(answer), answered).await;
         committed.and(left)
     }
 
-    async fn tell(
+    async fn send_command(
         &mut self,
         command: Command,
         answered: oneshot::Receiver<Result<(), ClientError>>,

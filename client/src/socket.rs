@@ -172,7 +172,7 @@ impl Socket {
         let length = self.stream.read_u32().await? as usize;
         let most = self.answer_bytes_max;
         if most < length {
-            let text = format!("it announces an answer of {length} bytes, and {most} are the most that is read");
+            let text = format!("the response has {length} bytes, and the limit is {most}");
             return Err(std::io::Error::new(std::io::ErrorKind::InvalidData, text));
         }
         // Grow the buffer as bytes arrive instead of trusting the announced length.
@@ -260,6 +260,6 @@ mod tests {
 
         let mut socket = Socket::connect(&broker(210).await, &settings).await.unwrap();
         let refused = socket.ask(&DescribeClusterRequest::default()).await.unwrap_err();
-        assert!(refused.to_string().contains("200000 are the most"), "{refused}");
+        assert!(refused.to_string().contains("the limit is 200000"), "{refused}");
     }
 }

@@ -92,7 +92,7 @@ async fn brokers_take_up_settings_while_they_run() {
 }
 
 #[tokio::test]
-async fn the_members_of_a_cluster_are_known_and_let_go() {
+async fn nodes_are_listed_and_unregistered() {
     let folder = tempfile::tempdir().unwrap();
     let broker = Broker::start(folder.path()).unwrap();
     let mut admin = Admin::connect(&[broker.bootstrap().to_owned()], Default::default()).await.unwrap();
@@ -151,7 +151,7 @@ async fn replicas_move_between_the_directories_of_a_broker() {
 }
 
 #[tokio::test]
-async fn nobody_at_any_address_is_told_with_the_last_one() {
+async fn a_connection_error_names_the_last_address() {
     let error = Admin::connect(&["127.0.0.1:1".to_owned()], Default::default()).await.unwrap_err();
     assert!(error.is_retriable());
     assert!(error.to_string().contains("127.0.0.1:1"), "{error}");

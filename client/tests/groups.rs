@@ -209,7 +209,7 @@ async fn heartbeats_go_on_while_records_are_handled() {
 }
 
 #[tokio::test]
-async fn handled_records_are_committed_although_nobody_asks_for_it() {
+async fn handled_records_are_committed_automatically() {
     let proxy = Proxy::bind().await;
     let folder = tempfile::tempdir().unwrap();
     let advertised = format!("advertised.listeners=PLAINTEXT://{}", proxy.address());

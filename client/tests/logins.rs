@@ -49,6 +49,6 @@ async fn a_client_logs_in_and_renews_its_login_before_it_ends() {
         let said = refusal.to_string();
         assert!(said.contains(expected) && !said.contains("guess"), "{said}");
     }
-    let mut stranger = Admin::connect(&bootstrap, Settings::default()).await.unwrap();
-    assert!(stranger.cluster().await.is_err(), "only the versions are told to everybody");
+    let mut anonymous = Admin::connect(&bootstrap, Settings::default()).await.unwrap();
+    assert!(anonymous.cluster().await.is_err(), "only the versions are told to everybody");
 }

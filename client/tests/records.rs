@@ -176,7 +176,7 @@ async fn a_topic_is_created_only_where_brokers_do_that() {
 }
 
 #[tokio::test]
-async fn a_batch_that_cannot_be_delivered_is_told_with_its_partition_and_the_reason() {
+async fn a_delivery_error_names_the_partition_and_the_reason() {
     let (_folder, broker, bootstrap) = broker(&[]);
     let settings = ProducerSettings { delivery_max: Duration::from_millis(300), ..ProducerSettings::default() };
     let mut producer = Producer::connect(&bootstrap, settings).await.unwrap();
@@ -222,7 +222,7 @@ async fn a_consumer_begins_at_the_end_and_loses_nothing_when_it_is_interrupted()
 }
 
 #[tokio::test]
-async fn an_offset_that_is_not_in_the_log_is_reset_or_told() {
+async fn an_offset_out_of_range_is_reset_or_reported() {
     let (_folder, _broker, bootstrap) = broker(&[]);
     let mut producer = Producer::connect(&bootstrap, ProducerSettings::default()).await.unwrap();
     producer.send("flights", &["one", "two"].map(|value| record(None, value))).await.unwrap();
@@ -237,9 +237,9 @@ async fn an_offset_that_is_not_in_the_log_is_reset_or_told() {
 
     let settings = ConsumerSettings { reset: None, ..ConsumerSettings::default() };
     let mut consumer = Consumer::read(&bootstrap, settings, start(99)).await.unwrap();
-    let told = next(&mut consumer).await.unwrap_err();
-    let ClientError::Partition { reason, .. } = &told else { panic!("{told}") };
-    assert!(matches!(**reason, ClientError::Refused { code: ErrorCode::OffsetOutOfRange, .. }), "{told}");
+    let error = next(&mut consumer).await.unwrap_err();
+    let ClientError::Partition { reason, .. } = &error else { panic!("{error}") };
+    assert!(matches!(**reason, ClientError::Refused { code: ErrorCode::OffsetOutOfRange, .. }), "{error}");
 }
 
 #[tokio::test]

@@ -33,7 +33,7 @@ fn files_that_cannot_be_used_are_named_before_anything_is_written() {
 }
 
 #[test]
-fn where_nothing_was_started_the_way_to_start_is_told() {
+fn commands_without_a_cluster_say_how_to_start_one() {
     let place = tempfile::tempdir().expect("a folder for temporary files");
     for command in [&["status"][..], &["get"], &["logs", "0"], &["consume", "a"]] {
         let said = refused(place.path(), command);

@@ -3,9 +3,9 @@
 use ottla_authorization::{Code, Filter, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_wire::create_acls_request::{AclCreation, CreateAclsRequest};
 use ottla_wire::delete_acls_request::{DeleteAclsFilter, DeleteAclsRequest};
-use ottla_wire::{CreateAclsResponse, DeleteAclsResponse, DescribeAclsRequest, DescribeAclsResponse, ErrorCode};
+use ottla_wire::{CreateAclsResponse, DeleteAclsResponse, DescribeAclsRequest, DescribeAclsResponse};
 
-use super::{Admin, check};
+use super::{Admin, check, unanswered};
 use crate::error::ClientError;
 
 /// Selects every rule.
@@ -123,9 +123,6 @@ fn complete(
     asked: usize,
     request: &'static str,
 ) -> Vec<Result<(), ClientError>> {
-    answers.resize_with(asked, || {
-        let message = "the answer leaves this rule out".to_owned();
-        Err(ClientError::Refused { request, code: ErrorCode::UnknownServerError, message })
-    });
+    answers.resize_with(asked, || Err(unanswered(request)));
     answers
 }

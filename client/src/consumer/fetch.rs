@@ -37,7 +37,7 @@ pub(super) enum Found {
     /// Its batches.
     Batches(Fetched),
     /// The log was truncated, and matches the records read so far only up to this position at most.
-    CutBack(Position),
+    Truncated(Position),
 }
 
 /// The result for each partition.
@@ -113,7 +113,7 @@ fn topics(positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>, turn: us
 fn found(partition: &PartitionData<'_>) -> Found {
     let cut = &partition.diverging_epoch;
     if 0 <= cut.end_offset {
-        return Found::CutBack(Position { offset: Offset(cut.end_offset), last_epoch: LeaderEpoch(cut.epoch) });
+        return Found::Truncated(Position { offset: Offset(cut.end_offset), last_epoch: LeaderEpoch(cut.epoch) });
     }
     let bytes = match partition.records {
         Some(Records::Bytes(bytes)) => bytes.to_vec(),

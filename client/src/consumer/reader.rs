@@ -176,7 +176,7 @@ impl Reader {
                 for name in asked {
                     match answers.remove(&name).unwrap_or_else(|| Err(unanswered("Fetch"))) {
                         Ok(Found::Batches(fetched)) => self.read(name, fetched).await,
-                        Ok(Found::CutBack(position)) => {
+                        Ok(Found::Truncated(position)) => {
                             tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
                             self.progress(&name, position, Vec::new()).await;
                         }
@@ -241,7 +241,7 @@ impl Reader {
 
     /// Marks partitions for a retry. Reports the error if it is permanent or has lasted for `trouble_max`.
     async fn fail(&mut self, names: Vec<PartitionName>, error: ClientError) {
-        let mut told = None;
+        let mut reported = None;
         for name in names {
             let is_final = !error.is_retriable();
             let trouble_max = self.settings.trouble_max;
@@ -250,10 +250,10 @@ impl Reader {
             let since = *partition.failing.get_or_insert_with(Instant::now);
             if is_final || trouble_max <= since.elapsed() {
                 partition.failing = None;
-                told.get_or_insert((name, since));
+                reported.get_or_insert((name, since));
             }
         }
-        match told {
+        match reported {
             Some((name, since)) => {
                 let error = ClientError::of_partition("read", &name, Some(since), error);
                 // As in `progress`.

@@ -23,7 +23,7 @@ use crate::metadata::Missing;
 
 /// The number of heartbeats after which the group leader checks for changed partition counts. That is 30 seconds by
 /// default. The Java client's five minutes are too long for someone waiting for a new topic.
-const BEATS_BETWEEN_LOOKS: u32 = 10;
+const BEATS_BETWEEN_REFRESHES: u32 = 10;
 
 /// The state of a member, which the `GroupConsumer` follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,7 +92,7 @@ impl Member {
             // Joining may take as long as the slowest member. A command interrupts it, after which it restarts.
             next = tokio::select! {
                 () = self.join_persistently() => self.stay(&mut commands).await,
-                Some(command) = commands.recv() => match self.carry_out(command).await {
+                Some(command) = commands.recv() => match self.execute(command).await {
                     Next::End => Next::End,
                     Next::GoOn | Next::Join => Next::Join,
                 },
@@ -183,19 +183,19 @@ impl Member {
     async fn stay(&mut self, commands: &mut mpsc::Receiver<Command>) -> Next {
         let mut beats = tokio::time::interval(self.settings.heartbeat);
         beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut beats_since_look = 0;
+        let mut beats_since_refresh = 0;
         loop {
             tokio::select! {
-                Some(command) = commands.recv() => match self.carry_out(command).await {
+                Some(command) = commands.recv() => match self.execute(command).await {
                     Next::GoOn => {}
                     next => return next,
                 },
                 _ = beats.tick() => {
                     let mut must_join = self.must_join_after_beat().await;
-                    beats_since_look += 1;
-                    if BEATS_BETWEEN_LOOKS <= beats_since_look {
+                    beats_since_refresh += 1;
+                    if BEATS_BETWEEN_REFRESHES <= beats_since_refresh {
                         must_join |= self.has_other_partitions().await;
-                        beats_since_look = 0;
+                        beats_since_refresh = 0;
                     }
                     if must_join {
                         self.ask_for_release();
@@ -229,7 +229,7 @@ impl Member {
         topics.into_iter().map(|topic| leaders.partition_count(&topic).map(|count| (topic, count))).collect()
     }
 
-    async fn carry_out(&mut self, command: Command) -> Next {
+    async fn execute(&mut self, command: Command) -> Next {
         // A reply is dropped if its receiver is gone.
         match command {
             Command::Commit(offsets, answer) => {

@@ -39,7 +39,7 @@ impl Member {
             // A member that has lost its partitions joins again only after they are released.
             let may_beat = state.target.is_some() || !state.is_reading;
             tokio::select! {
-                Some(command) = commands.recv() => match self.carry_out(command).await {
+                Some(command) = commands.recv() => match self.execute(command).await {
                     Next::GoOn => {}
                     Next::Join => {
                         state.is_reading = false;
