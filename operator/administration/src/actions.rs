@@ -1,4 +1,4 @@
-//! Carries out the actions of a cluster's plan that are for its brokers.
+//! Carries out the actions of a cluster's plan that go to its brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,8 +12,8 @@ use ottla_wire::ErrorCode;
 
 use crate::connection::{connect, connect_for_plan};
 
-/// Carries out an action that is for brokers. Returns `None` for any other action. When brokers refuse several partitions, the error is
-/// that of the first.
+/// Carries out an action that goes to the brokers. Returns `None` for any other action. If the brokers reject several
+/// partitions, returns the first error.
 pub async fn carry_out(action: &Action) -> Option<Result<(), ClientError>> {
     Some(match action {
         Action::Configure { access, scope, settings, .. } => configure(access, *scope, settings).await,
@@ -38,7 +38,7 @@ pub async fn carry_out(action: &Action) -> Option<Result<(), ClientError>> {
     })
 }
 
-/// Changes settings while brokers run.
+/// Changes dynamic settings of the cluster, a broker or a topic.
 async fn configure(
     access: &Access,
     scope: Scope,
@@ -54,14 +54,15 @@ async fn configure(
     }
 }
 
-/// Changes the quotas of users that have none of their own.
+/// Changes the default user quotas.
 async fn set_default_quotas(access: &Access, quotas: &QuotaChanges) -> Result<(), ClientError> {
     let changes = BTreeMap::from([(user_entity(None), quotas.clone())]);
     let refused = connect_for_plan(access).await?.alter_quotas(&changes, Effect::Apply).await?;
     refused.into_values().next().map_or(Ok(()), Err)
 }
 
-/// Creates a topic unless it exists. Brokers answer once its partitions have leaders, which takes longer than other actions.
+/// Creates a topic unless it exists. Uses the longer timeout, because brokers respond only once the partitions have
+/// leaders.
 async fn create_topic(access: &Access, topic: &NewTopic) -> Result<(), ClientError> {
     match connect(access).await?.create_topic(topic).await {
         Err(error) if is_refused_as(&error, ErrorCode::TopicAlreadyExists) => Ok(()),
@@ -69,7 +70,7 @@ async fn create_topic(access: &Access, topic: &NewTopic) -> Result<(), ClientErr
     }
 }
 
-/// Has partitions copied to other brokers, and deleted where they are no longer wanted. Those that were deleted meanwhile are left out.
+/// Starts reassigning partitions to other brokers. Ignores partitions that have been deleted in the meantime.
 async fn reassign(access: &Access, partitions: &BTreeMap<String, Vec<NodeId>>) -> Result<(), ClientError> {
     let targets = partitions.iter().filter_map(|(partition, replicas)| Some((parsed(partition)?, replicas.clone())));
     let refused = connect_for_plan(access).await?.reassign(&targets.collect()).await?;
@@ -77,7 +78,7 @@ async fn reassign(access: &Access, partitions: &BTreeMap<String, Vec<NodeId>>) -
     refused.next().map_or(Ok(()), Err)
 }
 
-/// Has the broker that the access leads to move replicas to other directories. Those that it has no more are left out.
+/// Asks the broker behind `access` to move replicas to other log directories. Ignores replicas that it no longer hosts.
 async fn relocate(access: &Access, partitions: &BTreeMap<String, BTreeSet<String>>) -> Result<(), ClientError> {
     let parsed = |names: &BTreeSet<String>| names.iter().filter_map(|name| parsed(name)).collect();
     let targets = partitions.iter().map(|(directory, names)| (directory.clone(), parsed(names)));
@@ -89,24 +90,24 @@ async fn relocate(access: &Access, partitions: &BTreeMap<String, BTreeSet<String
     refused.next().map_or(Ok(()), Err)
 }
 
-/// Takes a controller's vote away.
+/// Removes a controller from the quorum's voters.
 async fn remove_voter(access: &Access, node: NodeId, directory: Uuid) -> Result<(), ClientError> {
     connect_for_plan(access).await?.remove_voter(node, directory).await
 }
 
-/// Has the cluster forget a node, whatever its roles were.
+/// Unregisters a node, both as a broker and as a controller.
 async fn unregister(access: &Access, node: NodeId) -> Result<(), ClientError> {
     let mut admin = connect_for_plan(access).await?;
     admin.unregister_broker(node).await?;
     match admin.unregister_controller(node).await {
-        // An older cluster keeps the registrations of its controllers. They bind nobody.
+        // Older clusters cannot unregister controllers. The leftover registration is harmless.
         Err(error) if is_refused_as(&error, ErrorCode::UnsupportedVersion) => Ok(()),
         Err(ClientError::NoCommonVersion { .. }) => Ok(()),
         done => done,
     }
 }
 
-/// Topic and number of a partition such as `orders-3`.
+/// Splits a name such as `orders-3` into topic and partition number.
 fn parsed(partition: &str) -> Option<PartitionName> {
     let (topic, number) = partition.rsplit_once('-')?;
     Some((topic.to_owned(), number.parse().ok()?))

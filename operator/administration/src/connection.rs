@@ -1,4 +1,5 @@
-//! Connects to brokers, with a limit on how long an answer may take, and on its size: a broker must not be able to exhaust our memory.
+//! Connects to brokers with limits on response time and size, so that a broker cannot stall the operator or exhaust its
+//! memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,17 +7,18 @@ use std::time::Duration;
 use ottla_client::{Admin, ClientError, Settings, Tls};
 use ottla_plan::{Access, Credentials};
 
-/// Connects to brokers in order to control their topics and users. One topic's description is a few kilobytes, with many partitions a few
-/// hundred. An access rule takes about fifty bytes, and all of them come in one answer.
+/// Connects to brokers to manage topics and users. The size limit allows for topic descriptions of a few hundred
+/// kilobytes each, and for all ACLs, at about 50 bytes each, in one response.
 ///
 /// # Errors
-/// When the certificates of the access cannot be used, or no broker answers.
+/// When the certificates in `access` are unusable, or no broker responds.
 pub async fn connect(access: &Access) -> Result<Admin, ClientError> {
     connect_within(access, Duration::from_secs(10), 32 * 1024 * 1024).await
 }
 
-/// Connects to brokers for one question or action of a cluster's plan. Everything else of the cluster waits meanwhile, and a broker
-/// that is there answers at once. The largest answer describes all partitions, each with a hundred bytes or so.
+/// Connects to brokers for one question or action of a cluster's plan. The timeout is short, because the cluster's
+/// reconciliation is blocked meanwhile and a healthy broker responds immediately. The largest response describes all
+/// partitions, at about 100 bytes each.
 pub(crate) async fn connect_for_plan(access: &Access) -> Result<Admin, ClientError> {
     connect_within(access, Duration::from_secs(3), 32 * 1024 * 1024).await
 }

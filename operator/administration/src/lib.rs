@@ -1,8 +1,8 @@
-//! The part of a plan that concerns brokers: answers its questions, carries out its actions, makes topics match KafkaTopics, and users
-//! KafkaUsers.
+//! The operator's admin client: answers a plan's questions about brokers, carries out its actions on them, and
+//! reconciles topics and users with their KafkaTopic and KafkaUser resources.
 //!
-//! Deliberately not here: decisions, which are those of `ottla-plan`; Kubernetes, so that plans can be carried out without one; and the
-//! clock, which callers pass in.
+//! Deliberately not here: decisions, which `ottla-plan` makes; Kubernetes, so that plans can be carried out without it;
+//! and the clock, which callers pass in.
 //!
 //! Reading order: [`answer`], [`carry_out`], [`topics`], [`users`], [`connect`].
 //!

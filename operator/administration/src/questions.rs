@@ -1,4 +1,4 @@
-//! Answers the questions of a cluster's plan that are for its brokers.
+//! Answers the questions of a cluster's plan by querying its brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,12 +17,12 @@ use ottla_vocabulary::NodeId;
 
 use crate::connection::connect_for_plan;
 
-/// A controller that has had nothing new for longer does not count as one that could decide. They fetch twice a second.
+/// A voter that lags by more than this is not caught up. Voters fetch twice a second.
 const BEHIND_MAX: Duration = Duration::from_secs(10);
 
-/// Answers a question that is for brokers. Returns `None` for any other question.
+/// Answers a question by querying the brokers. Returns `None` for questions that brokers cannot answer.
 ///
-/// Silent brokers are an answer: the plan decides what that means.
+/// A failed request is part of the answer: the plan decides what it means.
 pub async fn answer(question: &Question) -> Option<Answer> {
     let text = |error: ClientError| error.to_string();
     Some(match question {
@@ -42,14 +42,14 @@ pub async fn answer(question: &Question) -> Option<Answer> {
     })
 }
 
-/// All partitions, as the brokers see them.
+/// Returns the replicas and ISR of all partitions.
 async fn partitions(access: &Access) -> Result<Vec<ObservedPartition>, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let topics = admin.topics().await?;
     observed_partitions(&mut admin, &topics).await
 }
 
-/// All partitions, and those of them that move.
+/// Returns all partitions, and which of them are being reassigned.
 async fn assignments(access: &Access) -> Result<Assignments, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let (topics, moving) = topics_and_moves(&mut admin).await?;
@@ -82,7 +82,7 @@ async fn observed_partitions(admin: &mut Admin, topics: &[Topic]) -> Result<Vec<
     Ok(topics.iter().flat_map(of_topic).collect())
 }
 
-/// The members of a cluster.
+/// Returns the registered brokers and the quorum's voters.
 async fn members(access: &Access) -> Result<Members, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let brokers = observed_brokers(&mut admin).await?;
@@ -93,13 +93,13 @@ async fn members(access: &Access) -> Result<Members, ClientError> {
     Ok(Members { brokers, voters: quorum.voters.into_iter().map(voter).collect(), active: quorum.leader })
 }
 
-/// The registered brokers, as plans see them.
+/// Returns the registered brokers.
 pub(crate) async fn observed_brokers(admin: &mut Admin) -> Result<Vec<ObservedBroker>, ClientError> {
     let observed = |Broker { id, rack, is_fenced }| ObservedBroker { id, rack, is_fenced };
     Ok(admin.registered_brokers().await?.into_iter().map(observed).collect())
 }
 
-/// The log directories of the broker that the access leads to.
+/// Returns the log directories of the broker behind `access`.
 async fn directories(access: &Access) -> Result<Vec<ObservedDirectory>, ClientError> {
     let named = |partitions: BTreeMap<PartitionName, u64>| {
         partitions.into_iter().map(|((topic, number), bytes)| (format!("{topic}-{number}"), bytes)).collect()
@@ -112,12 +112,12 @@ async fn directories(access: &Access) -> Result<Vec<ObservedDirectory>, ClientEr
     Ok(connect_for_plan(access).await?.log_directories().await?.into_iter().map(observed).collect())
 }
 
-/// The quotas of users that have none of their own.
+/// Returns the default user quotas.
 async fn default_quotas(access: &Access) -> Result<Quotas, ClientError> {
     Ok(connect_for_plan(access).await?.quotas().await?.remove(&user_entity(None)).unwrap_or_default())
 }
 
-/// The values of some settings that a broker runs with.
+/// Returns a broker's effective values for `keys`.
 async fn settings(
     broker: NodeId,
     access: &Access,

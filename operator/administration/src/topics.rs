@@ -1,4 +1,4 @@
-//! Makes topics match their resources: describe, plan, carry out, and again, for all topics of a batch together.
+//! Reconciles a batch of topics with their resources, in rounds of describing, planning and changing.
 
 mod brokers;
 mod replicas;
@@ -13,21 +13,22 @@ use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, TopicPlan, plan_t
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-/// Create, then configure what was refused at the creation, then look. What takes longer waits for its next turn.
+/// Enough rounds to create a topic, configure what its creation did not set, and verify the result. Anything longer is
+/// requeued.
 const ROUNDS_MAX: usize = 4;
-/// When the rounds were not enough.
+/// The requeue delay for a topic that has not settled within [`ROUNDS_MAX`] rounds.
 const NEXT_TURN: Duration = Duration::from_secs(1);
 
-/// When partitions get other replicas.
+/// The requeue delay for a topic whose replication factor is changing.
 const COPYING: Duration = Duration::from_secs(15);
 
-/// A KafkaTopic in the form in which a program keeps it. Thousands may wait for their brokers, so it is taken apart only while
-/// something is decided about it.
+/// A KafkaTopic in the caller's own representation. Thousands may be waiting for their brokers, so each is parsed only
+/// while it is being planned.
 pub trait TopicResource {
-    /// The name of the topic.
+    /// Returns the name of the topic.
     fn topic_name(&self) -> &str;
 
-    /// The resource itself.
+    /// Returns the parsed resource.
     fn to_kafka_topic(&self) -> KafkaTopic;
 }
 
@@ -35,11 +36,11 @@ pub trait TopicResource {
 pub struct Task<R> {
     /// The resource.
     pub resource: Arc<R>,
-    /// Others that claim the same topic.
+    /// Other resources that claim the same topic.
     pub siblings: Vec<Arc<R>>,
 }
 
-/// What came of a resource.
+/// The result of reconciling a resource.
 pub struct Verdict<R> {
     /// The resource.
     pub resource: Arc<R>,
@@ -47,7 +48,8 @@ pub struct Verdict<R> {
     pub control: Control,
     /// The status to write.
     pub status: Option<Value>,
-    /// When to look again, if not after the usual time; or why brokers refused to describe or to change the topic.
+    /// The requeue delay (`None` for the regular interval), or the error with which the brokers rejected a request for
+    /// the topic.
     pub next: Result<Option<Duration>, ClientError>,
 }
 
@@ -62,7 +64,8 @@ impl TopicResource for KafkaTopic {
 }
 
 impl<R: TopicResource> Task<R> {
-    /// The verdict, where it does not depend on the topic: the resource is paused, unmanaged, wrong or about to go.
+    /// Returns the verdict if it does not depend on the topic: the resource is paused, unmanaged, invalid or being
+    /// deleted.
     pub fn verdict_without_asking(&self, now: Timestamp) -> Option<Verdict<R>> {
         let plan = self.plan(&self.resource.to_kafka_topic(), None, now);
         (!plan.depends_on_topic).then(|| self.settled(plan))
@@ -73,19 +76,19 @@ impl<R: TopicResource> Task<R> {
         plan_topic(resource, &siblings, observed, now)
     }
 
-    /// The verdict of a plan without commands.
+    /// Returns the verdict for a plan without commands.
     fn settled(&self, plan: TopicPlan) -> Verdict<R> {
         Verdict { resource: Arc::clone(&self.resource), control: plan.control, status: plan.status, next: Ok(None) }
     }
 
-    /// The verdict of a topic that brokers refused to describe or to change.
+    /// Returns the verdict for a topic that the brokers refused to describe or change.
     fn refused(self, error: ClientError, now: Timestamp) -> Verdict<R> {
         let status = topic_failed(&self.resource.to_kafka_topic(), &error.to_string(), now);
         Verdict { resource: self.resource, control: Control::Keep, status: Some(status), next: Err(error) }
     }
 
-    /// The verdict of a topic that is not as it should be after all rounds. `is_stubborn` says that the last two asked for the
-    /// same.
+    /// Returns the verdict for a topic that still differs after all rounds. `is_stubborn` means that the last two
+    /// rounds sent the same commands.
     fn unfinished(self, commands: &[TopicCommand], is_stubborn: bool, now: Timestamp) -> Verdict<R> {
         let (status, next) = match commands {
             [TopicCommand::Configure { set, remove }] if is_stubborn => {
@@ -93,7 +96,7 @@ impl<R: TopicResource> Task<R> {
                 let message = format!("the brokers accept {} and keep another value", keys.join(", "));
                 (Some(topic_failed(&self.resource.to_kafka_topic(), &message, now)), None)
             }
-            // Copying takes as long as the partitions are large.
+            // The time that copying takes depends on the size of the partitions.
             [TopicCommand::Replicate { .. }] => (None, Some(COPYING)),
             _ => (None, Some(NEXT_TURN)),
         };
@@ -101,11 +104,11 @@ impl<R: TopicResource> Task<R> {
     }
 }
 
-/// Works on the topics of `open` until nothing is left to do for them. What is settled moves to `settled`. Tasks that have a
-/// [verdict without asking](Task::verdict_without_asking) do not belong into `open`: their topics may have names that brokers refuse.
+/// Reconciles the tasks in `open`, and moves each to `settled` when it is done. `open` must not contain tasks that have
+/// a [verdict without asking](Task::verdict_without_asking): their topic names may be invalid.
 ///
 /// # Errors
-/// When the brokers do not answer; then `open` has those that are not settled.
+/// When the brokers do not respond. `open` then holds the unsettled tasks.
 pub async fn reconcile<R: TopicResource>(
     admin: &mut Admin,
     open: &mut Vec<Task<R>>,

@@ -1,5 +1,5 @@
-//! Users as brokers know them: their access rules, passwords and quotas. Three requests tell all of a cluster, and changes of many users go out
-//! together.
+//! The ACLs, passwords and quotas of users on the brokers. Three requests read all users of a cluster, and changes are
+//! sent in batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,40 +14,39 @@ use ottla_plan::users::{PasswordChange, UserChange, UserQuotas, name_of};
 use ottla_vocabulary::{ScramMechanism, Secret};
 use ottla_wire::ErrorCode;
 
-/// As many rules are created or deleted with one request. Controllers write the records of a request as one batch, which Kafka limits to
-/// 10,000.
+/// The most rules created or deleted by one request. The controller writes a request's records as one batch, which
+/// Kafka limits to 10,000 records.
 const RULES_MAX: usize = 1000;
 
-/// The number of names whose quotas are changed with one request. Each takes up to four records of the same batch.
+/// The most user names whose quotas one request changes. Each takes up to four records of the same batch.
 const QUOTAS_MAX: usize = RULES_MAX / 4;
 
-/// The number of users of a cluster whose credentials are computed at once. Each takes milliseconds on a thread that also resolves names,
-/// so the queue has to stay short.
+/// How many users of a cluster have their credentials computed concurrently. Each takes milliseconds on a thread that
+/// also does DNS lookups, so the queue has to stay short.
 pub const COMPUTED_MAX: usize = 4;
 
-/// The mechanism of users' passwords. Passwords for others are not the operator's.
+/// The SCRAM mechanism that the operator manages. Credentials for other mechanisms are left alone.
 const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 
-/// What the brokers of a cluster know of users, by the names that their KafkaUsers have. Rules for principals that can have no KafkaUser are
-/// left out.
+/// The users on a cluster's brokers, by KafkaUser name. Omits rules for principals that cannot have a KafkaUser.
 #[derive(Debug)]
 pub struct KnownUsers {
-    /// Nothing where brokers have no authorizer.
+    /// `None` if the brokers have no authorizer.
     rules: Option<BTreeMap<String, BTreeSet<Rule>>>,
     /// The users with a password; an error if brokers do not support passwords.
     passwords: Result<BTreeSet<String>, String>,
-    /// Nothing where brokers do not support quotas.
+    /// `None` if the brokers do not support quotas.
     quotas: Option<BTreeMap<String, UserQuotas>>,
 }
 
-/// Why brokers refused the changes of users.
+/// The users whose changes the brokers rejected, with the errors.
 pub type Refused = BTreeMap<String, ClientError>;
 
 impl KnownUsers {
-    /// Asks the brokers.
+    /// Reads all users from the brokers.
     ///
     /// # Errors
-    /// When they do not answer.
+    /// When the brokers do not respond.
     pub async fn read(admin: &mut Admin) -> Result<KnownUsers, ClientError> {
         let rules = match admin.acls(&ALL).await {
             Ok(found) => Some(by_name(found)),
@@ -72,7 +71,7 @@ impl KnownUsers {
         Ok(KnownUsers { rules, passwords, quotas })
     }
 
-    /// The access rules of a user, under any of its names; `None` where brokers have no authorizer.
+    /// Returns the ACLs of a user, under any of its principal names; `None` if the brokers have no authorizer.
     pub fn rules(&self, name: &str) -> Option<&BTreeSet<Rule>> {
         const NONE: &BTreeSet<Rule> = &BTreeSet::new();
         self.rules.as_ref().map(|rules| rules.get(name).unwrap_or(NONE))
@@ -83,21 +82,21 @@ impl KnownUsers {
         self.passwords.as_ref().map(|names| names.contains(name)).map_err(String::as_str)
     }
 
-    /// The quotas of a user, under any of its names; `None` where brokers do not support quotas.
+    /// Returns the quotas of a user, under any of its principal names; `None` if the brokers do not support quotas.
     pub fn quotas(&self, name: &str) -> Option<&UserQuotas> {
         const NONE: &UserQuotas = &UserQuotas::new();
         self.quotas.as_ref().map(|quotas| quotas.get(name).unwrap_or(NONE))
     }
 
-    /// The names of all users.
+    /// Returns the names of all users.
     pub fn names(&self) -> BTreeSet<&str> {
         let with_rules = self.rules.iter().flat_map(BTreeMap::keys);
         let with_quotas = self.quotas.iter().flat_map(BTreeMap::keys);
         with_rules.chain(with_quotas).chain(self.passwords.iter().flatten()).map(String::as_str).collect()
     }
 
-    /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. ACLs stay where the operator does
-    /// not manage them.
+    /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. Keeps the ACLs
+    /// if the operator does not manage them.
     pub fn farewell(&self, name: &str, controller: &UserController) -> Option<UserChange> {
         let password = (self.has_password(name) == Ok(true)).then_some(PasswordChange::Delete);
         let delete = self.rules(name).filter(|_| controller.manages_acls).cloned().unwrap_or_default();
@@ -107,11 +106,11 @@ impl KnownUsers {
         (change != UserChange::default()).then_some(change)
     }
 
-    /// Has the brokers change users. What is refused for one user stops none of the others; that user still loses
-    /// revoked rights, but gains none that neither its old nor its new rules give (decision 0040).
+    /// Applies changes to users. A rejected change does not affect other users. The rejected user still loses revoked
+    /// rights, and gains none that neither its old nor its new rules grant (decision 0040).
     ///
     /// # Errors
-    /// When the brokers do not answer. What was changed until then is not known, so users have to be read again.
+    /// When the brokers do not respond. Some changes may have been applied, so the users must be read again.
     pub async fn change(
         &mut self,
         admin: &mut Admin,
@@ -120,7 +119,7 @@ impl KnownUsers {
         let mut refused = Refused::new();
         // Quotas come first, so that a user is limited before it gains rights or a password.
         self.change_quotas(admin, changes, &mut refused).await?;
-        // New rules before old ones go: nobody is without a right in between that both the old and the new rules give.
+        // Create new rules before deleting old ones, so that a right that both grant is never interrupted.
         let denials = select(changes, Permission::Deny, |_, change| Some(&change.create));
         self.create(admin, &denials, &mut refused).await?;
         let grants =
@@ -238,7 +237,7 @@ impl KnownUsers {
         let is_gone =
             |error: &ClientError| matches!(error, ClientError::Refused { code: ErrorCode::ResourceNotFound, .. });
         for (name, _) in &delete {
-            // Somebody else was quicker.
+            // Already deleted by someone else.
             if answers.get(*name).is_some_and(|answer| answer.as_ref().is_err_and(is_gone)) {
                 answers.insert((*name).to_owned(), Ok(()));
             }
@@ -283,7 +282,7 @@ async fn derive(passwords: &[(&String, &Secret, &String)]) -> Vec<NewCredential>
     credentials
 }
 
-/// Returns the rules with one permission from a part of each change, with the names of their users.
+/// Returns the rules that have `permission` in one `part` of each change, with the names of their users.
 fn select<'a>(
     changes: &'a BTreeMap<String, UserChange>,
     permission: Permission,
@@ -317,7 +316,7 @@ fn quotas_by_name(found: BTreeMap<QuotaEntity, Quotas>) -> BTreeMap<String, User
     quotas
 }
 
-/// Whether brokers say that they do not do what is asked, by this code or by not offering it at all.
+/// Returns whether the brokers do not support a request: they responded with `code`, or do not advertise the API.
 fn is_unserved(error: &ClientError, code: ErrorCode) -> bool {
     match error {
         ClientError::NoCommonVersion { .. } => true,

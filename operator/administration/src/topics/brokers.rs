@@ -1,4 +1,4 @@
-//! Topics as the brokers have them, many with each request: described, and changed by the plan's commands.
+//! Batched requests that describe topics and carry out the plan's commands on them.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -8,14 +8,14 @@ use ottla_plan::topics::{ObservedTopic, TopicCommand};
 
 use super::replicas;
 
-/// As many partitions are created with one request. Controllers write the records of a request as one batch, which Kafka
-/// limits to 10,000, and answer once all of them have leaders.
+/// The most partitions created by one request. The controller writes a request's records as one batch, which Kafka
+/// limits to 10,000 records, and responds only once all partitions have leaders.
 const NEW_PARTITIONS_MAX: i32 = 1000;
 
-/// The topics of these names, as far as they exist. Two requests, as long as the answers are not too large for us.
+/// Describes those of the named topics that exist. Takes two requests, or more if a response exceeds the size limit.
 ///
 /// # Errors
-/// When the brokers do not answer. A topic that cannot be described has its error in the answers.
+/// When the brokers do not respond. Errors for single topics are part of the result.
 pub(super) async fn observe(admin: &mut Admin, names: &[&str]) -> Result<Answers<ObservedTopic>, ClientError> {
     let mut observed = Answers::new();
     let mut parts = vec![names];
@@ -59,10 +59,10 @@ fn observed(topic: &Topic, config: BTreeMap<String, ConfigEntry>) -> ObservedTop
     }
 }
 
-/// Carries out the commands for each topic, and gives the topics for which a broker refused one.
+/// Carries out the commands for each topic. Returns the topics for which a command was rejected.
 ///
 /// # Errors
-/// When the brokers do not answer.
+/// When the brokers do not respond.
 pub(super) async fn carry_out(
     admin: &mut Admin,
     commands: &BTreeMap<String, Vec<TopicCommand>>,
@@ -107,7 +107,7 @@ pub(super) async fn carry_out(
     Ok(refused)
 }
 
-/// Parts of at most [`NEW_PARTITIONS_MAX`] partitions, or of one topic.
+/// Splits topics into chunks of at most [`NEW_PARTITIONS_MAX`] partitions. A larger topic gets a chunk of its own.
 fn by_partitions(topics: &[NewTopic]) -> Vec<&[NewTopic]> {
     let (mut parts, mut first, mut partitions) = (Vec::new(), 0, 0_i32);
     for (index, topic) in topics.iter().enumerate() {
@@ -122,7 +122,7 @@ fn by_partitions(topics: &[NewTopic]) -> Vec<&[NewTopic]> {
     parts
 }
 
-/// Whether a broker announced a larger answer than we read.
+/// Returns whether a response exceeded the size limit.
 fn is_too_large(error: &ClientError) -> bool {
     matches!(error, ClientError::Broken { error, .. } if error.kind() == ErrorKind::InvalidData)
 }

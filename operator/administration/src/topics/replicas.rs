@@ -1,4 +1,4 @@
-//! Gives topics another number of replicas. Kafka wants to be told the brokers of each partition.
+//! Changes the replication factor of topics. Kafka has no request for that, so each partition is reassigned explicitly.
 
 use std::collections::BTreeMap;
 
@@ -9,20 +9,21 @@ use ottla_wire::ErrorCode;
 
 use crate::questions::{observed_brokers, topics_and_moves};
 
-/// The number of replicas, as Kafka's requests say it.
+/// Returns the number of replicas in the type that Kafka's requests use.
 pub(super) fn count(replicas: &[NodeId]) -> i16 {
     i16::try_from(replicas.len()).unwrap_or(i16::MAX)
 }
 
-/// Has the partitions of topics copied or removed until each has so many replicas. Returns the topics for which that cannot be done.
+/// Starts reassignments that give each topic its `wanted` replication factor. Returns the topics for which that failed.
 ///
 /// # Errors
-/// When the brokers do not answer.
+/// When the brokers do not respond.
 pub(super) async fn change(
     admin: &mut Admin,
     wanted: &BTreeMap<&str, i16>,
 ) -> Result<BTreeMap<String, ClientError>, ClientError> {
-    // All topics count for how much each broker has. A partition that moves has the replicas of both places until then.
+    // All topics count towards a broker's load. A partition that is being reassigned lists both its old and its new
+    // replicas.
     let (topics, moving) = topics_and_moves(admin).await?;
     let brokers = observed_brokers(admin).await?;
     let all = topics.iter().flat_map(|topic| &topic.partitions).flat_map(|partition| &partition.replicas);
@@ -47,7 +48,7 @@ pub(super) async fn change(
     Ok(refused)
 }
 
-/// The answer to a new topic with more replicas than there are brokers.
+/// Returns the error for a replication factor that exceeds the number of brokers.
 fn too_many(factor: i16, brokers: usize) -> ClientError {
     let message = format!("spec.replicas is {factor}, and {brokers} brokers are up: it must not be more");
     ClientError::Refused { request: "AlterPartitionReassignments", code: ErrorCode::InvalidReplicationFactor, message }
