@@ -36,7 +36,7 @@ pub(crate) fn pass(manifests: &mut Manifests, state: &mut State, root: &Path) ->
     Ok(())
 }
 
-/// Brings the Secret up to date, and returns the status.
+/// Brings the Secret up to date, and returns the status of the KafkaAccess.
 fn reconcile(access: &KafkaAccess, kafkas: &[Kafka], users: &[KafkaUser], state: &mut State) -> io::Result<Value> {
     let binding = match Binding::read(access, now()) {
         Ok(binding) => binding,

@@ -1,5 +1,5 @@
-//! What clients of a user need, as files in a folder of its own: each entry of the user's Secret, the certificates by which brokers are known,
-//! and a configuration for Kafka's tools where the cluster has a listener for such users.
+//! Writes a folder of client files for each user: the entries of the user's Secret, the cluster CA certificates, and a
+//! configuration for Kafka's tools if the cluster has a listener that accepts the user.
 
 use std::io::{self, Error};
 use std::path::{Path, PathBuf};
@@ -16,17 +16,17 @@ use crate::state::State;
 
 /// The certificates of the cluster CA.
 const CLUSTER_CA: &str = "cluster-ca.crt";
-/// Key and certificate of a user.
+/// The user's key and certificate in one file.
 const IDENTITY: &str = "user.pem";
-/// The configuration.
+/// The configuration for Kafka's tools.
 const CONFIGURATION: &str = "client.properties";
 
-/// The folder of a user.
+/// Returns the folder with a user's files.
 pub fn folder(state: &Path, namespace: &str, user: &str) -> PathBuf {
     state.join(namespace).join("users").join(user)
 }
 
-/// Writes the files of a user, and removes those that it has no more.
+/// Writes the files of a user, and removes stale ones.
 pub(crate) fn write(kafka: &Kafka, user: &KafkaUser, state: &State, path: &Path) -> io::Result<()> {
     let place = folder(path, user.namespace(), user.name());
     let entries =
@@ -36,7 +36,7 @@ pub(crate) fn write(kafka: &Kafka, user: &KafkaUser, state: &State, path: &Path)
     }
     let [_, cluster_ca] = names::authority(kafka.name(), Role::Cluster);
     let mut cluster_ca = self::entries(state, kafka.namespace(), &cluster_ca);
-    // While a key is replaced, brokers have certificates of the old CA or of the new one.
+    // During a key replacement, a broker's certificate may come from the old CA or the new one.
     cluster_ca.retain(|(entry, _)| entry.ends_with(".crt"));
     let texts: Vec<&[u8]> = cluster_ca.iter().map(|(_, text)| text.as_slice()).collect();
     let mut wanted = entries;
@@ -57,7 +57,7 @@ pub(crate) fn remove(state: &Path, namespace: &str, user: &str) -> io::Result<()
     files::remove_folder(&place).map_err(|error| Error::new(error.kind(), format!("{}: {error}", place.display())))
 }
 
-/// Returns the decoded entries of a Secret; none if it does not exist.
+/// Returns the decoded entries of a Secret, which are empty if it does not exist.
 pub(crate) fn entries(state: &State, namespace: &str, secret: &str) -> Vec<(String, Vec<u8>)> {
     let objects = state.namespaces.get(namespace).map(|namespace| &namespace.objects);
     let secret = objects.and_then(|objects| objects.get(&ObjectKind::Secret.named(secret))).unwrap_or_default();
@@ -66,11 +66,11 @@ pub(crate) fn entries(state: &State, namespace: &str, secret: &str) -> Vec<(Stri
     entries.filter_map(|(entry, value)| Some((entry.clone(), decoded(value)?.0))).collect()
 }
 
-/// How Kafka's tools connect as this user. Nothing where no open listener is for users of its kind.
+/// Renders the `client.properties` of a user. Returns `None` if no open listener accepts its type of authentication.
 fn configuration(kafka: &Kafka, user: &KafkaUser, entries: &[(String, Vec<u8>)], place: &Path) -> Option<String> {
     let text = |name: &str| {
         let entry = entries.iter().find(|(entry, _)| entry == name)?;
-        // Readers of such files take backslashes for the beginning of an escape.
+        // In a properties file, a backslash starts an escape sequence.
         Some(String::from_utf8_lossy(&entry.1).replace('\\', "\\\\"))
     };
     let authentication = user.spec["authentication"]["type"].as_str()?;

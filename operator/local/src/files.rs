@@ -1,16 +1,16 @@
-//! Writing files so that they are whole whenever they are read, and for nobody but their owner: keys are among them.
+//! File operations. Files are replaced atomically, and only their owner can read them, because some hold private keys.
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 
-/// Creates a folder and those above it.
+/// Creates a folder and its parents.
 pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
-/// Replaces a file, unless it says the same already.
+/// Replaces a file atomically, unless it already has these contents.
 pub(crate) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if std::fs::read(path).is_ok_and(|present| present == bytes) {
         return Ok(());
@@ -33,7 +33,7 @@ pub(crate) fn write_folder(path: &Path, files: &[(String, Vec<u8>)]) -> io::Resu
     files.iter().try_for_each(|(name, contents)| write(&path.join(name), contents))
 }
 
-/// Opens a file to write at its end. One that has grown large is kept beside it under another name, in the place of an older one.
+/// Opens a file for appending. A file larger than `bytes_max` is first rotated to `*.old`, replacing the previous one.
 pub(crate) fn append(path: &Path, bytes_max: u64) -> io::Result<File> {
     if std::fs::metadata(path).is_ok_and(|facts| bytes_max < facts.len()) {
         std::fs::rename(path, path.with_extension("old"))?;
@@ -41,7 +41,7 @@ pub(crate) fn append(path: &Path, bytes_max: u64) -> io::Result<File> {
     OpenOptions::new().append(true).create(true).mode(0o600).open(path)
 }
 
-/// The names in a folder; none where there is no folder.
+/// Returns the names of a folder's entries. A missing folder counts as empty.
 pub(crate) fn names(path: &Path) -> io::Result<Vec<String>> {
     match path.read_dir() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
@@ -49,7 +49,7 @@ pub(crate) fn names(path: &Path) -> io::Result<Vec<String>> {
     }
 }
 
-/// Removes a folder with everything in it, if it is there.
+/// Removes a folder recursively, if it exists.
 pub(crate) fn remove_folder(path: &Path) -> io::Result<()> {
     match std::fs::remove_dir_all(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -57,7 +57,7 @@ pub(crate) fn remove_folder(path: &Path) -> io::Result<()> {
     }
 }
 
-/// The last lines of a file, as far as they are among its last few thousand bytes.
+/// Returns the last `count` non-empty lines within the last 8 KiB of a file.
 pub(crate) fn last_lines(path: &Path, count: usize) -> Vec<String> {
     use std::io::{Read, Seek, SeekFrom};
     const BYTES_MAX: u64 = 8 * 1024;

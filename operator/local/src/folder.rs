@@ -1,5 +1,5 @@
-//! The folder that everything lives in: what was planned and is remembered, the data of nodes, and what others may look at. One program at
-//! a time works with it.
+//! The state folder, which holds the persistent state, the data of nodes, and the view that other commands read. A lock
+//! restricts it to one process at a time.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, Write};
@@ -20,16 +20,16 @@ use crate::state::State;
 
 /// The state that the next run continues from.
 const STATE: &str = "state.json";
-/// What others may look at.
+/// The view that other commands read.
 const VIEW: &str = "view.json";
-/// Locked by the program that works with the folder, and names its process. Its being there tells that the folder is one of ours.
+/// Locked by the process that uses the folder, and holds its process id. Its presence marks a folder as a state folder.
 const LOCK: &str = "ottla.lock";
-/// What `ottla up --detach` says beside.
+/// The log of `ottla up --detach`.
 pub const LOG: &str = "up.log";
-/// Keeps keys and data out of repositories in which somebody starts a cluster.
+/// Keeps keys and data out of Git if a cluster is started inside a repository.
 const IGNORE: &str = ".gitignore";
 
-/// A folder that is ours while this lives.
+/// A locked state folder. Dropping it releases the lock.
 #[derive(Debug)]
 pub struct Folder {
     path: PathBuf,
@@ -39,49 +39,49 @@ pub struct Folder {
 /// Why a folder cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {
-    /// Another program works with it.
+    /// Another process holds the lock.
     #[error("{path} is in use: `ottla up` already runs there as process {process}; `ottla down` ends it")]
     Busy {
         /// The folder.
         path: String,
-        /// The other process.
+        /// The id of the other process.
         process: String,
     },
-    /// It holds something else.
+    /// The folder is not empty and is not a state folder.
     #[error("{0} holds other files and no state of Ottla: choose another folder with --state")]
     Foreign(String),
-    /// Its path cannot stand in a configuration.
+    /// The path cannot be written into a broker's configuration.
     #[error(
         "{0}: the path of this folder may contain neither a comma nor characters that are no text; choose another with --state"
     )]
     Unusable(String),
-    /// The system refuses.
+    /// An I/O error.
     #[error("{path}: {cause}")]
     Refused {
         /// The file.
         path: String,
-        /// What the system said.
+        /// The underlying error.
         cause: io::Error,
     },
-    /// What is remembered cannot be read.
+    /// A state file cannot be parsed.
     #[error("{path} is damaged: {cause}; the data of the nodes lies beside it and was not touched")]
     Damaged {
         /// The file.
         path: String,
-        /// What is wrong.
+        /// The parser's error.
         cause: serde_json::Error,
     },
 }
 
 impl Folder {
-    /// Takes a folder, creating it if it is not there.
+    /// Locks a folder, creating it if necessary.
     ///
     /// # Errors
-    /// When another program has it, it holds something else, or the system refuses.
+    /// When another process holds the lock, the folder has unrelated contents, or I/O fails.
     pub fn open(path: &Path) -> Result<Folder, FolderError> {
         files::create_folder(path).map_err(refused(path))?;
         let path = path.canonicalize().map_err(refused(path))?;
-        // Configurations list folders with commas in between.
+        // `log.dirs` is a comma-separated list.
         if path.to_str().is_none_or(|text| text.contains(',')) {
             return Err(FolderError::Unusable(path.display().to_string()));
         }
@@ -97,7 +97,7 @@ impl Folder {
             .mode(0o600)
             .open(&file)
             .map_err(refused(&file))?;
-        // Whoever only looks whether it is locked has it for a moment.
+        // `process_of` holds the lock for a moment, so retry briefly.
         let is_locked = || {
             std::thread::sleep(Duration::from_millis(20));
             flock(&lock, FlockOperation::NonBlockingLockExclusive).is_err()
@@ -115,41 +115,41 @@ impl Folder {
         Ok(Folder { path, _lock: lock })
     }
 
-    /// Its path.
+    /// Returns the canonical path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Reads what is remembered; nothing in a new folder.
+    /// Loads the state, or returns the default for a new folder.
     pub(crate) fn load<T: DeserializeOwned + Default>(&self) -> Result<T, FolderError> {
         Ok(read(&self.path.join(STATE))?.unwrap_or_default())
     }
 
-    /// Remembers, if that is something new.
+    /// Saves the state if it has changed.
     pub(crate) fn save(&self, state: &impl Serialize) -> Result<(), FolderError> {
         let file = self.path.join(STATE);
         let text = serde_json::to_string(state).expect("the state is a tree of plain values");
         files::write(&file, text.as_bytes()).map_err(refused(&file))
     }
 
-    /// Shows others how things are.
+    /// Publishes the view for other commands.
     pub(crate) fn show(&self, view: &impl Serialize) -> Result<(), FolderError> {
         let file = self.path.join(VIEW);
         let text = serde_json::to_string(view).expect("a view is a tree of plain values");
-        // On a full disk there is room where the last view stands, and what it would say is out of date.
+        // On a full disk, overwrite the previous view in place rather than leave it stale.
         files::write(&file, text.as_bytes()).or_else(|_| std::fs::write(&file, &text)).map_err(refused(&file))
     }
 
-    /// Whether nobody has removed it.
+    /// Returns whether the folder still exists.
     pub(crate) fn is_there(&self) -> bool {
         self.path.join(LOCK).exists()
     }
 }
 
-/// The process that works with a folder, if there is one.
+/// Returns the id of the process that holds a folder's lock, if any.
 ///
 /// # Errors
-/// When the system refuses.
+/// When the lock file cannot be read.
 pub fn process_of(path: &Path) -> Result<Option<i32>, FolderError> {
     let file = path.join(LOCK);
     let mut lock = match File::open(&file) {
@@ -164,28 +164,29 @@ pub fn process_of(path: &Path) -> Result<Option<i32>, FolderError> {
     Ok(text.trim().parse().ok())
 }
 
-/// Reads the view of the clusters in a folder; none if nothing was ever started there.
+/// Reads the view of the clusters in a folder. Returns `None` if nothing was ever started there.
 ///
 /// # Errors
-/// When it cannot be read.
+/// When the view cannot be read.
 pub fn view<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, FolderError> {
     read(&path.join(VIEW))
 }
 
-/// The objects that were planned in a folder, without what Secrets hold.
+/// Returns the objects stored in a folder, with the data of Secrets redacted.
 ///
 /// # Errors
-/// When they cannot be read.
+/// When the state cannot be read.
 pub fn objects(path: &Path) -> Result<Vec<Value>, FolderError> {
     let state: State = read(&path.join(STATE))?.unwrap_or_default();
     let objects = state.namespaces.values().flat_map(|namespace| namespace.objects.iter().map(|object| object.shown()));
     Ok(objects.collect())
 }
 
-/// How the operator reaches the brokers of a cluster that runs in a folder: whatever listeners ask of clients, it is let in.
+/// Returns the operator's own access to a cluster that runs in a folder. It works whatever authentication the client
+/// listeners require.
 ///
 /// # Errors
-/// When it cannot be read.
+/// When the state cannot be read.
 pub fn access(path: &Path, kafka: &Kafka) -> Result<Access, FolderError> {
     let mut state: State = read(&path.join(STATE))?.unwrap_or_default();
     let namespace = state.namespaces.remove(kafka.namespace()).unwrap_or_default();
@@ -195,11 +196,11 @@ pub fn access(path: &Path, kafka: &Kafka) -> Result<Access, FolderError> {
     Ok(Access::within(&world, kafka.name(), kafka.namespace()))
 }
 
-/// Deletes everything but the volumes that their storage does not let go, whose names it gives. A later cluster of the same name finds
-/// these again.
+/// Deletes everything except volumes without `deleteClaim`, and returns their names. A later cluster of the same name
+/// reuses them.
 ///
 /// # Errors
-/// When the system refuses. What is left can be deleted once more.
+/// When I/O fails. The deletion can be retried.
 pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
     let mut state: State = folder.load()?;
     let (mut kept, path) = (Vec::new(), folder.path());
@@ -222,7 +223,7 @@ pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
         folder.save(&state)?;
         return Ok(kept);
     }
-    // Only what is ours, and no folder that holds anything else.
+    // Remove only our own files, and only empty folders.
     for home in state.namespaces.keys() {
         let _ = std::fs::remove_dir(path.join(home).join("volumes"));
         let _ = std::fs::remove_dir(path.join(home));

@@ -1,12 +1,12 @@
-//! Runs the clusters of manifests as processes of one machine, without Kubernetes: `ottla up`.
+//! Runs the clusters described by manifests as local processes, without Kubernetes. This is the core of `ottla up`.
 //!
-//! The plans are the operator's own (`ottla-plan`), and so are all rules about how a cluster is founded, changed and restarted. This
-//! crate does what Kubernetes would: it keeps the objects, makes folders for claims, and has nodes run. What they are made from comes
-//! ready as [`ottla_plan::WantedNode`].
+//! The plans come from `ottla-plan`, so clusters are created, changed and restarted by the same rules as under the
+//! operator. This crate takes the role of Kubernetes: it stores the objects, creates folders for claims, and keeps
+//! nodes running. Each node's files and options come from an [`ottla_plan::WantedNode`].
 //!
-//! Reading order: [`supervisor`] is the whole work on one page; [`manifests`] what comes in, `state` and `objects` what is remembered,
-//! `process` a node; `topics` and `users` control those of the brokers, and [`client_files`] and `bindings` write what clients log in with; [`folder`]
-//! where it all lies, and [`view`] what others see.
+//! Reading order: [`supervisor`] is the main loop; [`manifests`] is the input; `state` and `objects` are the persistent
+//! state; `process` runs a node; `topics` and `users` reconcile those resources; [`client_files`] and `bindings` write
+//! client credentials; [`folder`] is the layout on disk; [`view`] is the output for other commands.
 
 mod bindings;
 pub mod client_files;
@@ -31,7 +31,7 @@ pub use process::Program;
 pub use supervisor::{LocalError, Options, run};
 pub use view::View;
 
-/// The wall clock.
+/// Returns the wall-clock time.
 fn now() -> Timestamp {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))

@@ -1,4 +1,4 @@
-//! The resources in users' files, as kubectl would send them.
+//! Reads the resources in the user's files, as kubectl would submit them.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -10,7 +10,7 @@ use ottla_crds::{Kafka, KafkaAccess, KafkaNodePool, KafkaTopic, KafkaUser, Kind}
 use ottla_plan::{Object, ObjectKind, names};
 use serde_json::Value;
 
-/// Everything that the files hold.
+/// The resources of all files.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Manifests {
     /// Clusters.
@@ -21,15 +21,15 @@ pub struct Manifests {
     pub topics: Vec<KafkaTopic>,
     /// Their users.
     pub users: Vec<KafkaUser>,
-    /// The bindings of applications.
+    /// The KafkaAccess resources.
     pub accesses: Vec<KafkaAccess>,
-    /// Secrets and ConfigMaps that they refer to, with their namespaces.
+    /// Secrets and ConfigMaps, with their namespaces.
     pub objects: Vec<(String, Object)>,
-    /// What is not served here, in words.
+    /// A message for each resource whose kind is ignored without Kubernetes.
     pub unserved: Vec<String>,
 }
 
-/// Why files cannot be used.
+/// Why manifests cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
     /// A file cannot be read.
@@ -37,10 +37,10 @@ pub enum ManifestError {
     Unreadable {
         /// The file or folder.
         path: String,
-        /// What the system said.
+        /// The underlying error.
         cause: std::io::Error,
     },
-    /// What can be read only once.
+    /// The path is a stream, such as standard input, which cannot be read again.
     #[error("{0} cannot be read again when it changes: write it into a file")]
     Fleeting(String),
     /// A file is neither YAML nor JSON.
@@ -48,7 +48,7 @@ pub enum ManifestError {
     Invalid {
         /// The file.
         path: String,
-        /// With the line.
+        /// The parser's message, including the line.
         cause: String,
     },
     /// A resource has no name.
@@ -59,7 +59,7 @@ pub enum ManifestError {
         /// The kind.
         kind: String,
     },
-    /// A name that Kubernetes would not take.
+    /// A name that Kubernetes would reject.
     #[error(
         "{path}: `{name}` is no name for a resource or a namespace: lower case letters, digits, `-` and, in names of resources, `.`"
     )]
@@ -69,24 +69,24 @@ pub enum ManifestError {
         /// The name.
         name: String,
     },
-    /// A version that the kind never had.
+    /// An API version that the kind has never had.
     #[error("{path}: {version} is no version of {kind}: {newest} is the newest")]
     Misversioned {
         /// The file.
         path: String,
-        /// What it says.
+        /// The version in the manifest.
         version: String,
         /// The kind.
         kind: String,
         /// The newest version.
         newest: &'static str,
     },
-    /// Two documents are of one resource.
+    /// Two documents define the same resource.
     #[error("{path}: {resource} stands in these files twice; remove one of both")]
     Twice {
-        /// The file with the second one.
+        /// The file with the second document.
         path: String,
-        /// Its kind, namespace and name.
+        /// The resource's kind, namespace and name.
         resource: String,
     },
     /// There is nothing to run.
@@ -97,10 +97,10 @@ pub enum ManifestError {
     },
 }
 
-/// Reads files, and the manifests in folders.
+/// Reads the manifests in the given files and folders.
 ///
 /// # Errors
-/// When one of them cannot be used: then none is.
+/// When any file is unusable. Nothing is returned for the others.
 pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
     let (mut manifests, mut seen) = (Manifests::default(), BTreeSet::new());
     for file in files(paths)? {
@@ -114,7 +114,7 @@ pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
                 return Err(ManifestError::Nameless { path, kind });
             };
             let namespace = namespace_of(&document);
-            // Both become parts of paths.
+            // Both are used in file paths.
             if let Some(name) = [name, namespace]
                 .into_iter()
                 .find(|name| !names::is_valid(name))
@@ -170,7 +170,7 @@ fn namespace_of(document: &Value) -> &str {
     document["metadata"]["namespace"].as_str().unwrap_or(DEFAULT_NAMESPACE)
 }
 
-/// Kubernetes turns `stringData` of a Secret into `data`.
+/// Converts a Secret's `stringData` into `data`, as the API server does.
 fn with_data(mut document: Value) -> Value {
     if document["kind"] == ObjectKind::Secret.name()
         && let Some(Value::Object(texts)) = document.get_mut("stringData").map(Value::take)
@@ -183,7 +183,7 @@ fn with_data(mut document: Value) -> Value {
     document
 }
 
-/// The files themselves, and what of the folders is named like a manifest, in the order of the names.
+/// Expands each folder in `paths` into its manifest files, sorted by name.
 fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, ManifestError> {
     let mut files = Vec::new();
     if let Some(path) = paths.iter().find(|path| path.as_os_str() == "-" || path.starts_with("/dev")) {
@@ -208,7 +208,7 @@ fn is_manifest(path: &Path) -> bool {
     path.extension().is_some_and(|suffix| ["yaml", "yml", "json"].iter().any(|one| suffix == *one))
 }
 
-/// A text that changes whenever one of the files does: their names, lengths and times.
+/// Returns the names, sizes and modification times of the files, as a string that changes whenever a file does.
 pub(crate) fn fingerprint(paths: &[PathBuf]) -> String {
     let mut text = String::new();
     for file in files(paths).unwrap_or_default() {

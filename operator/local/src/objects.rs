@@ -1,5 +1,5 @@
-//! The objects of a namespace, in the place of Kubernetes: what plans have applied, and what Kubernetes itself would have added to it. No
-//! object is interpreted here but for its name, its annotations and its labels.
+//! The object store of a namespace, in place of the API server: the fields that plans have applied, and those that
+//! Kubernetes would have added. Only the metadata of objects is interpreted here.
 
 use std::collections::BTreeMap;
 
@@ -17,11 +17,11 @@ pub(crate) struct Objects(BTreeMap<ObjectKey, Entry>);
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Entry {
-    /// What the plan has not applied.
+    /// The fields that the plan does not own.
     own: Value,
-    /// What it applied last: of that, nothing stays when it applies something else.
+    /// The fields that the plan applied last. The next apply replaces all of them.
     applied: Value,
-    /// What a manifest says of it, where it stands in one.
+    /// The object as last read from a manifest; null if it is in none.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     manifest: Value,
 }
@@ -35,30 +35,30 @@ struct Stored {
 }
 
 impl Objects {
-    /// All objects as the plan sees them.
+    /// Returns all objects.
     pub(crate) fn iter(&self) -> impl Iterator<Item = Object> {
         self.0.iter().map(|(key, entry)| Object { key: key.clone(), body: entry.body() })
     }
 
-    /// The objects of one kind as the plan sees them.
+    /// Returns the objects of one kind.
     pub(crate) fn of_kind(&self, kind: ObjectKind) -> Vec<Object> {
         let entries = self.0.iter().filter(|(key, _)| key.kind == kind);
         entries.map(|(key, entry)| Object { key: key.clone(), body: entry.body() }).collect()
     }
 
-    /// An object as the plan sees it.
+    /// Returns an object.
     pub(crate) fn get(&self, key: &ObjectKey) -> Option<Value> {
         self.0.get(key).map(Entry::body)
     }
 
-    /// Makes an object that no plan applies, with an identity of its own.
+    /// Creates an object that no plan owns, with a new uid.
     pub(crate) fn create(&mut self, key: ObjectKey, mut body: Value) -> Result<(), random::Unavailable> {
         identify(&mut body)?;
         self.0.insert(key, Entry { own: body, ..Entry::default() });
         Ok(())
     }
 
-    /// Takes an object from a manifest, if the manifest says something new of it.
+    /// Imports an object from a manifest, unless the manifest is unchanged since the last import.
     pub(crate) fn bring(&mut self, key: &ObjectKey, body: Value) -> Result<(), random::Unavailable> {
         if self.0.get(key).is_some_and(|entry| entry.manifest == body) {
             return Ok(());
@@ -74,7 +74,7 @@ impl Objects {
         Ok(())
     }
 
-    /// Changes what no plan applies.
+    /// Changes the fields that the plan does not own.
     pub(crate) fn update(&mut self, key: &ObjectKey, change: impl FnOnce(&mut Value)) {
         if let Some(entry) = self.0.get_mut(key) {
             change(&mut entry.own);
@@ -83,11 +83,11 @@ impl Objects {
 
     /// Marks an object as being deleted.
     pub(crate) fn terminate(&mut self, key: &ObjectKey) {
-        // Whether there is a time counts, not which.
+        // Only the presence of the timestamp matters.
         self.update(key, |own| own["metadata"]["deletionTimestamp"] = json!(""));
     }
 
-    /// Takes all other objects away.
+    /// Removes all objects except those that `is_kept` accepts.
     pub(crate) fn retain(&mut self, is_kept: impl Fn(&ObjectKey) -> bool) {
         self.0.retain(|key, _| is_kept(key));
     }
@@ -102,12 +102,13 @@ impl Objects {
         }
     }
 
-    /// Takes an object away.
+    /// Removes an object.
     pub(crate) fn remove(&mut self, key: &ObjectKey) {
         self.0.remove(key);
     }
 
-    /// Carries out an action that changes objects and nothing else. Claims and pods are more than objects: deletions of them are only noted.
+    /// Carries out an action on the stored objects. Claims and pods have folders and processes behind them, so deleting
+    /// one only marks it as terminating.
     pub(crate) fn carry_out(&mut self, action: &Action) -> Result<(), random::Unavailable> {
         match action {
             Action::Apply(object) => {
@@ -115,7 +116,7 @@ impl Objects {
                     self.create(object.key.clone(), json!({}))?;
                 }
                 if let Some(entry) = self.0.get_mut(&object.key) {
-                    // What the plan takes over is the plan's, and goes when it applies it no more.
+                    // The plan takes ownership of these fields, so they disappear once it stops applying them.
                     withdraw(&mut entry.own, &object.body);
                     entry.applied = object.body.clone();
                 }
@@ -152,7 +153,7 @@ impl Objects {
     }
 }
 
-/// Gives a new object what Kubernetes would: an identity, and the word that its controllers have seen it.
+/// Adds the fields that Kubernetes would set on a new object: a uid, a generation and an observed generation.
 fn identify(body: &mut Value) -> Result<(), random::Unavailable> {
     body["metadata"]["uid"] = json!(random::uid()?);
     body["metadata"]["generation"] = json!(1);
@@ -170,7 +171,7 @@ impl Entry {
     }
 }
 
-/// Takes the fields away that another document has, too.
+/// Removes from `own` the fields that `applied` also has.
 fn withdraw(own: &mut Value, applied: &Value) {
     let (Value::Object(own), Value::Object(applied)) = (own, applied) else { return };
     for (name, applied) in applied {
@@ -213,7 +214,7 @@ impl From<Objects> for Vec<Stored> {
 mod tests {
     use super::*;
 
-    /// An annotation of a manifest asks for something, the plan answers it, and then says nothing of it any more.
+    /// A manifest sets an annotation such as `force-renew`. The plan acts on it and then drops it.
     #[test]
     fn a_request_in_a_manifest_is_answered_once() {
         let (mut objects, key) = (Objects::default(), ObjectKind::Secret.named("ca"));

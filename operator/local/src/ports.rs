@@ -1,6 +1,8 @@
-//! Which port each node gets. The first broker has the ports of its manifest wherever they are free, as `localhost:9092` stands in every
-//! example; those of the others follow in steps of a hundred. Ports that only nodes use come from a range of their own, in which clusters
-//! of different folders begin at different places: controllers can never change theirs, and must not meet another cluster there.
+//! Assigns ports to nodes. The first broker gets the ports in its manifest if they are free, because every example uses
+//! `localhost:9092`; further brokers follow in steps of 100.
+//!
+//! Internal ports come from a separate range, starting at a position derived from the state folder. A controller can
+//! never change its port, so clusters in different folders should not compete for the same ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -10,10 +12,10 @@ use std::path::Path;
 use ottla_plan::ground::Socket;
 
 const STEP: u16 = 100;
-/// Above the ports that people choose, and below those that systems give to connections.
+/// Above the ports that people usually choose, and below the ephemeral range.
 const INTERNAL: std::ops::Range<u16> = 20_000..32_000;
 
-/// Assigns a port to each of these nodes' ports. Those for which none is free are left out.
+/// Assigns a port to each socket. Omits sockets for which no port is free.
 pub(crate) fn assign(
     sockets: &BTreeSet<Socket>,
     taken: &BTreeSet<u16>,
@@ -21,7 +23,7 @@ pub(crate) fn assign(
     is_free: impl Fn(u16) -> bool,
 ) -> BTreeMap<Socket, u16> {
     let (mut taken, mut assigned) = (taken.clone(), BTreeMap::new());
-    // Ports that stand in a manifest are given to nobody else.
+    // A port named in a manifest is never used as a fallback.
     let named: BTreeSet<u16> = sockets.iter().map(|socket| socket.port).collect();
     for socket in sockets {
         let is_open = |port: &u16| !taken.contains(port) && is_free(*port);
@@ -39,7 +41,7 @@ pub(crate) fn assign(
     assigned
 }
 
-/// The range from a place that depends on the folder.
+/// Returns all internal ports, starting at a position derived from the folder.
 fn internal(folder: &Path) -> impl Iterator<Item = u16> {
     let mut hasher = DefaultHasher::new();
     folder.hash(&mut hasher);
@@ -47,7 +49,7 @@ fn internal(folder: &Path) -> impl Iterator<Item = u16> {
     INTERNAL.cycle().skip(place).take(INTERNAL.len())
 }
 
-/// Whether nobody listens on a port.
+/// Returns whether a server could listen on a port.
 pub(crate) fn is_free(host: IpAddr, port: u16) -> bool {
     TcpListener::bind((host, port)).is_ok()
 }

@@ -1,6 +1,7 @@
-//! A node as a process: its files are written, its disks formatted, and it is started, watched and started again until it is told to stop.
+//! Runs a node as a process: writes its files, formats its disks, starts it, probes it, and restarts it until it is
+//! stopped.
 //!
-//! It lives as long as this program: the end of its standard input tells it to stop, also when this program is killed.
+//! A node stops when its standard input closes, so it never outlives this program, even if this program is killed.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -18,39 +19,39 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::{files, now};
 
-/// How often a node that starts is asked whether it is ready.
+/// The interval between readiness probes of a node that is not ready.
 const WHILE_STARTING: Duration = Duration::from_millis(20);
-/// How often one that is ready is asked, and how many times in a row it may say no.
+/// The interval between readiness probes of a ready node. It stays ready until `FAILURES_MAX` of them fail in a row.
 const WHILE_READY: Duration = Duration::from_secs(1);
 const FAILURES_MAX: u32 = 3;
-/// A node that was told to stop hands its partitions over within this time; then it is killed.
+/// The time that a stopping node has to hand over its partitions before it is killed.
 const STOP_MAX: Duration = Duration::from_secs(30);
-/// After how long a node that ended is started again: each time twice as long, until it was ready once.
+/// The initial restart delay. It doubles with each restart, and is reset once the node has been ready.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
-/// What a node writes about its work.
+/// The name of a node's log file.
 const LOG: &str = "log";
-/// A log that has grown beyond this is begun anew at the next start.
+/// A larger log is rotated at the next start.
 const LOG_BYTES_MAX: u64 = 64 << 20;
 
-/// The program that nodes are processes of.
+/// The program that runs a node.
 #[derive(Clone, Debug)]
 pub struct Program {
-    /// The file.
+    /// The executable.
     pub path: PathBuf,
-    /// The arguments that make it a broker.
+    /// The arguments that make it run as a broker.
     pub arguments: Vec<String>,
 }
 
-/// What a process is made from, which may change while it runs.
+/// The inputs of a process, which may change while it runs.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Recipe {
     pub(crate) node: WantedNode,
-    /// Its rack, which may be empty for a while; nothing where it needs none.
+    /// The node's rack, which may be empty at first; `None` if the node needs no rack.
     pub(crate) rack: Option<String>,
 }
 
-/// A process that runs, starts or stops.
+/// A node's process, from its start until it has stopped.
 #[derive(Debug)]
 pub(crate) struct Process {
     recipe: watch::Sender<Recipe>,
@@ -61,7 +62,7 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// Starts a node whose files lie in `folder`. `changed` is told whenever its standing is another.
+    /// Starts a node whose files are in `folder`. Notifies `changed` whenever the node's standing changes.
     pub(crate) fn start(program: Program, folder: PathBuf, recipe: Recipe, changed: Arc<Notify>) -> Process {
         let (recipe, recipes) = watch::channel(recipe);
         let (standings, standing) = watch::channel(Standing { since: now(), ..Standing::default() });
@@ -69,13 +70,14 @@ impl Process {
         let keeper = Keeper { program, folder: folder.clone(), recipes, standings, changed: Arc::clone(&changed) };
         let task = tokio::spawn(async move {
             keeper.keep(stopped).await;
-            // The supervisor clears away what it leaves.
+            // Wake the supervisor, so that it cleans up after the node.
             changed.notify_one();
         });
         Process { recipe, folder, standing, stop: Some(stop), task }
     }
 
-    /// Brings the files of a running node up to date. It reads certificates again by itself, and everything else at its next start.
+    /// Updates the files of a running node. The node reloads certificates by itself, and reads everything else at its
+    /// next start.
     pub(crate) fn update(&self, recipe: Recipe) -> std::io::Result<()> {
         if *self.recipe.borrow() != recipe {
             write_files(&self.folder, &recipe)?;
@@ -84,30 +86,30 @@ impl Process {
         Ok(())
     }
 
-    /// Tells it to stop.
+    /// Asks the node to stop.
     pub(crate) fn stop(&mut self, how: Stop) {
         if let Some(stop) = self.stop.take() {
             let _ = stop.send(how);
         }
     }
 
-    /// Whether it has stopped.
+    /// Returns whether the node has stopped.
     pub(crate) fn is_over(&self) -> bool {
         self.task.is_finished()
     }
 
-    /// Waits until it has stopped.
+    /// Waits until the node has stopped.
     pub(crate) async fn end(self) {
         // A task that panicked has ended, too.
         let _ = self.task.await;
     }
 
-    /// The file that it writes to.
+    /// Returns the path of the node's log.
     pub(crate) fn log(&self) -> PathBuf {
         self.folder.join(LOG)
     }
 
-    /// What is seen of it.
+    /// Returns the node's observed state.
     pub(crate) fn standing(&self) -> Standing {
         self.standing.borrow().clone()
     }
@@ -116,9 +118,9 @@ impl Process {
 /// How a node stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
-    /// It hands over what it leads to the others.
+    /// The node hands over its leaderships to the other nodes.
     Alone,
-    /// All others stop, too.
+    /// All nodes stop together, so there is no handover.
     WithAll,
 }
 
@@ -131,7 +133,7 @@ struct Keeper {
     changed: Arc<Notify>,
 }
 
-/// Why a node does not run any more.
+/// Why a node's process ended.
 enum End {
     Told,
     Trouble(String),
@@ -158,9 +160,9 @@ impl Keeper {
         }
     }
 
-    /// Starts the node once and stays with it to its end.
+    /// Starts the node once and supervises it until it ends.
     async fn run(&self, stopped: &mut oneshot::Receiver<Stop>) -> std::io::Result<End> {
-        // What was wrong before does not say how it is now.
+        // Clear the error of the previous attempt.
         self.show(|standing| standing.trouble = None);
         let recipe = self.recipes.borrow().clone();
         write_files(&self.folder, &recipe)?;
@@ -183,7 +185,7 @@ impl Keeper {
         }
         let mut child =
             command.args(&recipe.node.options).envs(&recipe.node.environment).stdin(Stdio::piped()).spawn()?;
-        // To wait for its end would close it, and end the node.
+        // `Child::wait` would close standard input, which stops the node.
         let input = child.stdin.take();
         tokio::select! {
             told = stopped => {
@@ -209,12 +211,12 @@ impl Keeper {
         let mut command = Command::new(&self.program.path);
         let output = files::append(log, LOG_BYTES_MAX)?;
         command.args(&self.program.arguments).stdout(output.try_clone()?).stderr(output).kill_on_drop(true);
-        // What is typed at the terminal is for this program alone.
+        // Keep signals from the terminal, such as Ctrl-C, away from the node.
         command.process_group(0);
         Ok(command)
     }
 
-    /// Asks the node again and again how it is. Returns once it counts as dead.
+    /// Probes the node's readiness and liveness. Returns once the node is considered dead.
     async fn watch(&self, health: &str, liveness: Liveness) {
         let (mut refusals, mut is_alive, mut silences) = (0, false, 0);
         let mut next_sign = Instant::now();
@@ -229,7 +231,7 @@ impl Keeper {
             if next_sign <= Instant::now() {
                 next_sign = Instant::now() + Duration::from_secs(liveness.period_s);
                 let is_well = is_well(health, "/healthz", Duration::from_secs(liveness.timeout_s)).await;
-                // Until the first sign it may be reading its logs.
+                // Until its first successful probe, the node may still be loading its logs.
                 is_alive |= is_well;
                 silences = if is_well || !is_alive { 0 } else { silences + 1 };
                 if liveness.failures_max <= silences {
@@ -270,7 +272,7 @@ fn write_files(folder: &Path, recipe: &Recipe) -> std::io::Result<()> {
     files::write(&folder.join("server.properties"), recipe.node.configuration.as_bytes())
 }
 
-/// Whether the node's HTTP listener answers with "200 OK".
+/// Returns whether the node's HTTP endpoint responds with 200 OK.
 async fn is_well(address: &str, path: &str, patience: Duration) -> bool {
     let ask = async {
         let mut stream = TcpStream::connect(address).await?;

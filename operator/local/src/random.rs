@@ -1,16 +1,16 @@
-//! Random identities, in the form in which Kubernetes gives them.
+//! Random uids in the format that Kubernetes uses.
 
 use rustix::rand::{GetRandomFlags, getrandom};
 
-/// The system gives no random numbers.
+/// The system's random source failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the system gives no random numbers: {0}")]
 pub struct Unavailable(rustix::io::Errno);
 
-/// A new identity.
+/// Returns a new uid.
 pub(crate) fn uid() -> Result<String, Unavailable> {
     let mut bytes = [0; 16];
-    // So few bytes come at once or not at all.
+    // A request this small is never served partially.
     getrandom(&mut bytes, GetRandomFlags::empty()).map_err(Unavailable)?;
     // Version 4 of RFC 9562.
     bytes[6] = bytes[6] & 0x0f | 0x40;

@@ -1,5 +1,5 @@
-//! What is remembered between two runs: for each namespace its objects, nodes and ports, and of each resource what an API server would
-//! keep: an identity, the generation of its spec, and its status.
+//! The state that persists between runs: the objects, nodes and ports of each namespace, and for each resource the
+//! fields that an API server would keep (uid, generation and status).
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::objects::Objects;
 use crate::random;
 
-/// All of it.
+/// The whole persistent state.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct State {
     pub(crate) namespaces: BTreeMap<String, Namespace>,
@@ -20,12 +20,12 @@ pub(crate) struct State {
     resources: BTreeMap<String, Record>,
 }
 
-/// What lies in a namespace.
+/// The state of one namespace.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Namespace {
     pub(crate) objects: Objects,
-    /// The nodes that ought to run. They are made again whenever they are missing, until a plan has them go: also while their resource is
-    /// paused or wrong, and after a restart of this program.
+    /// The nodes that should run. Missing ones are recreated until a plan removes them, even while their Kafka resource
+    /// is paused or invalid, and across restarts of this program.
     pub(crate) nodes: BTreeMap<String, WantedNode>,
     ports: Vec<(String, u16, u16)>,
 }
@@ -39,7 +39,7 @@ struct Record {
 }
 
 impl State {
-    /// Gives a resource from a file what an API server would have added to it.
+    /// Adds the uid, generation and status to a resource that was read from a file, as an API server would.
     pub(crate) fn identify<K: Marker>(&mut self, resource: &mut CustomResource<K>) -> Result<(), random::Unavailable> {
         let record = self.resources.entry(key(resource)).or_default();
         if record.uid.is_empty() {
@@ -78,7 +78,7 @@ impl State {
         self.resources.clear();
     }
 
-    /// The namespaces and names of the resources of a kind that were ever there.
+    /// Returns the namespaces and names of all recorded resources of a kind.
     pub(crate) fn known(&self, kind: &str) -> Vec<(String, String)> {
         let of_kind = self.resources.keys().filter_map(|key| key.strip_prefix(kind)?.strip_prefix(' '));
         of_kind.filter_map(|name| name.split_once('/')).map(|(home, name)| (home.to_owned(), name.to_owned())).collect()
@@ -86,23 +86,23 @@ impl State {
 }
 
 impl Namespace {
-    /// The ports that its nodes were given.
+    /// Returns the ports assigned to the namespace's nodes.
     pub(crate) fn ports(&self) -> BTreeMap<Socket, u16> {
         let port = |(pod, port, given): &(String, u16, u16)| (Socket { pod: pod.clone(), port: *port }, *given);
         self.ports.iter().map(port).collect()
     }
 
-    /// Remembers further ports.
+    /// Records newly assigned ports.
     pub(crate) fn give_ports(&mut self, ports: &BTreeMap<Socket, u16>) {
         self.ports.extend(ports.iter().map(|(socket, given)| (socket.pod.clone(), socket.port, *given)));
     }
 
-    /// Takes ports back.
+    /// Releases all ports except those that `is_kept` accepts.
     pub(crate) fn keep_ports(&mut self, mut is_kept: impl FnMut(&Socket, u16) -> bool) {
         self.ports.retain(|(pod, port, given)| is_kept(&Socket { pod: pod.clone(), port: *port }, *given));
     }
 
-    /// Lets go of everything but the claims that are not deleted with their cluster, and gives their names.
+    /// Drops everything except the claims that outlive their cluster, and returns their names.
     pub(crate) fn release(&mut self) -> Vec<String> {
         let claims = self.objects.of_kind(ObjectKind::PersistentVolumeClaim).into_iter();
         let kept = claims.filter(|claim| world::annotation(&claim.body, names::DELETE_CLAIM) != Some("true"));
@@ -112,7 +112,7 @@ impl Namespace {
         kept
     }
 
-    /// Everything as a plan sees it.
+    /// Returns the objects as the input of a plan.
     pub(crate) fn world(&self) -> World {
         let mut world = World::default();
         self.objects.iter().for_each(|object| world.insert(object));

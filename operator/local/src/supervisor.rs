@@ -1,7 +1,7 @@
-//! Runs the clusters of manifests as processes: the operator's plans, with this program in the place of Kubernetes.
+//! The main loop of `ottla up`: carries out the operator's plans, with this program in place of Kubernetes.
 //!
-//! A pass plans for each Kafka resource, carries the plan out, and sees to it that the nodes which ought to run do. The next one begins
-//! when a node or a file has changed, or a plan asked for it.
+//! A pass plans each Kafka resource, carries out the plan, and starts or stops nodes accordingly. The next pass begins
+//! when a node or a file changes, or at the time that a plan requested.
 
 mod nodes;
 
@@ -30,56 +30,56 @@ use crate::users::{self, Users};
 use crate::view::{Node, View};
 use crate::{bindings, now, ports, random};
 
-/// How often files are looked at.
+/// How often the manifests are polled for changes.
 const GLANCE: Duration = Duration::from_millis(250);
-/// How long the nodes of a run that was killed may take to end.
+/// How long to wait for the nodes of a killed run to exit.
 const LAST_RUN_MAX: Duration = Duration::from_secs(2);
-/// What is awaited is looked for so often, should nothing tell.
+/// The interval between passes while a plan waits for something, in case no event arrives.
 const WHILE_WAITING: Duration = Duration::from_millis(500);
-/// Clusters on which nothing is to be done are looked at so often.
+/// The interval between passes while there is nothing to do.
 const IDLE: Duration = Duration::from_secs(120);
-/// After a failure, or when a plan has something to do each time.
+/// The delay after a failed pass, or when every pass has further actions.
 const RETRY: Duration = Duration::from_secs(1);
-/// So many passes may follow each other at once.
+/// The most passes that run back to back without a delay.
 const PASSES_MAX: u32 = 20;
 
-/// What the clusters are made from.
+/// The inputs of [`run`].
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Files, and folders of them.
+    /// The manifest files, and folders of them.
     pub files: Vec<PathBuf>,
     /// The address at which clients reach the nodes.
     pub host: IpAddr,
-    /// The racks of nodes, by the names of their pods. Others are in a rack of their own.
+    /// The racks of nodes, by pod name. Each unlisted node gets a rack of its own.
     pub racks: BTreeMap<String, String>,
-    /// What nodes are processes of.
+    /// The program that runs a node.
     pub program: Program,
 }
 
-/// Why clusters cannot be run, or not any more.
+/// Why clusters cannot be run.
 #[derive(Debug, thiserror::Error)]
 pub enum LocalError {
-    /// The manifests are wrong.
+    /// The manifests are invalid.
     #[error(transparent)]
     Manifest(#[from] ManifestError),
     /// The folder cannot be used.
     #[error(transparent)]
     Folder(#[from] FolderError),
-    /// The system refuses something.
+    /// An I/O error, with the path.
     #[error("{0}: {1}")]
     Refused(String, std::io::Error),
-    /// There are no random numbers.
+    /// The system's random source failed.
     #[error(transparent)]
     Random(#[from] random::Unavailable),
-    /// Keys cannot be made.
+    /// A private key could not be generated.
     #[error(transparent)]
     Keys(#[from] CryptoError),
-    /// A plan asks on and on, which is a fault of ours.
+    /// A plan keeps asking questions, which is a bug.
     #[error("the plan for Kafka {0} still has questions after {ROUNDS_MAX} rounds; please report this")]
     Questions(String),
 }
 
-/// The name of a node within everything that runs here.
+/// The namespace and pod name of a node.
 type NodeKey = (String, String);
 
 struct Supervisor {
@@ -92,20 +92,20 @@ struct Supervisor {
     topics: Topics,
     users: Users,
     changed: Arc<Notify>,
-    /// Why the files as they are now cannot be used.
+    /// Why the current files cannot be used.
     complaint: Option<String>,
     /// The errors of the last pass.
     failures: Vec<String>,
 }
 
-/// Runs the clusters until `stop`, and then ends their nodes.
+/// Runs the clusters until `stop` completes, and then stops their nodes.
 ///
 /// # Errors
-/// When the manifests cannot be used at the start. Later, what ran before goes on.
+/// When the manifests are unusable at startup. If they become unusable later, the clusters keep running unchanged.
 pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()>) -> Result<(), LocalError> {
     let seen = manifests::fingerprint(&options.files);
     let manifests = manifests::read(&options.files)?;
-    // There is neither a network between pods nor anybody who drains machines.
+    // There is no pod network to protect, and nothing drains machines.
     let settings = Settings { network_policies: false, disruption_budgets: false, ..Settings::default() };
     let state = folder.load()?;
     let mut supervisor = Supervisor {
@@ -126,16 +126,17 @@ pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()
     supervisor.work(seen, stop).await;
     match supervisor.folder.is_there() {
         true => supervisor.end().await,
-        // Without it nothing is left to be remembered. Dropping the processes ends them.
+        // The folder is gone, so there is nowhere to save the state. Dropping the processes stops them.
         false => Ok(()),
     }
 }
 
 impl Supervisor {
-    /// Nothing runs yet. Nodes whose data outlives them are made anew, as after a failure of their machine; the others are started again.
+    /// Prepares the state of the previous run, before any node starts. Pods with only persistent volumes are recreated,
+    /// as after a machine failure. Other pods are kept and restarted, so that they keep their data.
     async fn begin(&mut self) {
         let (mut given, host) = (BTreeSet::new(), self.options.host);
-        // After a kill the nodes of the last run may still be ending.
+        // If the previous run was killed, its nodes may still be shutting down.
         let deadline = Instant::now() + LAST_RUN_MAX;
         let is_busy = |namespace: &Namespace| namespace.ports().into_values().any(|port| !is_free(host, port));
         while self.state.namespaces.values().any(is_busy) && Instant::now() < deadline {
@@ -161,7 +162,7 @@ impl Supervisor {
         }
     }
 
-    /// Takes up the resources of the files.
+    /// Adopts newly read manifests.
     fn take(&mut self, mut manifests: Manifests) -> Result<(), LocalError> {
         for kafka in &mut manifests.kafkas {
             self.state.identify(kafka)?;
@@ -193,7 +194,8 @@ impl Supervisor {
         Ok(())
     }
 
-    /// A topic stays when its resource goes: a line that was deleted by mistake must not delete records.
+    /// Forgets KafkaTopics that are no longer in the manifests. Their topics stay: a line deleted by mistake must not
+    /// delete records.
     fn part_with_topics(&mut self) {
         for (namespace, name) in self.state.known("KafkaTopic") {
             let is_there =
@@ -210,7 +212,7 @@ impl Supervisor {
         let (mut last, mut passes) = (seen.clone(), 0);
         loop {
             let next = tokio::select! {
-                // Brokers that hang would have it wait for each of them.
+                // Do not wait for the pass to finish: each hung broker would delay the shutdown.
                 () = &mut stop => return,
                 next = self.pass() => next,
             };
@@ -229,7 +231,7 @@ impl Supervisor {
                             return tracing::error!("the folder {} was removed: everything ends", self.folder.path().display());
                         }
                         let present = manifests::fingerprint(&self.options.files);
-                        // A file that still changes may be half written.
+                        // A file that is still changing may be half written.
                         let is_settled = present == last;
                         last = present;
                         if is_settled && last != seen {
@@ -243,7 +245,7 @@ impl Supervisor {
         }
     }
 
-    /// Reads the files again. While they are wrong, what was read before counts.
+    /// Reads the manifests again. If they are invalid, the previous ones stay in effect.
     fn reread(&mut self) {
         let taken = manifests::read(&self.options.files).map_err(LocalError::from);
         match taken.and_then(|manifests| self.take(manifests)) {
@@ -255,7 +257,8 @@ impl Supervisor {
         }
     }
 
-    /// Gives when the next pass is due, at the latest. What goes wrong for one cluster is told, and stops no other.
+    /// Reconciles all clusters, and returns the longest delay until the next pass. A failure of one cluster is logged
+    /// and does not affect the others.
     async fn pass(&mut self) -> Duration {
         let before = std::mem::take(&mut self.failures);
         let mut failures: Vec<LocalError> = self.observe().err().into_iter().collect();
@@ -303,7 +306,7 @@ impl Supervisor {
         }
         self.settle_nodes(&kafka, &plan)?;
         let of_topics = match (&plan.access, &plan.topics) {
-            // A cluster that is being made may have too few brokers yet for the replicas of a topic.
+            // A new cluster may not have enough brokers yet for a topic's replicas.
             (Some(access), Some(controller)) if has_been_ready(&plan) => {
                 let topics = &mut self.manifests.topics;
                 self.topics.pass(&kafka, access, controller, topics, &mut self.state).await
@@ -312,7 +315,7 @@ impl Supervisor {
         };
         let of_users = match (&plan.access, &plan.users) {
             (Some(access), Some(controller)) if has_been_ready(&plan) => {
-                // As it is now: clients are told which listeners are open.
+                // Use the status just written: the client files name the listeners that are open.
                 let (kafka, path) = (&self.manifests.kafkas[place], self.folder.path());
                 let users = &mut self.manifests.users;
                 let done = self.users.pass(kafka, (access, controller), users, &mut self.state, path).await;
@@ -360,7 +363,7 @@ impl Supervisor {
                 let making = tokio::task::spawn_blocking(|| PrivateKey::generate(KeySize::Node));
                 Answer::PrivateKey(making.await.expect("making a key does not panic")?)
             }
-            // Elliptic keys are made at once, and no client of this machine is too old for them.
+            // EC keys are generated instantly, and all local clients support them.
             Question::PrivateKey { .. } => Answer::PrivateKey(PrivateKey::sample()?),
             Question::MachineLabel { machine, .. } => {
                 Answer::MachineLabel(Ok(Some(self.options.racks.get(machine).unwrap_or(machine).clone())))
@@ -369,7 +372,7 @@ impl Supervisor {
         })
     }
 
-    /// Carries out one action; a refusal is part of what it gives.
+    /// Carries out one action. The inner error is a rejection by the brokers.
     async fn carry_out(&mut self, home: &str, action: &Action) -> Result<Result<(), String>, LocalError> {
         if let Some(done) = ottla_administration::carry_out(action).await {
             return Ok(done.map_err(|error| error.to_string()));
@@ -421,7 +424,7 @@ impl Supervisor {
         }
     }
 
-    /// Ends all nodes.
+    /// Stops all nodes and saves the state.
     async fn end(mut self) -> Result<(), LocalError> {
         let mut last = self.view();
         last.process = 0;
@@ -436,12 +439,12 @@ impl Supervisor {
     }
 }
 
-/// Whether a port is free for clients and for other nodes.
+/// Returns whether a port is free both on the clients' address and on loopback, which nodes use among themselves.
 fn is_free(host: IpAddr, port: u16) -> bool {
     ports::is_free(host, port) && (host == LOOPBACK || ports::is_free(LOOPBACK, port))
 }
 
-/// Whether a resource names the algorithm of its keys, or cipher suites, of which some need RSA.
+/// Returns whether a resource sets the key algorithm or the cipher suites, some of which need RSA.
 fn minds_algorithm(kafka: &Kafka) -> bool {
     kafka.annotation(names::KEY_ALGORITHM).is_some() || !kafka.spec["kafka"]["config"]["ssl.cipher.suites"].is_null()
 }

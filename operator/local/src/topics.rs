@@ -1,4 +1,4 @@
-//! The KafkaTopics of the files: topics are made and changed to match them, again from time to time.
+//! Reconciles topics with the KafkaTopics in the manifests, after each change and periodically.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use crate::now;
 use crate::state::State;
 
-/// When a broker that did not answer, or refused, is asked again.
+/// The retry delay after a broker failed to respond or rejected a change.
 const RETRY: Duration = Duration::from_secs(2);
 
 /// When the topics of each cluster are due, by its namespace and name.
@@ -24,12 +24,12 @@ const RETRY: Duration = Duration::from_secs(2);
 pub(crate) struct Topics(BTreeMap<(String, String), Instant>);
 
 impl Topics {
-    /// Has all topics looked at in the next pass.
+    /// Makes all topics due in the next pass.
     pub(crate) fn look_soon(&mut self) {
         self.0.clear();
     }
 
-    /// Works on the topics of a cluster if they are due. Gives when they are due again.
+    /// Reconciles the topics of a cluster if they are due. Returns the time until they are due again.
     pub(crate) async fn pass(
         &mut self,
         kafka: &Kafka,
@@ -89,7 +89,7 @@ async fn work(
     reconcile(&mut admin, &mut open, verdicts, now).await
 }
 
-/// Says of topics that nobody serves why that is.
+/// Writes the reason into the status of each KafkaTopic that no cluster serves.
 pub(crate) fn judge(topics: &mut [KafkaTopic], kafkas: &[Kafka], state: &mut State) {
     for topic in topics {
         if let Some(why) = why_unserved(topic, kafkas, ("topics", "topicOperator")) {
@@ -99,7 +99,8 @@ pub(crate) fn judge(topics: &mut [KafkaTopic], kafkas: &[Kafka], state: &mut Sta
     }
 }
 
-/// Why nobody serves a topic or a user, if nobody does. `served` is what there are many of, and the field that asks for their controller.
+/// Returns why no cluster serves a topic or user, if none does. `served` is the plural noun for messages, and
+/// `controller` is the field of `entityOperator` that enables the controller.
 pub(crate) fn why_unserved<K: Marker>(
     resource: &CustomResource<K>,
     kafkas: &[Kafka],

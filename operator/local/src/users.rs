@@ -1,4 +1,4 @@
-//! The KafkaUsers of the files: brokers know them as on Kubernetes, and what their Secrets hold lies in files that clients can use.
+//! Reconciles the KafkaUsers in the manifests as on Kubernetes, and writes their Secrets as files for clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -19,14 +19,14 @@ use crate::now;
 use crate::state::State;
 use crate::topics::why_unserved;
 
-/// When a broker that did not answer, or refused, is asked again.
+/// The retry delay after a broker failed to respond or rejected a change.
 const RETRY: Duration = Duration::from_secs(2);
 
 /// When the users of each cluster are due, by its namespace and name.
 #[derive(Debug, Default)]
 pub(crate) struct Users(BTreeMap<(String, String), Due>);
 
-/// When users are due, unless the cluster's certificates or settings change before.
+/// When a cluster's users are due. A change of its certificates or settings makes them due earlier.
 #[derive(Debug)]
 struct Due {
     at: Instant,
@@ -35,12 +35,12 @@ struct Due {
 }
 
 impl Users {
-    /// Has all users looked at in the next pass.
+    /// Makes all users due in the next pass.
     pub(crate) fn look_soon(&mut self) {
         self.0.clear();
     }
 
-    /// Works on the users of a cluster if they are due. Gives when they are due again.
+    /// Reconciles the users of a cluster if they are due. Returns the time until they are due again.
     pub(crate) async fn pass(
         &mut self,
         kafka: &Kafka,
@@ -84,7 +84,8 @@ impl Users {
     }
 }
 
-/// Plans for the users of a cluster, and has its brokers do what is for them. They forget users that stand in no file.
+/// Plans the users of a cluster and applies the changes to its brokers. Also deletes users that are not in the
+/// manifests.
 async fn work(
     kafka: &Kafka,
     access: &Access,
@@ -127,7 +128,7 @@ async fn work(
     Ok((plans, refused))
 }
 
-/// Keeps what came of a user.
+/// Stores the Secret and the status of a reconciled user.
 fn settle(user: &mut KafkaUser, plan: UserPlan, refused: Option<&ClientError>, state: &mut State) {
     if let Some(error) = refused {
         let status = user_failed(user, &error.to_string(), now());
@@ -146,7 +147,7 @@ fn settle(user: &mut KafkaUser, plan: UserPlan, refused: Option<&ClientError>, s
     }
 }
 
-/// Says of users that nobody serves why that is.
+/// Writes the reason into the status of each KafkaUser that no cluster serves.
 pub(crate) fn judge(users: &mut [KafkaUser], kafkas: &[Kafka], state: &mut State) {
     for user in users {
         if let Some(why) = why_unserved(user, kafkas, ("users", "userOperator")) {
@@ -156,8 +157,8 @@ pub(crate) fn judge(users: &mut [KafkaUser], kafkas: &[Kafka], state: &mut State
     }
 }
 
-/// Takes away what was made for users that stand in no file any more: unlike topics and clusters they have no data that would be lost, and
-/// nobody may log in any longer as somebody who was removed.
+/// Deletes the Secrets and files of users that are no longer in the manifests. Unlike topics and clusters, users have
+/// no data to lose, and a removed user must not be able to log in.
 pub(crate) fn part(users: &[KafkaUser], state: &mut State, folder: &Path) -> std::io::Result<()> {
     for (home, name) in state.known("KafkaUser") {
         if users.iter().any(|user| user.namespace() == home && user.name() == name) {

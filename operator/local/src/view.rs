@@ -1,12 +1,13 @@
-//! What others may look at while clusters run, and after: resources with their statuses, and nodes. No keys are in it.
+//! The snapshot that other commands read during and after a run: resources with their statuses, and nodes. It contains
+//! no keys.
 
 use ottla_crds::{Kafka, KafkaAccess, KafkaNodePool, KafkaTopic, KafkaUser};
 use serde::{Deserialize, Serialize};
 
-/// How things are.
+/// A snapshot of the clusters in a state folder.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct View {
-    /// The process that shows it. When there is none, nothing runs.
+    /// The id of the process that wrote the view; 0 once it has shut down.
     pub process: u32,
     /// The clusters.
     pub kafkas: Vec<Kafka>,
@@ -17,12 +18,12 @@ pub struct View {
     /// Their users.
     #[serde(default)]
     pub users: Vec<KafkaUser>,
-    /// The bindings of applications.
+    /// The KafkaAccess resources.
     #[serde(default)]
     pub accesses: Vec<KafkaAccess>,
-    /// Their nodes.
+    /// The nodes of all clusters.
     pub nodes: Vec<Node>,
-    /// What is wrong beside the resources, such as a file that cannot be read.
+    /// Problems that belong to no resource's status, such as an unreadable file.
     pub complaints: Vec<String>,
 }
 
@@ -39,12 +40,12 @@ pub struct Node {
     pub roles: Vec<String>,
     /// Whether it is ready.
     pub is_ready: bool,
-    /// Since when it is ready, or is not, in milliseconds of Unix time.
+    /// When `is_ready` last changed, in milliseconds of Unix time.
     pub since: i64,
-    /// Why it does not run, if it does not.
+    /// Why the node is not running, if it is not.
     pub trouble: Option<String>,
-    /// Where it tells of its health and its metrics.
+    /// The address of its health and metrics endpoint.
     pub health: String,
-    /// What it writes about its work.
+    /// The path of its log.
     pub log: String,
 }

@@ -1,4 +1,5 @@
-//! Makes the nodes that plans want, keeps them running, and removes what others leave behind. The process of one node is in `process`.
+//! Creates the nodes that plans want, keeps them running, and cleans up after removed ones. `process` runs a single
+//! node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -14,7 +15,7 @@ use crate::process::{Process, Recipe, Stop};
 use crate::state::Namespace;
 
 impl Supervisor {
-    /// Takes note of how the nodes are, and clears away what they leave.
+    /// Records the status of each node in its pod, and finishes the deletion of terminating pods and claims.
     pub(super) fn observe(&mut self) -> Result<(), LocalError> {
         for ((namespace, pod), process) in &self.processes {
             let Some(namespace) = self.state.namespaces.get_mut(namespace) else { continue };
@@ -58,13 +59,13 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Takes up which nodes the plan wants, makes those that are missing, and keeps all of them running.
+    /// Adopts the plan's set of nodes, creates the missing ones, and keeps all of them running.
     pub(super) fn settle_nodes(&mut self, kafka: &Kafka, plan: &Plan) -> Result<(), LocalError> {
         let home = kafka.namespace().to_owned();
         let Some(namespace) = self.state.namespaces.get_mut(&home) else { return Ok(()) };
         if let Some(wanted) = &plan.nodes {
             let names: BTreeSet<&str> = wanted.iter().map(|node| node.pod.as_str()).collect();
-            // Nodes of a pool that was deleted stay until the plan deletes their stateful set.
+            // The nodes of a deleted pool stay until the plan deletes their StatefulSet.
             let goes = |node: &WantedNode| {
                 let set = ObjectKind::StatefulSet.named(&node.stateful_set);
                 let is_planned = plan.objects.iter().any(|object| object.key == set);
@@ -83,7 +84,7 @@ impl Supervisor {
                 make(namespace, node)?;
             }
         }
-        // A node must find in the state what it was made from, whatever happens next.
+        // Save before starting nodes, so that a crash cannot leave a node whose inputs are missing from the state.
         self.folder.save(&self.state)?;
         for node in nodes {
             self.keep_running(&home, node)?;
@@ -91,7 +92,7 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Starts a node that does not run, unless its pod is about to go, and brings the files of one that runs up to date.
+    /// Starts a node unless its pod is terminating, or updates its files if it is already running.
     fn keep_running(&mut self, home: &str, node: WantedNode) -> Result<(), LocalError> {
         let objects = self.state.namespaces.get(home).map(|namespace| &namespace.objects);
         let pod = objects.and_then(|objects| objects.get(&ObjectKind::Pod.named(&node.pod)));
@@ -108,7 +109,7 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Ends the nodes of clusters that stand in no file any more. Their claims stay.
+    /// Stops the nodes of clusters that are no longer in the manifests. Their claims stay.
     pub(super) fn part_with_clusters(&mut self) {
         for (home, name) in self.state.known("Kafka") {
             if self.manifests.kafkas.iter().any(|kafka| kafka.namespace() == home && kafka.name() == name) {
@@ -127,8 +128,8 @@ impl Supervisor {
     }
 }
 
-/// Removes the volumes of a node that is gone for good, as far as no claim keeps them. They outlive its restarts, which is more than
-/// Kubernetes does for them.
+/// Removes the ephemeral volumes of a node that is gone for good. Unlike on Kubernetes, these volumes survive restarts
+/// of the node.
 fn remove_unclaimed(home: &Path, pod: &str, objects: &Objects) -> Result<(), LocalError> {
     let volumes = home.join("volumes");
     let is_claimed = |name: &str| objects.get(&ObjectKind::PersistentVolumeClaim.named(name)).is_some();
@@ -140,7 +141,7 @@ fn remove_unclaimed(home: &Path, pod: &str, objects: &Objects) -> Result<(), Loc
     Ok(())
 }
 
-/// Has a node end for good.
+/// Stops a node for good.
 fn terminate(namespace: &mut Namespace, processes: &mut BTreeMap<NodeKey, Process>, home: &str, pod: &str) {
     let key = ObjectKind::Pod.named(pod);
     namespace.nodes.remove(pod);
@@ -153,7 +154,7 @@ fn terminate(namespace: &mut Namespace, processes: &mut BTreeMap<NodeKey, Proces
     }
 }
 
-/// Makes a node and the claims that it lacks.
+/// Creates a node's pod and its missing claims.
 fn make(namespace: &mut Namespace, node: &WantedNode) -> Result<(), LocalError> {
     for (name, body) in node.volumes.iter().filter_map(|volume| volume.claim.as_ref()) {
         let key = ObjectKind::PersistentVolumeClaim.named(name);
@@ -165,7 +166,7 @@ fn make(namespace: &mut Namespace, node: &WantedNode) -> Result<(), LocalError> 
     Ok(namespace.objects.create(pod.key, pod.body)?)
 }
 
-/// What is said when a file or folder cannot be worked on.
+/// Returns a function that adds the path to an I/O error.
 pub(super) fn refused(path: &Path) -> impl Fn(std::io::Error) -> LocalError {
     let path = path.display().to_string();
     move |cause| LocalError::Refused(path.clone(), cause)
