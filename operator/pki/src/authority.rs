@@ -1,7 +1,7 @@
 //! A certificate authority as stored in its two Secrets: `*-ca-cert` has the certificates that clients trust, `*-ca` the key.
 //!
-//! Either may be missing or belong to an earlier state, because nothing writes both at once. Write the key's Secret first:
-//! a key without its certificate can be given one, a certificate without its key is worthless.
+//! The two Secrets cannot be written atomically, so either may be missing or out of date. Write the key's Secret first:
+//! a key without a certificate can be given one, but a certificate without its key is useless.
 
 use std::collections::BTreeMap;
 
@@ -28,13 +28,13 @@ pub enum Role {
     Clients,
 }
 
-/// A certificate authority, its generations, and the certificates that are still trusted from before.
+/// A certificate authority, its generations, and the earlier certificates that are still trusted.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Authority {
     pub(crate) role: Role,
     /// The names of the Secrets with the certificates and with the key.
     secrets: (String, String),
-    /// `ca.crt`: the certificate that signs, then those above it. Empty if there is none yet.
+    /// `ca.crt`: the signing certificate, followed by its issuers. Empty if there is none yet.
     pub(crate) chain: Vec<Certificate>,
     pub(crate) key: Option<PrivateKey>,
     /// The other `.crt` entries, with their names.
@@ -45,7 +45,7 @@ pub struct Authority {
     pub(crate) force_renew: bool,
     pub(crate) force_replace: bool,
     pub(crate) pods: Vec<Carried>,
-    /// Whether somebody else holds the key. Then `chain` is a bundle, and each of its certificates may sign.
+    /// Whether an external issuer holds the key. If so, `chain` is a bundle in which every certificate may sign.
     pub(crate) is_external: bool,
 }
 
@@ -53,11 +53,11 @@ impl Authority {
     /// Reads an authority from its two Secrets; `pods` has the generations that the cluster's pods trust and use.
     ///
     /// # Errors
-    /// When an entry cannot be read. Missing entries are no error here: a new cluster has none.
+    /// When an entry cannot be parsed. Missing entries are not an error, since a new cluster has none.
     pub fn read(role: Role, certificates: &Secret, key: &Secret, pods: Vec<Carried>) -> Result<Authority, Fault> {
         let mut chain = entry(certificates, CERTIFICATE, Certificate::read_all)?.unwrap_or_default();
         let private = entry(key, KEY, PrivateKey::read)?;
-        // Users store chains in either order; what matters is which certificate the key belongs to.
+        // Users store chains in either order. The signing certificate is the one that matches the key.
         let signs = |certificate: &Certificate| private.as_ref().is_some_and(|key| certificate.belongs_to(key));
         if let Some(position) = chain.iter().position(signs) {
             chain[..=position].rotate_right(1);
@@ -85,7 +85,7 @@ impl Authority {
         })
     }
 
-    /// The Secret with the certificates. It keeps `strimzi.io/force-renew` until the renewal is done.
+    /// Returns the Secret with the certificates. It keeps `strimzi.io/force-renew` until the renewal is done.
     pub fn certificate_secret(&self) -> Secret {
         let mut secret = Secret::named(&self.secrets.0);
         let current = (!self.chain.is_empty()).then_some((CERTIFICATE, &self.chain));
@@ -100,7 +100,7 @@ impl Authority {
         secret
     }
 
-    /// The Secret with the private key. Write it before the one with the certificates.
+    /// Returns the Secret with the private key. Write it before the one with the certificates.
     pub fn key_secret(&self) -> Secret {
         let mut secret = Secret::named(&self.secrets.1);
         for (name, key) in [(KEY, &self.key), (PREVIOUS_KEY, &self.previous_key)] {
@@ -110,27 +110,28 @@ impl Authority {
         secret
     }
 
-    /// The certificates that nodes and clients trust, the current one first.
+    /// Returns the certificates that nodes and clients trust, the current one first.
     pub fn trusted(&self) -> impl Iterator<Item = &Certificate> {
         self.chain.iter().chain(self.retired.values().flatten())
     }
 
-    /// Whether certificates of other keys than the current one are trusted. Then it matters under which of them a pod's own
-    /// certificate was issued.
+    /// Returns whether certificates for keys other than the current one are trusted. If so, it matters which key issued
+    /// a pod's certificate.
     pub fn trusts_other_keys(&self) -> bool {
         let is_current = |chain: &Vec<Certificate>| self.key.as_ref().is_some_and(|key| chain[0].belongs_to(key));
         !self.retired.values().all(is_current)
     }
 
-    /// The certificates that sign for nodes, as a PEM file, which Kafka reads with `ssl.truststore.type=PEM`. What stands above them is left
-    /// out: a company's root signs for others, too.
+    /// Returns the signing certificates as a PEM file, which Kafka reads with `ssl.truststore.type=PEM`. Omits their
+    /// issuers, because a company's root CA also signs unrelated certificates.
     pub fn truststore(&self) -> String {
         let signing = if self.is_external { usize::MAX } else { 1 };
         pem(self.chain.iter().take(signing).chain(self.retired.values().filter_map(|chain| chain.first())))
     }
 
-    /// Returns whether `ca.crt` is evidently a mistake: it is no valid CA certificate, or the key belongs not to it but to one that is
-    /// `trusted` so far. A missing or unrelated key proves nothing, since those who issue certificates elsewhere keep the real one.
+    /// Returns whether `ca.crt` is clearly a mistake: it is not a valid CA certificate, or the key belongs to one of
+    /// the previously `trusted` certificates instead. A missing or unrelated key proves nothing, because users who
+    /// issue certificates elsewhere do not store the real key here.
     pub fn has_wrong_certificate(&self, trusted: &[Certificate], now: Timestamp) -> bool {
         let has_key = |certificate: &Certificate| self.key.as_ref().is_some_and(|key| certificate.belongs_to(key));
         let is_wrong = |current: &Certificate| {
@@ -151,8 +152,8 @@ impl Authority {
         Ok((certificate, key))
     }
 
-    /// Takes up certificates that pods still trust, for an authority whose own Secret with them was lost. One for the present key is left
-    /// out: its successor has the same name, so whoever trusts the one trusts the other.
+    /// Restores the certificates that pods still trust, after the Secret that held them was lost. Skips a certificate
+    /// for the current key: its successor has the same subject, so trusting one means trusting the other.
     #[must_use]
     pub fn recovering(mut self, trusted: Vec<Certificate>) -> Authority {
         for certificate in trusted {
@@ -164,12 +165,13 @@ impl Authority {
         self
     }
 
-    /// Adds certificates to those that are only trusted, each as an entry of its own.
+    /// Adds certificates to the retired ones, each as a separate entry.
     pub(crate) fn retire_each(&mut self, certificates: impl IntoIterator<Item = Certificate>) {
         certificates.into_iter().for_each(|certificate| self.retire(vec![certificate]));
     }
 
-    /// Moves the current certificates to those that are only trusted, named by their expiry as Strimzi names them.
+    /// Retires the current chain: it stays trusted but no longer signs. As in Strimzi, its entry is named after its
+    /// expiry.
     pub(crate) fn retire_current(&mut self) {
         let chain = std::mem::take(&mut self.chain);
         self.retire(chain);
@@ -178,7 +180,7 @@ impl Authority {
     fn retire(&mut self, chain: Vec<Certificate>) {
         let Some(mut expires) = chain.first().map(|certificate| certificate.expires) else { return };
         let entry = |expires| format!("ca-{}.crt", term::text(expires).replace(':', "-"));
-        // Two certificates may expire in the same second; neither may push the other out.
+        // Two certificates may expire in the same second, and neither may overwrite the other.
         while self.retired.contains_key(&entry(expires)) {
             expires.0 -= 1000;
         }
@@ -186,14 +188,14 @@ impl Authority {
     }
 }
 
-/// Whether an entry has a name that `retire_current` gives.
+/// Returns whether an entry's name has the form that `retire_current` uses.
 pub(crate) fn is_retired_by_operator(entry: &str) -> bool {
     let fits = |(byte, shape): (u8, &u8)| if *shape == b'0' { byte.is_ascii_digit() } else { byte == *shape };
     const SHAPE: &[u8] = b"ca-0000-00-00T00-00-00Z.crt";
     entry.len() == SHAPE.len() && entry.bytes().zip(SHAPE).all(fits)
 }
 
-/// Reads an entry of a Secret, if it is there.
+/// Parses an entry of a Secret, if it exists.
 pub(crate) fn entry<T>(
     secret: &Secret,
     name: &str,

@@ -1,4 +1,4 @@
-//! A certificate as it was read or issued: its encoded form, with the facts that decisions need.
+//! An X.509 certificate: its DER encoding, and the parsed fields that decisions need.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -53,7 +53,8 @@ impl Certificate {
         if !rest.is_empty() {
             return Err(format!("{} bytes follow it", rest.len()));
         }
-        // The parser reads a name up to its first fault and ignores the rest, and what we issue repeats the name as it is.
+        // The parser stops at the first error in a name and ignores the rest, but issued certificates copy the raw
+        // name.
         if ![parsed.subject(), parsed.issuer()].iter().all(|name| is_sequence(name.as_raw())) {
             return Err("its subject or issuer is damaged".to_owned());
         }
@@ -65,27 +66,27 @@ impl Certificate {
         Ok(Certificate { der, subject, begins, expires, names })
     }
 
-    /// The certificate in PEM form.
+    /// Returns the certificate in PEM form.
     pub fn pem(&self) -> String {
         encode(&pem::Pem::new("CERTIFICATE", self.der.as_slice()))
     }
 
-    /// The certificate in DER form.
+    /// Returns the certificate in DER form.
     pub fn der(&self) -> &[u8] {
         &self.der
     }
 
-    /// The SHA-256 fingerprint, as nodes report it and OpenSSL prints it.
+    /// Returns the SHA-256 fingerprint, in the format that nodes report and OpenSSL prints.
     pub fn fingerprint(&self) -> String {
         digest(&SHA256, &self.der).as_ref().iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":")
     }
 
-    /// Whether both have the same subject and key, so that trusting one is trusting the other.
+    /// Returns whether both have the same subject and key, so that trusting one means trusting the other.
     pub(crate) fn is_same_authority(&self, other: &Certificate) -> bool {
         self.subject_der() == other.subject_der() && self.parsed().public_key().raw == other.parsed().public_key().raw
     }
 
-    /// Whether `issuer` signed this certificate, by an algorithm that rustls accepts.
+    /// Returns whether `issuer` signed this certificate with an algorithm that rustls accepts.
     pub fn is_signed_by(&self, issuer: &Certificate) -> bool {
         let (own, issuer) = (self.parsed(), issuer.parsed());
         let key = &issuer.public_key().subject_public_key.data;
@@ -99,13 +100,13 @@ impl Certificate {
             })
     }
 
-    /// Whether this is a root, which clients must have themselves and servers need not send.
+    /// Returns whether this is a root certificate, which clients must already have and servers need not send.
     pub(crate) fn is_self_issued(&self) -> bool {
         let own = self.parsed();
         own.issuer().as_raw() == own.subject().as_raw()
     }
 
-    /// Whether `key` is the private key of this certificate.
+    /// Returns whether `key` is the private key of this certificate.
     pub fn belongs_to(&self, key: &PrivateKey) -> bool {
         *self.parsed().public_key().subject_public_key.data == *key.public()
     }
@@ -127,12 +128,12 @@ impl Certificate {
         Ok(())
     }
 
-    /// The subject as encoded: names are compared byte by byte, so what this certificate issues must repeat it exactly.
+    /// Returns the encoded subject. Names are compared byte by byte, so issued certificates must copy it exactly.
     pub(crate) fn subject_der(&self) -> Vec<u8> {
         self.parsed().subject().as_raw().to_vec()
     }
 
-    /// The identifier of the certificate's key, which certificates issued with it repeat.
+    /// Returns the subject key identifier, which issued certificates repeat as their authority key identifier.
     pub(crate) fn key_identifier(&self) -> Option<Vec<u8>> {
         self.parsed().iter_extensions().find_map(|extension| match extension.parsed_extension() {
             ParsedExtension::SubjectKeyIdentifier(identifier) => Some(identifier.0.to_vec()),
@@ -151,7 +152,7 @@ impl fmt::Debug for Certificate {
     }
 }
 
-/// Returns a name that TLS clients look at; e-mail addresses and URIs are none.
+/// Converts a DNS name or IP address. Returns `None` for e-mail addresses and URIs, which TLS clients ignore.
 fn name(general: &GeneralName<'_>) -> Option<Name> {
     match general {
         GeneralName::DNSName(name) => Some(Name::Dns(name.to_ascii_lowercase())),

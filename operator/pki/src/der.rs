@@ -1,18 +1,18 @@
-//! DER, for what rcgen cannot write: an issuer's name exactly as the issuer has it, and files of PKCS#12.
+//! Minimal DER support for what rcgen cannot write: an exact copy of an issuer's name, and PKCS#12 files.
 
 use rcgen::SigningKey;
 use x509_parser::asn1_rs::{Any, FromDer};
 
 use crate::key::PrivateKey;
 
-/// The tag of a sequence, which every name is.
+/// The tag of a SEQUENCE. Every X.509 name is one.
 const SEQUENCE: u8 = 0x30;
 const BIT_STRING: u8 = 0x03;
 
-/// Puts the issuer's name into a certificate, exactly as the issuer's own certificate has it, and signs it again.
+/// Replaces the issuer name in a certificate with the raw bytes `issuer`, and signs the certificate again.
 ///
-/// Verifiers compare names byte by byte, and rcgen cannot write every name: it loses the second `DC` of `DC=example, DC=com`,
-/// which many companies' authorities have.
+/// Verifiers compare names byte by byte, and rcgen cannot write every name: it drops the second `DC` of
+/// `DC=example, DC=com`, a form common among corporate CAs.
 pub(crate) fn with_issuer(certificate: &[u8], issuer: &[u8], key: &PrivateKey) -> Result<Vec<u8>, rcgen::Error> {
     let (outer, _) = element(certificate);
     let (to_be_signed, after) = element(outer);
@@ -30,12 +30,12 @@ pub(crate) fn with_issuer(certificate: &[u8], issuer: &[u8], key: &PrivateKey) -
     Ok(encode(SEQUENCE, &[&to_be_signed, algorithm, &signature]))
 }
 
-/// Whether this is one whole sequence.
+/// Returns whether `der` is exactly one SEQUENCE.
 pub(crate) fn is_sequence(der: &[u8]) -> bool {
     der.first() == Some(&SEQUENCE) && Any::from_der(der).is_ok_and(|(rest, _)| rest.is_empty())
 }
 
-/// The contents of the first DER element, and what follows it.
+/// Returns the contents of the first DER element, and the bytes after it.
 pub(crate) fn element(der: &[u8]) -> (&[u8], &[u8]) {
     let (rest, any) = Any::from_der(der).expect("certificates were parsed, or written by rcgen");
     (any.data, rest)

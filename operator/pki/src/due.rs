@@ -1,4 +1,4 @@
-//! When a node, the operator or a user needs a new certificate.
+//! Decides when a node, the operator or a user needs a new certificate.
 
 use std::fmt;
 
@@ -23,27 +23,27 @@ pub enum Due {
     Unusable(Fault),
     /// It does not list exactly the names and addresses under which the node is reached.
     Names {
-        /// Names that are missing from it.
+        /// The names that it lacks.
         missing: Vec<Name>,
-        /// Names that are no longer the node's.
+        /// The names that no longer belong to the node.
         surplus: Vec<Name>,
     },
-    /// Its key is not of the algorithm that the cluster, or its cipher suites, ask for.
+    /// Its key does not have the algorithm that the cluster or its cipher suites require.
     Key,
-    /// Somebody asks for another one.
+    /// An annotation requests a new one.
     Requested,
-    /// It is of somebody else.
+    /// It has this subject, which is not the expected one.
     Subject(String),
     /// It was signed by another authority, or by a key that has been replaced.
     Issuer,
-    /// The authority was renewed since.
+    /// The authority has been renewed since it was issued.
     Generation,
-    /// It expires then.
+    /// It is about to expire, at this time.
     Expires(Timestamp),
 }
 
 impl Authority {
-    /// Decides whether the certificate `<name>.crt` of a Secret must be issued anew.
+    /// Decides whether the certificate `<name>.crt` of a Secret must be reissued.
     pub fn decide_identity(
         &self,
         secret: &Secret,
@@ -61,11 +61,11 @@ impl Authority {
         }
     }
 
-    /// Decides whether the certificate of an identity must be issued anew.
+    /// Decides whether the certificate of an identity must be reissued.
     ///
-    /// Only an approaching expiry waits for a maintenance window. While some pods do not trust a new key yet, certificates of
-    /// the previous one are in order. An approaching expiry waits then as well, as long as it can: the next phase replaces them
-    /// all.
+    /// Only an approaching expiry waits for a maintenance window. While some pods do not trust a new key yet,
+    /// certificates signed by the previous key are accepted, and an approaching expiry waits as long as possible,
+    /// because the next phase replaces all certificates anyway.
     pub fn decide_reissue(&self, held: &Identity, wanted: &Wanted, upkeep: &Upkeep, now: Timestamp) -> Option<Due> {
         let certificate = &held.chain[0];
         if certificate.names != wanted.names {
@@ -82,10 +82,10 @@ impl Authority {
         self.decide_expiry(certificate.expires, upkeep, now)
     }
 
-    /// Decides whether the certificate of a user must be issued anew.
+    /// Decides whether the certificate of a user must be reissued.
     ///
-    /// A new certificate of the authority for the same key is no reason: brokers accept the user's as before, and somebody would have to
-    /// carry another one to the client.
+    /// A renewal of the CA certificate with the same key is not a reason: brokers still accept the user's certificate,
+    /// and a new one would have to be distributed to the clients.
     pub fn decide_user(&self, held: &Identity, name: &str, upkeep: &Upkeep, now: Timestamp) -> Option<Due> {
         let certificate = &held.chain[0];
         if certificate.subject != format!("CN={name}") {
@@ -97,7 +97,8 @@ impl Authority {
         self.decide_expiry(certificate.expires, upkeep, now)
     }
 
-    /// Whether the authority signed a certificate with its key, or with a previous one while some nodes do not trust the new one.
+    /// Returns whether a certificate was signed by the current key, or by a previous key while some nodes do not trust
+    /// the current one.
     fn vouches_for(&self, certificate: &Certificate) -> bool {
         let issuers = if self.phase() == Phase::Trust { usize::MAX } else { 1 };
         self.trusted().take(issuers).any(|issuer| certificate.is_signed_by(issuer))

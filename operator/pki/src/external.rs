@@ -1,7 +1,8 @@
-//! An authority whose key somebody else holds, such as an issuer of cert-manager.
+//! An authority whose key is held externally, for example by a cert-manager issuer.
 //!
-//! The user names a bundle of CA certificates. The operator keeps a copy of it, with generations, so that a changed bundle takes the
-//! steps of a key replacement. Certificates that arrive are verified as nodes will verify them, before any node gets them.
+//! The user provides a bundle of CA certificates. The operator keeps a copy with generations, so that a changed bundle
+//! goes through the phases of a key replacement. Issued certificates are verified the way nodes will verify them,
+//! before any node gets them.
 
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ use crate::term::{self, Term};
 /// Why a certificate of an external authority cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Unfit {
-    /// Its subject, by which nodes grant rights, is not the requested one.
+    /// Its subject, which determines its rights on the nodes, is not the requested one.
     #[error("its subject must be \"{wanted}\" (got \"{found}\"); let the issuer keep the requested subject")]
     Subject {
         /// The requested subject.
@@ -40,7 +41,7 @@ pub enum Unfit {
     /// No certificate of the bundle signed it.
     #[error("it is not signed by a CA in caCert; add its CA there, or have it issued again")]
     Foreign,
-    /// TLS would refuse it for another reason.
+    /// A TLS peer would reject it for another reason.
     #[error("nodes would refuse it ({0}); it must be valid now, for both server and client authentication")]
     Refused(String),
 }
@@ -49,7 +50,7 @@ impl Authority {
     /// Reads the operator's `copy` of an external authority, and updates it from the entry `name` of the user's Secret `bundle`.
     ///
     /// # Errors
-    /// When the bundle is missing, has a certificate that is no CA, or has only expired ones.
+    /// When the bundle is missing, contains a certificate that is not a CA, or contains only expired ones.
     pub fn external(
         role: Role,
         copy: &Secret,
@@ -71,24 +72,25 @@ impl Authority {
         let was_external = self.key_generation.is_some();
         let mut before = std::mem::take(&mut self.chain);
         if !was_external {
-            before.truncate(1); // those above the signer were never trusted
+            before.truncate(1); // the signer's issuers were never trusted
         }
         let is_among = |all: &[Certificate], one: &Certificate| all.iter().any(|other| other.is_same_authority(one));
         if !was_external || !bundle.iter().all(|new| is_among(&before, new)) {
             self.key_generation = Some(next(self.key_generation, self.pods.iter().map(|pod| pod.trusts)));
         }
         self.certificate_generation = Some(next(self.certificate_generation, self.pods.iter().map(|pod| pod.uses)));
-        // Nodes need a removed CA until their own certificates are replaced. Users lose it at once: that is why it was removed.
+        // Nodes need a removed CA until their own certificates are replaced. Users lose access immediately, which is
+        // the purpose of removing it.
         if self.role == Role::Cluster || !was_external {
             self.retire_each(before.into_iter().filter(|old| !is_among(&bundle, old)));
         }
         self.chain = bundle;
     }
 
-    /// Verifies a certificate that the external authority issued, and gives it its generation.
+    /// Verifies a certificate that the external authority issued, and assigns its generation.
     ///
     /// # Errors
-    /// When it is not the one that was requested, or nodes would refuse it.
+    /// When it differs from the request, or nodes would reject it.
     pub fn accept(&self, issued: Identity, wanted: &Wanted, now: Timestamp) -> Result<Identity, Unfit> {
         let own = &issued.chain[0];
         let subject = format!("O={ORGANIZATION}, CN={}", wanted.common_name);
@@ -103,7 +105,7 @@ impl Authority {
         }
         verify(&issued.chain, &self.chain, now).map_err(|error| match error {
             webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => Unfit::Foreign,
-            // Its own text has the present time, and a condition must not change with every pass.
+            // The error's own text contains the current time, and a condition must not change with every pass.
             webpki::Error::CertNotValidYet { .. } | webpki::Error::CertExpired { .. } => {
                 Unfit::Refused("its chain is outside its validity period".to_owned())
             }
@@ -112,8 +114,9 @@ impl Authority {
         Ok(Identity { generation: self.certificate_generation.filter(|_| self.phase() != Phase::Trust), ..issued })
     }
 
-    /// Describes a CA that is within the renewal days of `term`, and whose expiry will invalidate an accepted certificate.
-    /// cert-manager issues certificates that outlive their CA, and does not issue them again when it renews the CA.
+    /// Describes a CA that is within the renewal days of `term`, and whose expiry will invalidate an accepted
+    /// certificate. cert-manager issues certificates that outlive their CA, and does not reissue them when it renews
+    /// the CA.
     pub fn expiring_signer(&self, issued: &Identity, term: Term, now: Timestamp) -> Option<String> {
         let is_expiring = |one: &&Certificate| one.expires <= issued.chain[0].expires && term.is_due(one.expires, now);
         let without = |all: &[Certificate], gone: &Certificate| -> Vec<Certificate> {
@@ -129,7 +132,7 @@ impl Authority {
     }
 }
 
-/// Reads a bundle, of which at least one CA must be valid now.
+/// Reads a bundle, in which at least one CA must be valid now.
 fn read_bundle(text: &[u8], now: Timestamp) -> Result<Vec<Certificate>, Problem> {
     let mut bundle = Certificate::read_all(text)?;
     let problems: Vec<Problem> = bundle.iter().filter_map(|one| one.check_authority(now).err()).collect();

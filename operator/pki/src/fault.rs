@@ -1,4 +1,5 @@
-//! What can be wrong with the certificates and keys in a Secret. Many come from users, so each message says what to do.
+//! Errors in the certificates and keys of a Secret. Users provide many of these, so each message says how to fix the
+//! problem.
 
 use thiserror::Error;
 
@@ -10,7 +11,7 @@ pub struct Fault {
     pub secret: String,
     /// The key within its data.
     pub entry: String,
-    /// What is wrong with it.
+    /// The problem with the entry.
     pub problem: Problem,
 }
 
@@ -23,19 +24,19 @@ pub enum Problem {
     /// The entry is missing, or has no private key in it.
     #[error("no private key found; store it in PEM form, beginning with -----BEGIN PRIVATE KEY-----")]
     NoKey,
-    /// The text between the PEM markers is damaged. What the parser says of it is left out: it quotes lines, which may be those of a
-    /// private key.
+    /// The text between the PEM markers is damaged. The parser's message is omitted, because it quotes lines that may
+    /// belong to a private key.
     #[error("not valid PEM; store the file again, unchanged and encoded in base64 only once")]
     InvalidPem,
     /// A certificate is well-formed PEM but not X.509.
     #[error("certificate {position} is not a valid X.509 certificate ({cause}); check it with `openssl x509 -text`")]
     InvalidCertificate {
-        /// Its place in the entry, from 1.
+        /// Its position in the entry, counting from 1.
         position: usize,
-        /// What the parser says.
+        /// The parser's message.
         cause: String,
     },
-    /// The certificate may not sign others.
+    /// The certificate is not allowed to sign other certificates.
     #[error(
         "certificate \"{subject}\" is not a CA certificate; create one with basicConstraints CA:TRUE and, if it has a \
          keyUsage, with keyCertSign"
@@ -47,7 +48,7 @@ pub enum Problem {
     /// The key needs a passphrase.
     #[error("the private key is encrypted; store it without a passphrase, as `openssl pkey` writes it")]
     EncryptedKey,
-    /// The key is damaged, too short or of a kind that this crate does not sign with.
+    /// The key is damaged, too short, or of an unsupported type.
     #[error(
         "the private key cannot be used; store an RSA key of 2048 to 8192 bits, or an EC key on curve P-256, P-384 or \
          P-521, in PKCS#8, PKCS#1 or SEC1 form"
@@ -62,7 +63,7 @@ pub enum Problem {
         /// The certificate's subject.
         subject: String,
     },
-    /// The certificate's time is over.
+    /// The certificate has expired.
     #[error(
         "certificate \"{subject}\" expired at {expired}; store a renewed one and raise the annotation \
          strimzi.io/ca-cert-generation"
@@ -73,7 +74,7 @@ pub enum Problem {
         /// When its validity ended.
         expired: String,
     },
-    /// The certificate's time has not begun.
+    /// The certificate is not valid yet.
     #[error(
         "certificate \"{subject}\" is not valid before {begins}; store one that is valid now, or correct the clock"
     )]
@@ -85,8 +86,8 @@ pub enum Problem {
     },
 }
 
-/// The cryptographic library refused to do something with valid input, such as when the system gives no random numbers, or a key
-/// that should be new is not.
+/// A cryptographic operation failed on valid input, for example because the system's random source failed or a
+/// replacement key equals the old one.
 #[derive(Debug, Error)]
 #[error("cannot {attempt}: {cause}")]
 pub struct CryptoError {

@@ -17,10 +17,11 @@ use crate::name::Name;
 use crate::secret::Secret;
 use crate::term::{self, Term};
 
-/// The organization in the subject of every certificate but those of users. ACLs and rules for principals name it.
+/// The organization in the subject of all certificates except those of users. ACLs and principal mapping rules refer to
+/// it.
 pub const ORGANIZATION: &str = "io.strimzi";
 
-/// Certificates are valid from a little earlier, for peers whose clocks are behind. Kubernetes' own signers do the same.
+/// Certificates are backdated for peers whose clocks are behind. Kubernetes' own signers do the same.
 const BACKDATED_MS: i64 = 5 * 60 * 1000;
 
 /// The subject and names of a certificate to issue.
@@ -28,18 +29,18 @@ const BACKDATED_MS: i64 = 5 * 60 * 1000;
 pub struct Wanted {
     /// The common name, such as `my-cluster-kafka`; at most 64 characters.
     pub common_name: String,
-    /// The names and addresses under which it is reached.
+    /// The names and addresses at which the holder is reached.
     pub names: BTreeSet<Name>,
 }
 
 /// A certificate with its private key, as a node or the operator presents it in TLS.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// The certificate, then those between it and the root.
+    /// The certificate, followed by its intermediates.
     pub chain: Vec<Certificate>,
     /// The key of the first certificate.
     pub key: PrivateKey,
-    /// The generation of the authority's certificate under which it was issued; none if that was the previous authority.
+    /// The generation of the CA certificate that issued it; `None` if the previous key did.
     pub generation: Option<u32>,
 }
 
@@ -56,7 +57,8 @@ impl Authority {
     /// Returns the current signer. Until every pod trusts a new key, this is the previous one.
     ///
     /// # Errors
-    /// When the authority's certificate or key cannot be used. For one that a user provides, the message says what to do.
+    /// When the authority's certificate or key is unusable. For a user-provided authority, the message says how to fix
+    /// it.
     pub fn signer(&self, now: Timestamp) -> Result<Signer<'_>, Fault> {
         let (_, key) = self.current(now)?;
         let (key, chain, generation) = match self.previous(now) {
@@ -67,7 +69,7 @@ impl Authority {
     }
 }
 
-/// The certificates that a server sends after its own. Clients already have the root.
+/// Returns the certificates that a server sends after its own. Clients already have the root.
 fn intermediates(chain: &[Certificate]) -> Vec<Certificate> {
     chain.iter().filter(|certificate| !certificate.is_self_issued()).cloned().collect()
 }
@@ -91,8 +93,8 @@ impl Signer<'_> {
         self.sign(params, key)
     }
 
-    /// Issues a certificate for the `key` of a user. Its subject is `CN=<name>` and nothing else, because ACLs name exactly that, and no
-    /// server can use it.
+    /// Issues a client-only certificate for the `key` of a user. Its subject is exactly `CN=<name>`, which is the
+    /// principal that ACLs name.
     ///
     /// # Errors
     /// When the library cannot sign it.
@@ -123,8 +125,8 @@ impl Signer<'_> {
     }
 }
 
-/// Stands in for an authority's key in a draft, which is signed once the issuer's name is in it: a signature of 4096 bits takes
-/// milliseconds, and a cluster may have thousands of users.
+/// A no-op signer for a draft, which is really signed only after its issuer name is replaced. This saves one signature
+/// per certificate: with RSA 4096 it takes milliseconds, and a cluster may have thousands of users.
 struct Unsigned<'a>(&'a PrivateKey);
 
 impl PublicKeyData for Unsigned<'_> {
@@ -152,25 +154,25 @@ impl Identity {
     /// Reads `<name>.crt` and `<name>.key` of a Secret.
     ///
     /// # Errors
-    /// When either is missing or cannot be used, or they are no pair.
+    /// When either is missing or unusable, or they do not match.
     pub fn read(role: Role, secret: &Secret, name: &str) -> Result<Identity, Fault> {
         let (certificate_entry, key_entry) = (format!("{name}.crt"), format!("{name}.key"));
         Identity::read_entries(secret, &certificate_entry, &key_entry, secret.generation(role.issued_annotation()))
     }
 
-    /// Reads an entry that has what [`Identity::keystore`] writes. A Secret with several of them stores their generations in its
-    /// own way.
+    /// Reads an entry in the format of [`Identity::keystore`]. A Secret with several such entries stores their
+    /// generations separately, so the caller passes it in.
     ///
     /// # Errors
-    /// When the certificate or the key is missing or cannot be used, or they are no pair.
+    /// When the certificate or the key is missing or unusable, or they do not match.
     pub fn read_keystore(secret: &Secret, name: &str, generation: Option<u32>) -> Result<Identity, Fault> {
         Identity::read_entries(secret, name, name, generation)
     }
 
-    /// Reads a certificate with its key from two entries of a Secret. No authority of ours issued it.
+    /// Reads an externally issued certificate and its key from two entries of a Secret.
     ///
     /// # Errors
-    /// When either is missing or cannot be used, or they are no pair.
+    /// When either is missing or unusable, or they do not match.
     pub fn read_pair(secret: &Secret, certificate: &str, key: &str) -> Result<Identity, Fault> {
         Identity::read_entries(secret, certificate, key, None)
     }
@@ -191,7 +193,7 @@ impl Identity {
         Ok(Identity { chain, key, generation })
     }
 
-    /// The Secret that `read` reads.
+    /// Returns the Secret that [`Identity::read`] reads.
     pub fn secret(&self, role: Role, secret: &str, name: &str) -> Secret {
         let mut secret = Secret::named(secret);
         secret.data.insert(format!("{name}.crt"), pem(&self.chain).into_bytes());
@@ -202,13 +204,13 @@ impl Identity {
         secret
     }
 
-    /// Key and certificates as one PEM file, which Kafka reads with `ssl.keystore.type=PEM`.
+    /// Returns the key and certificates as one PEM file, which Kafka reads with `ssl.keystore.type=PEM`.
     pub fn keystore(&self) -> String {
         self.key.pem().to_owned() + &pem(&self.chain)
     }
 }
 
-/// Issues an authority's certificate for its own key.
+/// Issues the self-signed certificate of an authority.
 pub(crate) fn self_signed(
     name: &str,
     key: &PrivateKey,
@@ -225,7 +227,7 @@ pub(crate) fn self_signed(
     Ok(Certificate::from_der(signed.der().to_vec()).expect("a certificate that was just written can be read"))
 }
 
-/// The parts that all certificates have: subject, validity and serial number.
+/// Returns the parameters common to all certificates: subject, validity and serial number.
 fn params(
     common_name: &str,
     organization: Option<&str>,
@@ -241,7 +243,7 @@ fn params(
     params.distinguished_name.push(DnType::CommonName, common_name);
     params.not_before = term::asn1(Timestamp(now.0 - BACKDATED_MS)).to_datetime();
     params.not_after = term::asn1(term.end(now)).to_datetime();
-    // Unique without randomness: a renewed authority has the same key at another time, two nodes have two keys.
+    // Unique without randomness: a renewed CA differs in the time, and two nodes differ in the key.
     let serial = [&now.0.to_be_bytes()[..], &params.key_identifier(key.pair())[..8]].concat();
     params.serial_number = Some(SerialNumber::from(serial));
     params

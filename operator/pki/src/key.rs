@@ -1,4 +1,4 @@
-//! Private keys: generating them, and reading those that users bring.
+//! Generates private keys, and reads those that users provide.
 
 use std::fmt;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ impl PrivateKey {
     /// Generates a key from the system's random source.
     ///
     /// # Errors
-    /// When the system gives no random numbers.
+    /// When the system's random source fails.
     pub fn generate(size: KeySize) -> Result<PrivateKey, CryptoError> {
         let size = match size {
             KeySize::Authority => RsaKeySize::_4096,
@@ -48,7 +48,7 @@ impl PrivateKey {
     /// Generates an EC key on curve P-256, which takes no noticeable time.
     ///
     /// # Errors
-    /// When the system gives no random numbers.
+    /// When the system's random source fails.
     pub fn elliptic() -> Result<PrivateKey, CryptoError> {
         let pair = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
             .map_err(|cause| CryptoError { attempt: "generate an EC key", cause: cause.to_string() })?;
@@ -56,10 +56,10 @@ impl PrivateKey {
         Ok(PrivateKey { pair: Arc::new(pair), pem })
     }
 
-    /// A key for plans that are only shown, and for tests.
+    /// Generates a cheap key for dry runs and tests.
     ///
     /// # Errors
-    /// When the system gives no random numbers.
+    /// When the system's random source fails.
     pub fn sample() -> Result<PrivateKey, CryptoError> {
         PrivateKey::elliptic()
     }
@@ -71,7 +71,7 @@ impl PrivateKey {
     pub fn read(text: &[u8]) -> Result<PrivateKey, Problem> {
         let sections = pem::parse_many(text).map_err(|_| Problem::InvalidPem)?;
         let section = sections.iter().find(|section| section.tag().ends_with("PRIVATE KEY")).ok_or(Problem::NoKey)?;
-        // PKCS#8 says so in the marker, the older forms in a header.
+        // PKCS#8 indicates encryption in the PEM label, the older formats in a header.
         if section.tag().starts_with("ENCRYPTED") || section.headers().iter().next().is_some() {
             return Err(Problem::EncryptedKey);
         }
@@ -83,17 +83,17 @@ impl PrivateKey {
         Ok(PrivateKey { pair: Arc::new(pair), pem })
     }
 
-    /// The key in PEM form: PKCS#8 if this crate generated it, otherwise the form in which it was read.
+    /// Returns the key in PEM form: PKCS#8 if this crate generated it, otherwise the format in which it was read.
     pub fn pem(&self) -> &str {
         &self.pem
     }
 
-    /// Whether it is an RSA key, which some cipher suites of TLS 1.2 need.
+    /// Returns whether this is an RSA key, which some TLS 1.2 cipher suites need.
     pub fn is_rsa(&self) -> bool {
         *self.pair.algorithm() == PKCS_RSA_SHA512
     }
 
-    /// The key in PKCS#8 form, if it was generated or read in that form.
+    /// Returns the key as PKCS#8 DER, if it was generated or read in that format.
     pub(crate) fn pkcs8(&self) -> Option<Vec<u8>> {
         pem::parse(&self.pem).ok().filter(|section| section.tag() == "PRIVATE KEY").map(pem::Pem::into_contents)
     }
@@ -102,7 +102,7 @@ impl PrivateKey {
         &self.pair
     }
 
-    /// The public key, as the bit string of a certificate holds it.
+    /// Returns the public key as it appears in a certificate's bit string.
     pub(crate) fn public(&self) -> &[u8] {
         self.pair.der_bytes()
     }
@@ -122,7 +122,7 @@ impl fmt::Debug for PrivateKey {
     }
 }
 
-/// Writes a PEM section with the line ends that OpenSSL and Java write on Linux.
+/// Encodes a PEM section with LF line endings, like OpenSSL and Java on Linux.
 pub(crate) fn encode(section: &pem::Pem) -> String {
     pem::encode_config(section, pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF))
 }

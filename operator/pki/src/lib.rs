@@ -1,22 +1,23 @@
-//! The certificate authorities of a cluster and the certificates they issue, kept as Strimzi keeps them: the same Secrets,
-//! entries, annotations, subjects and key sizes, so that a cluster's existing authorities continue to work.
+//! A cluster's certificate authorities and the certificates they issue. Secrets, entries, annotations, subjects and key
+//! sizes are the same as Strimzi's, so a cluster's existing authorities keep working.
 //!
 //! Every function takes the Secrets' contents and the wall clock as arguments and returns new contents; nothing here does
 //! I/O. The system's random source is only used to make keys and passwords (and, for EC keys, the nonce of a signature).
 //!
-//! One pass of the operator over an authority that it keeps:
+//! One pass of the operator over an authority that it manages:
 //! 1. [`Authority::read`] the two Secrets and the pods' annotations ([`Carried`]),
 //! 2. [`Authority::decide_renewal`], [`Authority::carry_out`], [`Authority::without_outdated`],
 //! 3. write [`Authority::key_secret`] and after it [`Authority::certificate_secret`],
 //! 4. for each node and the operator [`Authority::decide_identity`], and [`Signer::issue`] where one is due,
-//! 5. annotate each pod with the new generations once its node has loaded these certificates; the next pass goes on from there.
+//! 5. annotate each pod with the new generations once its node has loaded these certificates; the next pass continues
+//!    from there.
 //!
 //! Reading order: [`Authority`] is the state of the two Secrets; `renewal` decides when to renew it and does so;
-//! `replacement` orders the steps of a new key; [`Signer`] issues an [`Identity`] to a node or a user, and `due` decides when. `key`,
-//! `certificate`, `name` and `pkcs12` are the parts; [`Fault`] says what is wrong with a Secret, and what to do. [`random_password`] is for
-//! users without certificates.
+//! `replacement` orders the phases of a key replacement; [`Signer`] issues an [`Identity`] to a node or a user, and
+//! `due` decides when. `key`, `certificate`, `name` and `pkcs12` are the building blocks; [`Fault`] describes an
+//! unusable Secret. [`random_password`] is for users without certificates.
 //!
-//! `external` is for an authority whose key somebody else holds, such as an issuer of cert-manager.
+//! `external` is for an authority whose key is held externally, for example by a cert-manager issuer.
 //!
 //! ```no_run
 //! use ottla_pki::{Authority, KeySize, Policy, PrivateKey, Renewal, Role, Secret, Term, Upkeep};

@@ -1,4 +1,4 @@
-//! The names and addresses under which a node is reached, as its certificate lists them.
+//! The DNS names and IP addresses in a node's certificate.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -6,7 +6,8 @@ use std::str::FromStr;
 
 use thiserror::Error;
 
-/// A subject alternative name: the only part of a certificate that TLS clients compare with the address they asked for.
+/// A subject alternative name: the only part of a certificate that TLS clients compare with the address they connect
+/// to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Name {
     /// A DNS name in lower case; its first label may be `*`.
@@ -15,7 +16,7 @@ pub enum Name {
     Address(IpAddr),
 }
 
-/// A text that is neither an address nor a DNS name.
+/// A string that is neither an IP address nor a DNS name.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("must be an IP address or a DNS name of letters, digits, \"-\", \"_\" and \".\" (got {0:?})")]
 pub struct InvalidName(String);

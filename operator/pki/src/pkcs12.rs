@@ -1,8 +1,8 @@
-//! PKCS#12 files (RFC 7292): a private key with its certificates under a password, or trusted certificates. Java clients have always read them, and PEM files only
-//! since Kafka 2.7.
+//! Writes PKCS#12 files (RFC 7292): password-protected keystores, and truststores. Java clients have always read this
+//! format, but PEM only since Kafka 2.7.
 //!
-//! Only writing, and only in one form: the one that OpenSSL 3 chooses as well, PBES2 with AES-256 and SHA-256. A file is a function of its
-//! contents. Its salts follow from password and certificate, so the password has to be random and used for no other file.
+//! The only scheme is OpenSSL 3's default, PBES2 with AES-256 and SHA-256. The output is deterministic: salts are
+//! derived from the password and the certificate, so the password must be random and unique to the file.
 
 use std::num::NonZeroU32;
 
@@ -16,14 +16,14 @@ use crate::der::encode;
 use crate::issue::Identity;
 use crate::secret::Secret;
 
-/// The entries of an authority's Secret with its trust store, and with the password of that.
+/// The entries of an authority's Secret that hold its truststore and the truststore's password.
 const TRUSTSTORE: &str = "ca.p12";
 const TRUSTSTORE_PASSWORD: &str = "ca.password";
 
-/// As OpenSSL does it. What protects the key is the length of the password.
+/// OpenSSL's default. The key is protected by the length of the password, not by this count.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(2048).expect("it is not zero");
 
-/// Tags of DER.
+/// DER tags.
 const INTEGER: u8 = 0x02;
 const OCTETS: u8 = 0x04;
 const NULL: u8 = 0x05;
@@ -33,7 +33,7 @@ const SEQUENCE: u8 = 0x30;
 const SET: u8 = 0x31;
 const INNER: u8 = 0xa0;
 
-/// Object identifiers as DER encodes them, most of them below the one of PKCS.
+/// DER-encoded object identifiers. The short ones are relative to `PKCS`.
 const PKCS: [u8; 7] = [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01];
 const PBKDF2: [u8; 2] = [0x05, 0x0c];
 const PBES2: [u8; 2] = [0x05, 0x0d];
@@ -51,8 +51,8 @@ const TRUSTED_USAGE: [u8; 12] = [0x60, 0x86, 0x48, 0x01, 0x86, 0xf9, 0x66, 0xad,
 const ANY_USAGE: [u8; 4] = [0x55, 0x1d, 0x25, 0x00];
 
 impl Identity {
-    /// Key and certificates as a PKCS#12 file with one entry, named `alias`. Returns nothing for a key that was read in another form than
-    /// PKCS#8.
+    /// Returns the key and certificates as a PKCS#12 file with one entry, named `alias`. Returns `None` if the key is
+    /// not in PKCS#8 format.
     pub fn pkcs12(&self, alias: &str, password: &str) -> Option<Vec<u8>> {
         let key = self.key.pkcs8()?;
         let own = self.chain[0].der();
@@ -72,8 +72,9 @@ impl Identity {
 impl Authority {
     /// Returns the entries `ca.p12` and `ca.password`: all trusted certificates as a trust store, named like their PEM entries.
     ///
-    /// The password in the `stored` Secret stays, because clients are configured with it. It protects nothing, since the certificates
-    /// are public and it lies beside them. So a new one is derived from them, and one iteration is enough for the checksum.
+    /// Keeps the password of the `stored` Secret, because clients are configured with it. The password protects
+    /// nothing: the certificates are public, and it is stored next to them. So a new one is derived from the
+    /// certificates, and one iteration is enough for the MAC.
     pub fn pkcs12_entries(&self, stored: &Secret) -> [(String, Vec<u8>); 2] {
         let trust = attribute(&encode(IDENTIFIER, &[&TRUSTED_USAGE]), &encode(IDENTIFIER, &[&ANY_USAGE]));
         let mut bags = Vec::new();
@@ -94,13 +95,13 @@ impl Authority {
     }
 }
 
-/// A whole file: the bags and their checksum.
+/// Encodes a complete file: the bags and their MAC.
 fn file(bags: &[u8], password: &str, salt: &[u8; 16], count: NonZeroU32) -> Vec<u8> {
     let contents = encode(SEQUENCE, &[&data(&encode(SEQUENCE, &[bags]))]);
     let mac = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &mac_key(password, salt, count)), &contents);
     let algorithm = encode(SEQUENCE, &[&encode(IDENTIFIER, &[&SHA256]), &encode(NULL, &[])]);
     let mac = encode(SEQUENCE, &[&algorithm, &encode(OCTETS, &[mac.as_ref()])]);
-    // DER leaves out a value that is the default.
+    // DER omits a field that has its default value.
     let count = if count == NonZeroU32::MIN { Vec::new() } else { integer(count) };
     let mac = encode(SEQUENCE, &[&mac, &encode(OCTETS, &[salt]), &count]);
     encode(SEQUENCE, &[&encode(INTEGER, &[&[3]]), &data(&contents), &mac])
@@ -138,7 +139,7 @@ fn bag(kind: &[u8], value: &[u8], attributes: &[u8]) -> Vec<u8> {
     encode(SEQUENCE, &[&pkcs(kind), &encode(INNER, &[value]), attributes])
 }
 
-/// An EncryptedPrivateKeyInfo.
+/// Encodes an EncryptedPrivateKeyInfo.
 fn encrypted(key: &[u8], password: &str, salt: &[u8; 16], iv: &[u8; 16]) -> Vec<u8> {
     let mut derived = [0; 32];
     pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, ITERATIONS, salt, password.as_bytes(), &mut derived);
@@ -157,7 +158,7 @@ fn encrypted(key: &[u8], password: &str, salt: &[u8; 16], iv: &[u8; 16]) -> Vec<
     encode(SEQUENCE, &[&algorithm, &encode(OCTETS, &[&text])])
 }
 
-/// The key of the file's checksum: RFC 7292, appendix B.2, of which 32 bytes with SHA-256 need only the first block.
+/// Derives the MAC key as in RFC 7292, appendix B.2. With SHA-256, a 32-byte key needs only the first block.
 fn mac_key(password: &str, salt: &[u8; 16], count: NonZeroU32) -> [u8; 32] {
     const BLOCK: usize = 64;
     const MAC: u8 = 3;

@@ -1,7 +1,7 @@
-//! When an authority gets a new certificate or a new key, and the change itself.
+//! Decides when an authority needs a new certificate or key, and carries out the renewal.
 //!
-//! This is for authorities that the operator keeps. One that a user provides (`generateCertificateAuthority: false`) is never
-//! changed; [`Authority::signer`] says whether it can be used.
+//! This applies to authorities that the operator manages. A user-provided one (`generateCertificateAuthority: false`)
+//! is never changed; [`Authority::signer`] checks whether it is usable.
 
 use std::fmt;
 
@@ -17,10 +17,10 @@ use crate::term::{self, Term};
 /// `certificateExpirationPolicy`: what happens when an authority's certificate is about to expire.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Policy {
-    /// A new certificate for the same key: whoever trusts the old one trusts what the new one signs.
+    /// A new certificate for the same key. Peers that trust the old certificate also trust whatever the new one signs.
     #[default]
     RenewCertificate,
-    /// A new key as well, which everyone has to trust before it is used.
+    /// A new key as well, which all peers must trust before it is used.
     ReplaceKey,
 }
 
@@ -38,13 +38,13 @@ pub struct Upkeep {
 /// The renewal that an authority needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Renewal {
-    /// It is in order.
+    /// No renewal is due.
     Unneeded,
-    /// Something is due and has to wait.
+    /// A renewal is due but has to wait.
     Postponed(Cause, Wait),
     /// There is no authority yet.
     Create,
-    /// A new certificate for the key that it has.
+    /// A new certificate for the existing key.
     RenewCertificate(Cause),
     /// A new key and certificate. The old certificate stays trusted until nothing uses it.
     ReplaceKey(Cause),
@@ -57,11 +57,11 @@ pub enum Cause {
     CertificateMissing,
     /// The Secret with the key, or `ca.key` in it, was lost.
     KeyMissing,
-    /// Key and certificate are no pair: a replacement wrote the one and was interrupted before the other.
+    /// The key and the certificate do not match, because a replacement was interrupted between writing the two Secrets.
     Interrupted,
     /// `strimzi.io/force-renew` or `strimzi.io/force-replace`.
     Requested,
-    /// The certificate expires then.
+    /// The certificate is about to expire, at this time.
     Expires(Timestamp),
 }
 
@@ -75,8 +75,8 @@ pub enum Wait {
 }
 
 impl Upkeep {
-    /// Returns whether a certificate that expires at `expires` may be renewed now. Windows are ignored at the end: one that never
-    /// opens must not cost a cluster its certificates.
+    /// Returns whether a certificate that expires at `expires` may be renewed now. Close to expiry, maintenance windows
+    /// are ignored, so that a window that never opens cannot let certificates expire.
     pub(crate) fn may_renew(&self, expires: Timestamp, now: Timestamp) -> bool {
         self.window_open || self.term.is_urgent(expires, now)
     }
@@ -104,7 +104,7 @@ impl Authority {
         } else if !upkeep.may_renew(current.expires, now) {
             Renewal::Postponed(cause, Wait::MaintenanceWindow)
         } else if !replaces || (is_due && self.phase() != Phase::Settled) {
-            // The certificate must not expire while an earlier replacement drags on, and its key can stay for longer.
+            // The certificate must not expire while an earlier replacement is stuck. Replacing the key can wait.
             Renewal::RenewCertificate(cause)
         } else if self.phase() != Phase::Settled {
             Renewal::Postponed(cause, Wait::EarlierReplacement)
@@ -116,7 +116,7 @@ impl Authority {
     /// Returns the authority after `renewal`, which must have been decided for it. `new_key` is called if it needs a key.
     ///
     /// # Errors
-    /// When no key can be generated, the new key is the present one, or the certificate cannot be signed.
+    /// When no key can be generated, the new key equals the current one, or the certificate cannot be signed.
     pub fn carry_out(
         mut self,
         renewal: &Renewal,
@@ -129,7 +129,7 @@ impl Authority {
             Renewal::RenewCertificate(_) => {}
             Renewal::Create | Renewal::ReplaceKey(_) => {
                 let key = new_key()?;
-                // Otherwise a key that has leaked would be reported as replaced, and go on signing.
+                // Otherwise a leaked key would be reported as replaced and keep signing.
                 if self.key.as_ref() == Some(&key) {
                     let cause = "the new key is the one in use".to_owned();
                     return Err(CryptoError { attempt: "replace the CA key", cause });
@@ -145,11 +145,11 @@ impl Authority {
         Ok(self)
     }
 
-    /// Signs a new certificate for the current key. One of another key stays trusted.
+    /// Signs a new certificate for the current key. An existing certificate for another key stays trusted.
     fn certify(&mut self, term: Term, now: Timestamp) -> Result<(), CryptoError> {
         let key = self.key.clone().expect("a certificate is renewed only for a key that is there");
         if self.chain.first().is_some_and(|current| !current.belongs_to(&key)) {
-            // The bundle of an external authority is no chain: each of its certificates may have signed.
+            // The bundle of an external authority is not a chain: any of its certificates may have issued certificates.
             if !self.chain.windows(2).all(|pair| pair[0].is_signed_by(&pair[1])) {
                 let others = self.chain.split_off(1);
                 self.retire_each(others);
@@ -169,8 +169,9 @@ impl Authority {
     }
 }
 
-/// The generation after the stored one. Pods remember it when the Secret was deleted: without them a new authority would be
-/// taken for the one that they trust. Users write generations too; after the greatest possible one, any other will do.
+/// Returns the generation after the stored one and all those `known` from pods. Pods matter if the Secret was deleted:
+/// otherwise a new authority would be mistaken for the one that they trust. Users also write generations, so the
+/// maximum wraps around.
 pub(crate) fn next(stored: Option<u32>, known: impl Iterator<Item = Option<u32>>) -> u32 {
     known.fold(stored, Option::max).map_or(0, |latest| latest.wrapping_add(1))
 }

@@ -1,6 +1,8 @@
-//! The steps of a key replacement: first every pod trusts the new certificate, then it issues theirs, then the old one goes.
+//! The phases of a key replacement: all pods trust the new CA certificate, then they get certificates issued by it,
+//! then the old one is removed.
 //!
-//! The step is never stored. It follows from what the pods carry, so an operator that restarts continues where it was.
+//! The phase is never stored. It is derived from the pods' annotations, so a restarted operator resumes where it left
+//! off.
 
 use std::collections::BTreeMap;
 
@@ -20,12 +22,12 @@ pub struct Carried {
     pub uses: Option<u32>,
 }
 
-/// How far the newest certificate of an authority has spread.
+/// How far an authority's newest certificate has been rolled out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
     /// Some pods do not trust it yet. The previous key continues to sign.
     Trust,
-    /// All pods trust it; some still use certificates from before.
+    /// All pods trust it, but some still use older certificates.
     Issue,
     /// No pod uses an older one.
     Settled,
@@ -39,7 +41,7 @@ impl Carried {
         Carried { trusts: read(trusts), uses: uses.and_then(read) }
     }
 
-    /// The annotations of a pod that carries this.
+    /// Returns the pod annotations for these generations.
     pub fn annotations(self, role: Role) -> BTreeMap<String, String> {
         let (trusts, uses) = role.pod_annotations();
         let pairs = [(Some(trusts), self.trusts), (uses, self.uses)];
@@ -48,7 +50,7 @@ impl Carried {
 }
 
 impl Role {
-    /// The annotations for what a pod trusts and uses.
+    /// Returns the names of the annotations for the generations that a pod trusts and uses.
     fn pod_annotations(self) -> (&'static str, Option<&'static str>) {
         match self {
             Role::Cluster => ("strimzi.io/cluster-ca-key-generation", Some(self.issued_annotation())),
@@ -56,7 +58,7 @@ impl Role {
         }
     }
 
-    /// The annotation for the generation under which a certificate was issued.
+    /// Returns the name of the annotation for the generation under which a certificate was issued.
     pub(crate) fn issued_annotation(self) -> &'static str {
         match self {
             Role::Cluster => "strimzi.io/cluster-ca-cert-generation",
@@ -66,7 +68,7 @@ impl Role {
 }
 
 impl Authority {
-    /// Returns which step of a replacement or renewal the pods are at.
+    /// Returns the current phase of a replacement or renewal.
     pub fn phase(&self) -> Phase {
         if self.pods.iter().any(|pod| !self.is_trusted_by(pod)) {
             Phase::Trust
@@ -77,37 +79,40 @@ impl Authority {
         }
     }
 
-    /// Whether a pod trusts the newest certificate.
+    /// Returns whether a pod trusts the newest certificate.
     pub fn is_trusted_by(&self, pod: &Carried) -> bool {
         match pod.trusts {
-            // Earlier operators did not note the clients CA on pods. If there is one key only, that is the one they trust.
+            // Earlier operators did not annotate pods with the clients CA. If there is only one key, the pod must trust
+            // that one.
             None if self.role == Role::Clients => !self.trusts_other_keys(),
             trusts => trusts == self.key_generation,
         }
     }
 
-    /// Whether some pods would refuse a certificate issued now: they do not trust the new key, and the previous one is not at hand.
+    /// Returns whether some pods would reject a certificate issued now: they do not trust the new key, and the previous
+    /// key is unavailable.
     pub fn awaits_trust(&self, now: Timestamp) -> bool {
         self.phase() == Phase::Trust && self.previous(now).is_none()
     }
 
-    /// While some pods do not trust a new key yet: the key and certificates that all trust, if they can still be used.
+    /// Returns the previous key and its chain, if some pods do not trust the new key yet and the previous one is still
+    /// usable.
     pub(crate) fn previous(&self, now: Timestamp) -> Option<(&PrivateKey, &Vec<Certificate>)> {
         let key = self.previous_key.as_ref().filter(|_| self.phase() == Phase::Trust)?;
         let usable = |chain: &&Vec<Certificate>| chain[0].belongs_to(key) && chain[0].check_authority(now).is_ok();
         Some((key, self.retired.values().filter(usable).max_by_key(|chain| chain[0].expires)?))
     }
 
-    /// Returns when nodes lose each other if the replacement of a key stands still, in the last third of the time in which
-    /// certificates are renewed.
+    /// Returns the time at which nodes will stop trusting each other if a key replacement stays stuck. Returns `None`
+    /// before the last third of the previous certificate's renewal period.
     pub fn parts_nodes_at(&self, term: Term, now: Timestamp) -> Option<Timestamp> {
         let expires = self.previous(now)?.1[0].expires;
         term.is_urgent(expires, now).then_some(expires)
     }
 
-    /// Drops the certificates that nothing needs any more: expired ones, and old ones of the cluster CA once no pod uses
-    /// them. Those of the clients CA stay until they expire, because users' certificates may be anywhere. Like a renewal, this
-    /// is only for authorities that the operator keeps.
+    /// Drops certificates that are no longer needed: expired ones, and old ones of the cluster CA once no pod uses
+    /// them. Those of the clients CA stay until they expire, because there is no way to know which user certificates
+    /// are in use. Must not be called for a user-provided authority.
     #[must_use]
     pub fn without_outdated(mut self, now: Timestamp) -> Authority {
         let phase = self.phase();
@@ -123,7 +128,7 @@ impl Authority {
         self
     }
 
-    /// The generation that pods must trust before the authority issues their certificates.
+    /// Returns the generation that pods must trust before the authority issues their certificates.
     pub fn key_generation(&self) -> Option<u32> {
         self.key_generation
     }

@@ -1,15 +1,15 @@
-//! A Secret as far as certificates are concerned: its name, annotations and data. Its other metadata is the plan's.
+//! The parts of a Secret that matter for certificates: name, annotations and data. The plan owns all other metadata.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 /// The generation of the certificate in a `*-ca-cert` Secret. Users raise it when they renew an authority of their own.
 pub(crate) const CERTIFICATE_GENERATION: &str = "strimzi.io/ca-cert-generation";
-/// The generation of the key in an authority's other Secret.
+/// The generation of the key in a `*-ca` Secret.
 pub(crate) const KEY_GENERATION: &str = "strimzi.io/ca-key-generation";
-/// Set to "true" on a `*-ca-cert` Secret, asks for a new certificate with the same key.
+/// Requests a new certificate for the same key when set to "true" on a `*-ca-cert` Secret.
 pub const FORCE_RENEW: &str = "strimzi.io/force-renew";
-/// Set to "true" on the Secret of an authority's key, asks for a new key.
+/// Requests a new key when set to "true" on a `*-ca` Secret.
 pub const FORCE_REPLACE: &str = "strimzi.io/force-replace";
 
 /// The name, annotations and decoded data of a Secret. A Secret that does not exist has neither annotations nor data.
@@ -17,19 +17,19 @@ pub const FORCE_REPLACE: &str = "strimzi.io/force-replace";
 pub struct Secret {
     /// `metadata.name`, for messages.
     pub name: String,
-    /// The annotations that this crate knows; others may be there when reading, and are not written.
+    /// The annotations. Those that this crate does not know are ignored when reading, and never written.
     pub annotations: BTreeMap<String, String>,
-    /// The data, not in base64.
+    /// The data, decoded from base64.
     pub data: BTreeMap<String, Vec<u8>>,
 }
 
 impl Secret {
-    /// A Secret that does not exist yet.
+    /// Returns an empty Secret, which stands for one that does not exist yet.
     pub fn named(name: impl Into<String>) -> Secret {
         Secret { name: name.into(), ..Secret::default() }
     }
 
-    /// Returns the number that an annotation holds, if it holds one.
+    /// Returns the value of an annotation, if it is a number.
     pub(crate) fn generation(&self, annotation: &str) -> Option<u32> {
         self.annotations.get(annotation)?.parse().ok()
     }
@@ -40,7 +40,7 @@ impl Secret {
 }
 
 impl fmt::Debug for Secret {
-    /// Shows which entries there are, never what is in them.
+    /// Shows the names of the entries, never their values.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let entries: Vec<&String> = self.data.keys().collect();
         f.debug_struct("Secret")

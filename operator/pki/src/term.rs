@@ -1,4 +1,4 @@
-//! How long certificates are valid and when they are renewed; and how times are written in certificates and messages.
+//! Validity and renewal periods of certificates, and time conversions for certificates and messages.
 
 use ottla_vocabulary::time::Timestamp;
 use thiserror::Error;
@@ -6,17 +6,17 @@ use x509_parser::time::ASN1Time;
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
-/// A certificate ends with year 9999 at the latest, as RFC 5280 writes dates. This is over 2700 years.
+/// Over 2,700 years, and safely below year 9999, the last that RFC 5280 can encode.
 const VALIDITY_DAYS_MAX: u32 = 1_000_000;
 
-/// `validityDays` and `renewalDays` of an authority. They hold for its own certificate and for those it issues.
+/// The `validityDays` and `renewalDays` of an authority. They apply to its own certificate and to those it issues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Term {
     validity_days: u32,
     renewal_days: u32,
 }
 
-/// A `validityDays` and `renewalDays` that do not go together.
+/// An invalid combination of `validityDays` and `renewalDays`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum InvalidTerm {
     /// Each new certificate would be due for renewal at once.
@@ -33,7 +33,7 @@ pub enum InvalidTerm {
 }
 
 impl Term {
-    /// Checks that certificates of this term are not due for renewal as soon as they are issued.
+    /// Creates a term, checking that certificates are not due for renewal as soon as they are issued.
     ///
     /// # Errors
     /// When they would be, or when the validity exceeds what a certificate can express.
@@ -47,7 +47,7 @@ impl Term {
         Ok(Term { validity_days, renewal_days })
     }
 
-    /// Returns the term with other days, where some are given.
+    /// Returns the term with the given values overridden.
     ///
     /// # Errors
     /// As for [`Term::new`].
@@ -60,7 +60,7 @@ impl Term {
         (self.validity_days, self.renewal_days)
     }
 
-    /// The end of the validity of a certificate that is issued `now`.
+    /// Returns the expiry of a certificate that is issued `now`.
     pub(crate) fn end(self, now: Timestamp) -> Timestamp {
         Timestamp(now.0 + i64::from(self.validity_days) * DAY_MS)
     }
@@ -70,18 +70,18 @@ impl Term {
         Timestamp(expires.0 - i64::from(self.renewal_days) * DAY_MS)
     }
 
-    /// Whether it is time to renew a certificate that expires at `expires`.
+    /// Returns whether a certificate that expires at `expires` is due for renewal.
     pub(crate) fn is_due(self, expires: Timestamp, now: Timestamp) -> bool {
         self.renewal_of(expires) < now
     }
 
-    /// Whether less than a third is left of the time in which a certificate that expires at `expires` is renewed.
+    /// Returns whether a certificate that expires at `expires` is in the last third of its renewal period.
     pub(crate) fn is_urgent(self, expires: Timestamp, now: Timestamp) -> bool {
         expires.0 - i64::from(self.renewal_days) * DAY_MS / 3 <= now.0
     }
 }
 
-/// The time as certificates carry it, in whole seconds.
+/// Converts a time to a certificate's format, in whole seconds.
 pub(crate) fn asn1(time: Timestamp) -> ASN1Time {
     ASN1Time::from_timestamp(time.0.div_euclid(1000)).expect("clocks and terms stay far below year 9999")
 }
@@ -90,7 +90,7 @@ pub(crate) fn timestamp(time: ASN1Time) -> Timestamp {
     Timestamp(time.timestamp() * 1000)
 }
 
-/// Writes a time as messages show it: `2027-01-15T08:00:00Z`.
+/// Formats a time for messages: `2027-01-15T08:00:00Z`.
 pub(crate) fn text(time: Timestamp) -> String {
     let at = asn1(time).to_datetime();
     let (year, month, day) = (at.year(), u8::from(at.month()), at.day());

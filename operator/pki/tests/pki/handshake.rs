@@ -1,4 +1,5 @@
-//! Two nodes shake hands before, during and after a key replacement, with keys of real size; rustls and OpenSSL judge.
+//! TLS handshakes between two nodes before, during and after a key replacement, with full-size keys, verified by rustls
+//! and OpenSSL.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::world::{DAY_MS, START, wanted};
 
 const HOST: &str = "my-cluster-kafka-bootstrap.streams.svc";
 
-/// What a running node has read: its own certificate, and whom it trusts.
+/// The certificate and the truststore that a running node has loaded.
 #[derive(Clone)]
 struct Node {
     identity: Identity,
@@ -29,7 +30,7 @@ fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     let openssl = OpenSsl::new();
     let term = Term::new(365, 30).expect("Strimzi's defaults");
     let upkeep = Upkeep { term, policy: Policy::ReplaceKey, window_open: true };
-    // One key for all nodes: what differs is who signed, and generating it takes long.
+    // All nodes share one key: generating it is slow, and only the issuer matters.
     let node_key = PrivateKey::generate(KeySize::Node).expect("the system has random numbers");
     let start = |authority: &Authority, now| {
         let signer = authority.signer(now).expect("it can sign");
@@ -64,7 +65,7 @@ fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     let second = first.clone();
     check(&first, &second, START);
 
-    // The new key is there; the first node has restarted and trusts it, the second has not.
+    // The new key exists. The first node has restarted and trusts it; the second has not.
     let now = Timestamp(START.0 + 340 * DAY_MS);
     let again = |authority: &Authority, pods: Vec<Carried>| {
         let (certificates, key) = (authority.certificate_secret(), authority.key_secret());
@@ -76,14 +77,14 @@ fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     let (trusting, first) = start(&authority, now);
     check(&first, &second, now);
 
-    // Both trust it; the first has a certificate that it signed.
+    // Both trust the new key, and the first has a certificate signed by it.
     let authority = again(&authority, vec![trusting, trusting]);
     assert_eq!(authority.phase(), Phase::Issue);
     let second = Node { truststore: authority.truststore(), ..second };
     let (new, first) = start(&authority, now);
     check(&first, &second, now);
 
-    // After: the old authority is gone, and who still trusts it alone is a stranger.
+    // Afterwards the old authority is gone, and a client that trusts only the old one cannot connect.
     let authority = again(&authority, vec![new, new]).without_outdated(now);
     let (_, last) = start(&authority, now);
     check(&last, &first, now);
@@ -92,7 +93,7 @@ fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     judge(&stranger, &last, now).expect_err("nobody told it about the new authority");
 }
 
-/// The truststore of a client that was given only the first authority.
+/// Returns the truststore of a client that was given only the first authority.
 fn issuer_of(node: &Node) -> String {
     let all = Certificate::read_all(node.truststore.as_bytes()).expect("certificates");
     all.iter().find(|issuer| node.identity.chain[0].is_signed_by(issuer)).expect("its own issuer").pem()
@@ -107,7 +108,7 @@ impl TimeProvider for At {
     }
 }
 
-/// A TLS handshake in memory in which each side demands a certificate.
+/// Performs a mutual TLS handshake in memory.
 fn handshake(client: &Node, server: &Node, now: Timestamp) -> Result<(), rustls::Error> {
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let parts = |node: &Node| {
@@ -140,7 +141,7 @@ fn handshake(client: &Node, server: &Node, now: Timestamp) -> Result<(), rustls:
     Ok(())
 }
 
-/// Hands what one side wants to send to the other.
+/// Delivers the pending bytes of one side to the other.
 fn deliver(from: &mut Connection, to: &mut Connection) -> Result<(), rustls::Error> {
     let mut sent = Vec::new();
     while from.wants_write() {

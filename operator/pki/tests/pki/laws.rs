@@ -1,4 +1,4 @@
-//! What holds whatever happens, and in whichever order.
+//! Properties that hold for any sequence of events.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-/// Lets an event happen; `number` tells one from the next.
+/// Applies an event. `number` is its position in the sequence.
 fn happen(cluster: &mut Cluster, event: Event, number: usize) {
     cluster.tell(&format!("{event:?}"));
     let ask =
@@ -57,10 +57,11 @@ fn happen(cluster: &mut Cluster, event: Event, number: usize) {
 }
 
 proptest! {
-    // A case takes half a second: few cases, and a failure that is told within a minute rather than as short as can be.
+    // A case takes half a second, so run few cases, and limit shrinking to report a failure within a minute.
     #![proptest_config(ProptestConfig { cases: 12, max_shrink_iters: 100, ..ProptestConfig::default() })]
 
-    /// Pods restart one at a time, days apart, while more changes come. No two running pods ever refuse each other.
+    /// Pods restart one at a time, days apart, while further changes arrive. No two running pods ever reject each
+    /// other.
     #[test]
     fn running_pods_trust_each_other_at_every_moment(
         replaces in any::<bool>(),
@@ -103,7 +104,7 @@ proptest! {
         prop_assert_eq!(authority.decide_identity(&secret, "node", &wanted, &cluster.upkeep, START), None);
     }
 
-    /// Whatever the settings, a renewal is followed by a time without one.
+    /// With any valid term, a new authority is not immediately due for renewal.
     #[test]
     fn a_new_authority_is_not_due(validity in 1..1_000_000u32, renewal in 1..1_000_000u32) {
         let term = Term::new(validity, renewal);
@@ -116,7 +117,7 @@ proptest! {
         prop_assert_ne!(cluster.authority().decide_renewal(&cluster.upkeep, cluster.now), Renewal::Unneeded);
     }
 
-    /// Secrets come from users. Whatever is in them, the operator goes on to serve other clusters.
+    /// Users provide Secrets. Whatever they contain, the operator must keep serving other clusters.
     #[test]
     fn damaged_certificates_and_keys_never_panic(
         damage in vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),

@@ -1,4 +1,4 @@
-//! The `openssl` command in a folder of its own: it makes what users make, and judges what we issue.
+//! Runs `openssl` in a temporary folder, to create certificates the way users do and to verify the ones we issue.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ pub(crate) struct OpenSsl(TempDir);
 impl OpenSsl {
     pub(crate) fn new() -> OpenSsl {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        // Without the defaults of the distribution, so that only the extensions that are asked for are there.
+        // Override the distribution's defaults, so that certificates have only the requested extensions.
         std::fs::write(folder.path().join("openssl.cnf"), "[req]\ndistinguished_name = name\n[name]\n")
             .expect("writable");
         OpenSsl(folder)
@@ -42,7 +42,7 @@ impl OpenSsl {
         self.0.path().join(file)
     }
 
-    /// Lets OpenSSL verify a server's certificate, as a client would that trusts `trusted`.
+    /// Verifies a server's certificate as a client that trusts `trusted`.
     pub(crate) fn verify(
         &self,
         identity: &Identity,
@@ -53,7 +53,7 @@ impl OpenSsl {
         self.verify_as(&format!("sslserver -verify_hostname {host}"), identity, trusted, now)
     }
 
-    /// Lets OpenSSL verify a certificate for a purpose.
+    /// Verifies a certificate for a purpose.
     pub(crate) fn verify_as(
         &self,
         purpose: &str,

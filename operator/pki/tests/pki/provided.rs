@@ -1,4 +1,4 @@
-//! Authorities that users provide, made with OpenSSL as documentation everywhere tells them to.
+//! User-provided authorities, created with OpenSSL the way common guides describe.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::world::{DAY_MS, quick_key, wanted};
 
 const HOST: &str = "kafka.example.com";
 
-/// A root with an EC key, and below it an authority with an RSA key; their names are those of a company's directory.
+/// Creates a root CA with an EC key and an issuing CA with an RSA key, both with LDAP-style names.
 fn company() -> OpenSsl {
     let openssl = OpenSsl::new();
     let authority = "-addext basicConstraints=critical,CA:TRUE -addext subjectKeyIdentifier=hash";
@@ -31,7 +31,7 @@ fn secret(name: &str, entries: &[(&str, Vec<u8>)]) -> Secret {
     Secret { data, ..Secret::named(name) }
 }
 
-/// An hour after OpenSSL made them.
+/// Returns the time one hour after a certificate became valid.
 fn soon_after(certificate: &[u8]) -> Timestamp {
     Timestamp(Certificate::read_all(certificate).expect("a certificate")[0].begins.0 + 3_600_000)
 }
@@ -48,7 +48,7 @@ fn a_company_s_authority_issues_certificates_that_clients_of_its_root_accept() {
     let now = soon_after(&issuing);
     let upkeep = Upkeep { term: Term::new(365, 30).expect("valid"), policy: Policy::default(), window_open: true };
 
-    // The certificates in ca.crt, the key, what clients trust, and how many certificates a server sends.
+    // The certificates in ca.crt, the key, the clients' truststore, and how many certificates a server sends.
     let cases = [
         ([&issuing[..], &root].concat(), "ca.key", &root, 2),
         ([&root[..], &issuing].concat(), "ca.pkcs1", &root, 2),
@@ -75,7 +75,7 @@ fn a_company_s_authority_issues_certificates_that_clients_of_its_root_accept() {
 fn apache_kafka_loads_the_keystore_and_truststore_of_a_node() {
     let openssl = company();
     let (root, issuing) = (openssl.read("root.crt"), openssl.read("ca.crt"));
-    // Java has no clock but the real one, and OpenSSL made this just now.
+    // Java uses the real clock, and OpenSSL has only just created this certificate.
     let now = Certificate::read_all(&issuing).expect("a certificate")[0].begins;
     let certificates = secret("ca-cert", &[("ca.crt", [&issuing[..], &root].concat())]);
     let keys = secret("ca", &[("ca.key", openssl.read("ca.key"))]);
@@ -128,7 +128,7 @@ fn a_message_says_what_is_wrong_with_a_user_s_authority_and_what_to_do() {
         let fault = authority.and_then(|authority| authority.signer(now).map(|_| ())).expect_err(case);
         messages += &format!("{case}:\n  {fault}\n");
     }
-    // OpenSSL made the certificates today.
+    // The certificates' dates depend on when the test runs.
     let is_time = |word: &&str| word.len() > 19 && word.as_bytes()[10] == b'T' && word.starts_with("20");
     let times: Vec<String> = messages.split([' ', ';', ',']).filter(is_time).map(str::to_owned).collect();
     let messages = times.iter().fold(messages, |messages, time| messages.replace(time, "(time)"));

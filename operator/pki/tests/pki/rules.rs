@@ -1,4 +1,4 @@
-//! Single rules that the life of a usual cluster does not show.
+//! Individual rules that the life of a typical cluster does not exercise.
 
 use ottla_pki::{
     Authority, Carried, Cause, Due, Identity, Phase, Policy, PrivateKey, Renewal, Role, Secret, Term, Wait,
@@ -39,7 +39,7 @@ fn no_two_keys_share_a_subject() {
     let by_hand = quick_key().expect("a key").pem().as_bytes().to_vec();
     cluster.key.data.insert("ca.key".to_owned(), by_hand);
     cluster.reconcile();
-    // Clients look for the issuer of a certificate by its name, and would try the wrong key.
+    // Clients look up a certificate's issuer by name, and would try the wrong key.
     let subjects: Vec<String> = cluster.authority().trusted().map(|trusted| trusted.subject.clone()).collect();
     assert_eq!(subjects, ["O=io.strimzi, CN=cluster-ca v1", "O=io.strimzi, CN=cluster-ca v0"]);
 }
@@ -54,7 +54,7 @@ fn what_is_about_to_expire_does_not_wait_for_a_maintenance_window() {
     let decide = |now| cluster.authority().decide_identity(secret, "my-cluster-kafka-0", wanted, &cluster.upkeep, now);
     assert_eq!(decide(cluster.now), None);
     let end = Timestamp(START.0 + 365 * DAY_MS);
-    // In the last ten days of thirty no window is awaited any more: it may never open.
+    // In the last ten of the thirty days, the renewal no longer waits for a window, which may never open.
     for late in [Timestamp(START.0 + 355 * DAY_MS), end] {
         assert_eq!(decide(late), Some(Due::Expires(end)));
         let renewal = cluster.authority().decide_renewal(&cluster.upkeep, late);
@@ -95,7 +95,7 @@ fn old_certificates_of_the_clients_authority_stay_until_they_expire() {
     assert_eq!(read(&authority, Some(0)).phase(), Phase::Trust);
     let authority = read(&authority, Some(1)).without_outdated(now);
     assert_eq!(authority.phase(), Phase::Settled);
-    // Users' certificates may be anywhere: no pod can tell that nobody uses them.
+    // There is no way to know whether users still hold certificates of the old key.
     assert_eq!(authority.trusted().count(), 2);
     assert_eq!(authority.without_outdated(Timestamp(START.0 + 365 * DAY_MS)).trusted().count(), 1);
 }

@@ -1,4 +1,4 @@
-//! Certificates of users: what they are good for, and the file in which Java clients get them.
+//! User certificates: their allowed usage, and the PKCS#12 files that Java clients read.
 
 use std::path::Path;
 

@@ -1,5 +1,5 @@
-//! A cluster whose operator does nothing but keep certificates: it reconciles, and then restarts one pod that is not up to
-//! date. A running pod keeps the certificates it started with, which is the hardest case for a key replacement.
+//! A simulated cluster whose operator only manages certificates: it reconciles, and then restarts one outdated pod. A
+//! running pod keeps the certificates it started with, which is the hardest case for a key replacement.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ pub(crate) const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// 2027-01-15T08:00:00Z.
 pub(crate) const START: Timestamp = Timestamp(1_800_000_000_000);
 
-/// EC keys, because RSA keys take long to generate in debug builds. `handshake` uses RSA.
+/// Generates an EC key, because RSA keys are slow to generate in debug builds. `handshake` uses RSA.
 pub(crate) fn quick_key() -> Result<PrivateKey, CryptoError> {
     let pair = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("the system has random numbers");
     Ok(PrivateKey::read(pair.serialize_pem().as_bytes()).expect("rcgen writes PKCS#8"))
@@ -24,7 +24,7 @@ pub(crate) fn wanted(names: &[&str]) -> Wanted {
     Wanted { common_name: "my-cluster-kafka".to_owned(), names }
 }
 
-/// What a pod read when it started.
+/// The certificates that a pod loaded when it started.
 pub(crate) struct Pod {
     pub(crate) carried: Carried,
     trusts: Vec<Certificate>,
@@ -39,7 +39,7 @@ pub(crate) struct Cluster {
     /// The names that each node should have, and its Secret.
     pub(crate) nodes: BTreeMap<String, (Wanted, Secret)>,
     pub(crate) pods: BTreeMap<String, Pod>,
-    /// The operator stops after it wrote the Secret of the key.
+    /// Whether the operator crashes after writing the key's Secret.
     pub(crate) crashes: bool,
     pub(crate) log: String,
 }
@@ -69,7 +69,7 @@ impl Cluster {
         Authority::read(Role::Cluster, &self.certificates, &self.key, pods).expect("the operator's Secrets can be read")
     }
 
-    /// One pass of the operator.
+    /// Runs one pass of the operator.
     pub(crate) fn reconcile(&mut self) {
         let authority = self.authority();
         let renewal = authority.decide_renewal(&self.upkeep, self.now);
@@ -88,7 +88,7 @@ impl Cluster {
             self.certificates = certificates;
             self.tell(&self.describe());
         }
-        // What was written is what will be read: the next pass starts from the same state.
+        // The Secrets must round-trip, so that the next pass starts from the same state.
         let again = self.authority();
         assert_eq!((again.key_secret(), again.certificate_secret()), (self.key.clone(), self.certificates.clone()));
 
@@ -105,7 +105,7 @@ impl Cluster {
         }
     }
 
-    /// Starts or restarts one pod that is not up to date, looking at them from `first` on; returns whether there was one.
+    /// Starts or restarts one outdated pod, searching from index `first`. Returns whether there was one.
     pub(crate) fn restart_one(&mut self, first: usize) -> bool {
         let authority = self.authority();
         // Between the two writes of a key replacement, the new generation is in no truststore yet.
@@ -129,7 +129,7 @@ impl Cluster {
         false
     }
 
-    /// A container restarts on its own: it reads the Secrets as they are, and the pod keeps its annotations.
+    /// Restarts a container without the operator: it loads the current Secrets, and its pod keeps its annotations.
     pub(crate) fn restart_container(&mut self, name: &str) {
         let trusts = self.authority().trusted().cloned().collect();
         if let Some(pod) = self.pods.get_mut(name) {
@@ -139,7 +139,7 @@ impl Cluster {
         }
     }
 
-    /// The promise of it all: whichever pods have restarted so far, each accepts the certificate of every other.
+    /// Checks the central invariant: whichever pods have restarted so far, each accepts the certificate of every other.
     pub(crate) fn check_mutual_trust(&self) {
         // Most pods have the same truststore, and each signature takes half a millisecond to check.
         let mut truststores: Vec<(&String, &Vec<Certificate>)> = Vec::new();
@@ -185,7 +185,7 @@ impl Cluster {
     }
 }
 
-/// The day, as the certificates' own parser writes it.
+/// Formats the date of a timestamp.
 pub(crate) fn date(time: Timestamp) -> String {
     let time = x509_parser::time::ASN1Time::from_timestamp(time.0 / 1000).expect("a time of this millennium");
     time.to_datetime().date().to_string()
