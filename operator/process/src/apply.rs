@@ -1,7 +1,7 @@
-//! Carries out the actions of a plan, in their order. One that is refused delays only what depends on it.
+//! Carries out the actions of a plan in order. A rejected action delays only the actions that depend on it.
 //!
-//! Each is bound to what was seen when the plan was made: an object that somebody has made, changed hands of, or made anew
-//! since then is left alone, and the next look decides again.
+//! Each action is conditional on the state that the plan saw. If an object has since been created, taken over or
+//! recreated by someone else, it is left alone and the next pass decides again.
 
 use std::time::Instant;
 
@@ -20,10 +20,10 @@ use crate::context::Context;
 use crate::error::{Attempt, Error};
 use crate::kubernetes::{self, FIELD_MANAGER};
 
-/// The action that events of restarts carry; users select by it.
+/// The `action` field of restart events. Users filter by Strimzi's value.
 const RESTART: &str = "StrimziInitiatedPodRestart";
 
-/// What became of the actions of a plan.
+/// The outcome of a plan's actions.
 pub(crate) struct Applied {
     /// Which steps failed, for the status.
     pub(crate) progress: Progress,
@@ -31,7 +31,8 @@ pub(crate) struct Applied {
     pub(crate) error: Option<Error>,
 }
 
-/// Carries out the actions of a plan. Stops only where the API server does not answer: then nothing else would succeed.
+/// Carries out the actions of a plan. Stops early only if the API server does not respond, since nothing else would
+/// succeed.
 pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: &World) -> Applied {
     let mut applied = Applied { progress: Progress::default(), error: None };
     for certificate in &plan.issued {
@@ -61,7 +62,7 @@ pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: 
 
 async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan, world: &World) -> Result<(), Error> {
     let namespace = kafka.namespace();
-    // The result of an action for brokers. They are not asked for any other.
+    // This is `Ok` without any request if the action does not go to the brokers.
     let asked = ottla_administration::carry_out(action).await.unwrap_or(Ok(()));
     match action {
         Action::Apply(object) => write(context, namespace, object, world).await?,
@@ -144,7 +145,7 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
     Ok(())
 }
 
-/// Does with a Secret what a plan says, of which `seen` was there when the plan was made.
+/// Applies or deletes a Secret. `seen` is the Secret as the plan saw it.
 pub(crate) async fn secret(
     context: &Context,
     namespace: &str,
@@ -163,9 +164,9 @@ pub(crate) async fn secret(
     }
 }
 
-/// Server-side apply. What was there when the plan was made is taken from other managers, and only while it is the same
-/// object. What was not there is made without force, so that something which somebody else has made in the meantime
-/// is a conflict instead of ours.
+/// Writes an object by server-side apply. An object that the plan saw is applied with force, provided that its uid is
+/// unchanged. A new object is applied without force, so that a concurrent creation by someone else causes a conflict
+/// instead of a takeover.
 async fn write(context: &Context, namespace: &str, object: &Object, world: &World) -> Result<(), Error> {
     let api = api(context, namespace, object.key.kind);
     let attempt = || format!("apply {}", object.key);
@@ -184,7 +185,7 @@ async fn write(context: &Context, namespace: &str, object: &Object, world: &Worl
     let params = params.force();
     let mut unchanged = body.clone();
     if object.key.kind == ObjectKind::Secret {
-        // What a user has stored in the meantime may be a key that nobody has a second time.
+        // Never overwrite a concurrent change: a user may have stored the only copy of a key.
         unchanged["metadata"]["resourceVersion"] = seen["metadata"]["resourceVersion"].clone();
     }
     let written = api.patch(&object.key.name, &params, &Patch::Apply(&unchanged)).await;
@@ -211,11 +212,11 @@ fn document(object: &DynamicObject) -> Value {
     serde_json::to_value(object).unwrap_or_default()
 }
 
-/// Writes lists as a whole, with what others may have added to them. Server-side apply leaves elements of lists that
-/// others have added or renamed, since they own them: a port that was changed by hand would stay beside ours, or be in
-/// its way.
+/// Replaces whole lists with a merge patch. Server-side apply keeps list elements that other managers have added or
+/// renamed, so a port changed by hand would stay next to ours or conflict with it.
 ///
-/// What is written like this is owned twice, and would stay when it is no longer wanted; so the second ownership is given up.
+/// The patch adds a second `managedFields` entry, which would keep fields alive after we stop applying them. That entry
+/// is removed afterwards.
 async fn overwrite(api: &Api<DynamicObject>, key: &ObjectKey, body: &Value) -> kube::Result<()> {
     let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let written = api.patch(&key.name, &params, &Patch::Merge(body)).await?;
@@ -227,24 +228,24 @@ async fn overwrite(api: &Api<DynamicObject>, key: &ObjectKey, body: &Value) -> k
     api.patch(&key.name, &params, &Patch::Merge(&json!({"metadata": metadata}))).await.map(drop)
 }
 
-/// The first field that is not as it was written, if there is one.
+/// Returns the first field that differs from what was written, if any.
 fn changed_field(object: &Object, written: &Value) -> Option<String> {
     (!is_as_wanted(object, written)).then(|| first_difference(&object.body, written))
 }
 
-/// Asks whether an object would be accepted that takes the place of another one. Else that one would be gone, and nothing in its place.
+/// Dry-runs the creation of a replacement object, so that the old one is not deleted if the new one would be rejected.
 async fn try_out(context: &Context, namespace: &str, key: &ObjectKey, wanted: Option<&Value>) -> Result<(), Error> {
     let wanted = wanted.and_then(|body| serde_json::from_value::<DynamicObject>(body.clone()).ok());
     let Some(wanted) = wanted else { return Ok(()) };
     let params = PostParams { dry_run: true, field_manager: Some(FIELD_MANAGER.to_owned()) };
     match api(context, namespace, key.kind).create(&params, &wanted).await {
-        // Its name is taken, which is looked at last.
+        // The API server checks for a name conflict last, so all other checks have passed.
         Err(kube::Error::Api(status)) if status.code == 409 => Ok(()),
         tried => tried.map(drop).attempt(|| format!("try out the new {key}")),
     }
 }
 
-/// What is gone already need not be deleted.
+/// Deletes an object. Succeeds if it is already gone.
 async fn remove(context: &Context, namespace: &str, key: &ObjectKey, delete: &DeleteParams) -> Result<(), Error> {
     match api(context, namespace, key.kind).delete(&key.name, delete).await {
         Err(error) if kubernetes::is_absent(&error) => Ok(()),
@@ -252,7 +253,7 @@ async fn remove(context: &Context, namespace: &str, key: &ObjectKey, delete: &De
     }
 }
 
-/// Changes labels and annotations of the very object that was seen, and nothing else of it.
+/// Patches only the labels and annotations of an object, provided that its uid is unchanged.
 async fn patch_metadata(
     context: &Context,
     namespace: &str,
@@ -267,13 +268,13 @@ async fn patch_metadata(
     done.map(drop).attempt(|| format!("change labels and annotations of {key}"))
 }
 
-/// The very object that was seen, in the very state.
+/// Returns preconditions that the object's uid and resource version are as the plan saw them.
 fn unchanged(key: &ObjectKey, uid: &str, world: &World) -> Preconditions {
     let resource_version = world.get(key).and_then(kubernetes::resource_version);
     Preconditions { uid: Some(uid.to_owned()), resource_version }
 }
 
-/// An event on the Kafka resource, where `kubectl describe` shows it. That an event cannot be told is no reason to stop.
+/// Publishes an event on the Kafka resource, where `kubectl describe` shows it. A failure is only logged.
 async fn tell(
     context: &Context,
     kafka: &Kafka,
@@ -283,7 +284,7 @@ async fn tell(
     mut note: String,
     secondary: Option<ObjectReference>,
 ) {
-    /// What the API server takes.
+    /// The API server's limit.
     const NOTE_BYTES_MAX: usize = 1024;
     while NOTE_BYTES_MAX < note.len() {
         note.pop();

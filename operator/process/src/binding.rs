@@ -26,12 +26,12 @@ use crate::{apply, kubernetes, observe, report, wake};
 
 /// The number of concurrent reconciliations. A change of a cluster wakes all of its bindings, which must not crowd out other work.
 const CONCURRENT_MAX: u16 = 4;
-/// The first wait for a missing definition; it doubles with each attempt.
+/// The first delay between checks for the CRD. It doubles with each attempt.
 const PROBE_FIRST: Duration = Duration::from_secs(1);
-/// A definition that is installed later is noticed within this time.
+/// A CRD that is installed later is noticed within this time.
 const PROBE_LONGEST: Duration = Duration::from_secs(30);
 
-/// Serves the KafkaAccess resources of a namespace, or of all, until told to stop.
+/// Reconciles the KafkaAccess resources of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(
     context: Arc<Context>,
     namespace: Option<String>,
@@ -147,7 +147,8 @@ impl Bindings {
         Ok(plan.status)
     }
 
-    /// Reads a resource and subscribes to its changes. Namespaces that are not served count as empty, whatever the operator may read.
+    /// Reads a resource and subscribes to its changes. Namespaces that are not served count as empty, even if the
+    /// operator could read them.
     async fn read<K: Marker>(
         &self,
         access: &KafkaAccess,

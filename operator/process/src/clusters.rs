@@ -1,8 +1,8 @@
-//! What the operator needs to know about a cluster to serve its topics and users: where the brokers are, and whether it manages
-//! topics and users at all.
+//! The facts about each cluster that the topic and user controllers need: how to reach its brokers, and whether it
+//! manages topics and users.
 //!
-//! The reconciliation of a Kafka resource notes it here from its plan. Whoever serves topics or users is woken by changes, and
-//! finds out which clusters changed by comparing links.
+//! The reconciliation of a Kafka resource records them from its plan. The topic and user controllers are woken by each
+//! change, and find the changed clusters by comparing links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,39 +12,40 @@ use ottla_plan::Access;
 use ottla_plan::model::{TopicController, UserController};
 use tokio::sync::watch;
 
-/// A cluster as its topics see it.
+/// A cluster as the topic and user controllers see it.
 #[derive(Debug)]
 pub(crate) struct Link {
     /// How its brokers are reached.
     pub(crate) access: Access,
-    /// The controller of its topics, where one is asked for.
+    /// The settings of its topic controller, if enabled.
     pub(crate) topics: Option<TopicController>,
-    /// The controller of its users, where one is asked for.
+    /// The settings of its user controller, if enabled.
     pub(crate) users: Option<UserController>,
-    /// Whether everything of the cluster stands.
+    /// Whether the cluster has settled.
     pub(crate) is_ready: AtomicBool,
     /// The namespace of the Kafka resource.
     home: String,
 }
 
 impl Link {
-    /// What is known of a cluster that manages no users.
+    /// Creates the link of a cluster that manages no users.
     pub(crate) fn new(access: Access, topics: Option<TopicController>, is_ready: bool) -> Link {
         Link { access, topics, users: None, is_ready: is_ready.into(), home: String::new() }
     }
 
-    /// The same for one that may manage users.
+    /// Sets the user controller.
     pub(crate) fn with_users(self, users: Option<UserController>) -> Link {
         Link { users, ..self }
     }
 
-    /// The namespace of the Kafka resource.
+    /// Returns the namespace of the Kafka resource.
     pub(crate) fn home(&self) -> &str {
         &self.home
     }
 
-    /// Takes in a later state of the cluster, if that gives topics and users nothing to do. They have to be looked at once
-    /// everything stands again, for brokers without a disk come back empty; while brokers are away nothing can be done.
+    /// Takes over the readiness of `later`, and returns whether topics and users can ignore the change. They must be
+    /// reconciled when the cluster becomes ready again, because brokers without persistent storage come back empty.
+    /// Becoming unready needs no action.
     fn absorbs(&self, later: &Link) -> bool {
         let is_ready = later.is_ready.load(Ordering::Relaxed);
         let was_ready = self.is_ready.swap(is_ready, Ordering::Relaxed);
@@ -55,7 +56,7 @@ impl Link {
     }
 }
 
-/// What resources a cluster serves: for each kind, the Kafka resource asks for a controller of its own.
+/// A kind of resource that a cluster serves. The Kafka resource enables a controller for each kind separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
     /// KafkaTopics.
@@ -65,7 +66,7 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    /// The namespace whose resources a cluster serves, if it serves any.
+    /// Returns the namespace whose resources a cluster serves, if any.
     fn served(self, link: &Link) -> Option<&str> {
         match self {
             Part::Topics => link.topics.as_ref().map(|topics| topics.namespace.as_str()),
@@ -77,7 +78,7 @@ impl Part {
 /// A namespace and the name of a cluster.
 pub(crate) type Key = (String, String);
 
-/// All clusters that were reconciled since the process was started.
+/// All clusters that have been reconciled since the process started.
 pub(crate) struct Clusters {
     links: Mutex<BTreeMap<Key, Arc<Link>>>,
     changes: watch::Sender<()>,
@@ -90,7 +91,7 @@ impl Default for Clusters {
 }
 
 impl Clusters {
-    /// Notes what a cluster is like.
+    /// Records the state of a cluster, and wakes the controllers if it affects them.
     pub(crate) fn learn(&self, namespace: &str, name: &str, mut link: Link) {
         namespace.clone_into(&mut link.home);
         let key = (namespace.to_owned(), name.to_owned());
@@ -102,7 +103,7 @@ impl Clusters {
         }
     }
 
-    /// Notes that a cluster is no more.
+    /// Removes a cluster.
     pub(crate) fn forget(&self, namespace: &str, name: &str) {
         let forgotten = self.links().remove(&(namespace.to_owned(), name.to_owned()));
         if forgotten.is_some() {
@@ -110,8 +111,9 @@ impl Clusters {
         }
     }
 
-    /// The cluster to which topics or users of this namespace belong that name it: the one of the same namespace, unless its
-    /// controller serves another; where there is none, one whose controller serves this namespace.
+    /// Returns the cluster for topics or users in `namespace` that are labelled with `name`. A cluster in the same
+    /// namespace takes precedence, and yields `None` if it serves another namespace. Without one, this is a cluster
+    /// elsewhere that serves `namespace`.
     pub(crate) fn of(&self, part: Part, namespace: &str, name: &str) -> Option<Arc<Link>> {
         let links = self.links();
         let named = || links.iter().filter(|((_, cluster), _)| cluster == name);
@@ -123,14 +125,15 @@ impl Clusters {
         found.map(Arc::clone)
     }
 
-    /// The namespace whose topics or users a cluster serves, where that is another one than its own.
+    /// Returns the namespace whose topics or users a cluster serves, if that is not its own.
     pub(crate) fn served_instead(&self, part: Part, namespace: &str, name: &str) -> Option<String> {
         let links = self.links();
         let served = part.served(links.get(&(namespace.to_owned(), name.to_owned()))?)?;
         (served != namespace).then(|| served.to_owned())
     }
 
-    /// The clusters whose topics or users are ours to look after, or known to be nobody's, by the namespace of these resources.
+    /// Returns all clusters by name and by the namespace of their topics or users, including clusters that do not
+    /// manage them.
     pub(crate) fn by(&self, part: Part) -> BTreeMap<Key, Arc<Link>> {
         let homes_and_served = |((home, name), link): (&Key, &Arc<Link>)| {
             let served = part.served(link).map(|namespace| (namespace.to_owned(), name.clone()));
@@ -140,7 +143,7 @@ impl Clusters {
         keys.into_iter().filter_map(|key| Some((key.clone(), self.of(part, &key.0, &key.1)?))).collect()
     }
 
-    /// Yields whenever something has changed.
+    /// Returns a stream that yields whenever a cluster has changed.
     pub(crate) fn changes(&self) -> impl futures::Stream<Item = ()> + Send + use<> {
         let mut changes = self.changes.subscribe();
         changes.mark_unchanged();

@@ -1,5 +1,4 @@
-//! The connection to the brokers of a cluster, kept from one pass to the next. Brokers that do not answer are left alone for a
-//! while, longer each time.
+//! The connection to a cluster's brokers, reused across passes. Reconnects with exponential backoff.
 
 use std::time::Duration;
 
@@ -9,15 +8,15 @@ use tokio::time::Instant;
 
 use crate::error::doubled;
 
-/// How long brokers are left alone that did not answer; it doubles each time.
+/// The first backoff after the brokers fail to respond. It doubles with each failure.
 const SILENCE_FIRST: Duration = Duration::from_secs(1);
-/// Nobody wants to wait longer than this after having repaired something.
+/// The longest backoff, which bounds how long a user waits after fixing a problem.
 const SILENCE_LONGEST: Duration = Duration::from_secs(30);
-/// Brokers are usually back within this time after a start or a restart. A status that says otherwise would only be written
-/// to be corrected, for each topic.
+/// Brokers are usually back within this time after a restart. Reporting a shorter outage would write the status of
+/// every topic twice.
 const LASTING: Duration = Duration::from_secs(10);
 
-/// The connection, if there is one, and since when there is none.
+/// The open connection, or the state of the current outage.
 #[derive(Default)]
 pub(crate) struct Connection {
     access: Option<Access>,
@@ -32,19 +31,19 @@ struct Silence {
     why: String,
 }
 
-/// Brokers that do not answer.
+/// A failure to reach the brokers.
 #[derive(Debug)]
 pub(crate) struct Unreached {
-    /// When to try again.
+    /// The time until the next attempt.
     pub(crate) wait: Duration,
-    /// What went wrong last.
+    /// The last error.
     pub(crate) why: String,
-    /// Whether this has been so for longer than a restart takes.
+    /// Whether the outage has lasted longer than a restart takes.
     pub(crate) is_lasting: bool,
 }
 
 impl Connection {
-    /// The connection to these brokers, opened if need be.
+    /// Returns the connection to these brokers, opening it if necessary.
     pub(crate) async fn open(&mut self, access: &Access) -> Result<&mut Admin, Unreached> {
         if self.access.as_ref() != Some(access) {
             *self = Connection { access: Some(access.clone()), ..Connection::default() };
@@ -62,12 +61,12 @@ impl Connection {
         Ok(self.admin.as_mut().expect("it was opened"))
     }
 
-    /// Notes that the brokers answered.
+    /// Resets the backoff after the brokers have responded.
     pub(crate) fn answered(&mut self) {
         self.silence = None;
     }
 
-    /// Notes that they did not.
+    /// Closes the connection after a failure, and increases the backoff.
     pub(crate) fn failed(&mut self, error: &ClientError) -> Unreached {
         let now = Instant::now();
         let (since, failures) = self.silence.as_ref().map_or((now, 0), |silence| (silence.since, silence.failures));

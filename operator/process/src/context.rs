@@ -1,4 +1,4 @@
-//! What every reconciliation shares, and the frame around each: a bound in time, figures, and a log line where it fails.
+//! The state shared by all reconciliations, and the wrapper around each: a timeout, metrics, and logging of failures.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,37 +18,37 @@ use crate::keys::Keys;
 use crate::metrics::Metrics;
 use crate::settings::Settings;
 
-/// The name under which events are told; users select events by Strimzi's.
+/// The reporting controller of events. Users filter by Strimzi's value.
 const REPORTER: &str = "strimzi.io/cluster-operator";
 
 /// How many topics and users are written at a time: enough to keep an API server busy without being throttled by it.
 pub(crate) const WRITES_MAX: usize = 16;
 
-/// How many users of all clusters are worked on at a time. Each takes tens of kilobytes with its Secret and its plan. This is four full
-/// batches, so that a cluster whose brokers stop answering does not hold up the others.
+/// How many users of all clusters are processed at a time. Each takes tens of kilobytes with its Secret and its plan.
+/// This is four full batches, so that a cluster with unresponsive brokers does not hold up the others.
 pub(crate) const USERS_MAX: u32 = 800;
 
-/// What every reconciliation shares.
+/// The state shared by all reconciliations.
 pub(crate) struct Context {
-    /// The way to the API server.
+    /// The client for ordinary requests to the API server.
     pub(crate) client: Client,
-    /// The way on which watches wait for what happens, however long nothing does.
+    /// The client for watches, which has a longer read timeout.
     pub(crate) patient: Client,
-    /// What the operator is set to.
+    /// The operator's settings.
     pub(crate) settings: Settings,
-    /// What topics have to know of clusters.
+    /// The clusters, as the topic and user controllers see them.
     pub(crate) clusters: Clusters,
     /// The KafkaAccess resources to wake when a cluster or a user changes.
     pub(crate) dependents: Dependents,
-    /// Figures.
+    /// The operator's metrics.
     pub(crate) metrics: Arc<Metrics>,
-    /// Tells events.
+    /// Publishes events.
     pub(crate) recorder: Recorder,
-    /// What does not stay as it is written.
+    /// Objects that were mutated when they were written.
     pub(crate) rewrites: Rewrites,
-    /// The version of the API server's state when the last leader was last seen.
+    /// The resource version at which the previous leader was last seen.
     pub(crate) predecessor: Option<String>,
-    /// New private keys.
+    /// The source of new private keys.
     pub(crate) keys: Arc<Keys>,
     /// Permits for writing topics and users.
     pub(crate) writes: Semaphore,
@@ -59,7 +59,7 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// A context at the start of the process.
+    /// Creates the context at startup.
     pub(crate) fn new(client: Client, patient: Client, settings: Settings, metrics: Arc<Metrics>) -> Context {
         let reporter = Reporter { controller: REPORTER.to_owned(), instance: Some(settings.instance.clone()) };
         let recorder = Recorder::new(client.clone(), reporter);
@@ -85,12 +85,12 @@ impl Context {
         }
     }
 
-    /// For how long the process has worked.
+    /// Returns how long this process has been reconciling.
     pub(crate) fn since_start(&self) -> Duration {
         self.start.elapsed()
     }
 
-    /// Runs one reconciliation. It never fails: what went wrong is logged here, and tried again after a while.
+    /// Runs one reconciliation with a timeout. A failure is logged and requeued with backoff.
     pub(crate) async fn reconcile(
         &self,
         kind: Kind,
@@ -104,7 +104,7 @@ impl Context {
         self.settled(kind, namespace, name, start.elapsed(), done).unwrap_or_else(Action::requeue)
     }
 
-    /// Counts and logs what came of a resource. A failure becomes the time after which to try again.
+    /// Counts and logs the result of a reconciliation. Converts a failure into the delay before the retry.
     pub(crate) fn settled<T>(
         &self,
         kind: Kind,
@@ -132,13 +132,13 @@ impl Context {
         })
     }
 
-    /// Forgets what was noted of a resource that is gone.
+    /// Drops the backoff state of a deleted resource.
     pub(crate) fn gone(&self, kind: Kind, namespace: &str, name: &str) {
         self.retries.settled(&format!("{} {namespace}/{name}", kind.name()));
     }
 }
 
-/// The wall clock.
+/// Returns the wall-clock time.
 pub(crate) fn now() -> Timestamp {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))

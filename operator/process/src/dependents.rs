@@ -1,4 +1,4 @@
-//! Wakes a KafkaAccess when the cluster or the user that it refers to changes, using the watches that run anyway.
+//! Wakes a KafkaAccess when the cluster or the user that it refers to changes, using the existing watches.
 //!
 //! A subscription fires once and is renewed by the reconciliation that follows. That bounds the channels: they hold at most two messages
 //! for each KafkaAccess.

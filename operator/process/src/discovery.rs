@@ -1,5 +1,4 @@
-//! What the API server serves, as the operator finds it at its start: the definitions of our custom resources, for which it
-//! waits, and whether the platform assigns users to pods.
+//! API discovery at startup: waits for our CRDs, and detects whether the platform assigns user ids to pods.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,15 +11,15 @@ use tokio::time::{Instant, sleep};
 
 use crate::kubernetes;
 
-/// How often the definitions are looked for.
+/// How often to check for the CRDs.
 const RETRY: Duration = Duration::from_secs(2);
-/// How often the log says that they are still missing.
+/// How often to log that they are still missing.
 const REMINDER: Duration = Duration::from_secs(60);
-/// Security context constraints, which assign users and groups to pods, are OpenShift's.
+/// The API group of OpenShift's security context constraints, which assign users and groups to pods.
 const SECURITY_CONSTRAINTS: &str = "security.openshift.io";
 const REPLACE: &str = "kubectl apply --server-side --force-conflicts --filename charts/ottla/crds/";
 
-/// Returns once the custom resources can be watched.
+/// Waits until the custom resources can be watched.
 pub(crate) async fn definitions(client: &Client) {
     let mut told: Option<(String, Instant)> = None;
     loop {
@@ -46,15 +45,15 @@ pub(crate) async fn definitions(client: &Client) {
     }
 }
 
-/// Whether the platform assigns users and groups to pods.
+/// Returns whether the platform assigns users and groups to pods.
 ///
 /// # Errors
-/// When the API server does not say.
+/// When the API groups cannot be listed.
 pub(crate) async fn assigns_users(client: &Client) -> kube::Result<bool> {
     Ok(client.list_api_groups().await?.groups.iter().any(|group| group.name == SECURITY_CONSTRAINTS))
 }
 
-/// Why the custom resources cannot be watched; nothing when they can.
+/// Returns why the custom resources cannot be watched, or `None` if they can.
 async fn obstacle(client: &Client) -> kube::Result<Option<String>> {
     let served: BTreeSet<String> = match client.list_api_group_resources(&format!("{GROUP}/{STORED_VERSION}")).await {
         Ok(list) => list.resources.into_iter().map(|resource| resource.name).collect(),
@@ -80,10 +79,10 @@ async fn obstacle(client: &Client) -> kube::Result<Option<String>> {
     }))
 }
 
-/// Whose definition of a kind is installed, if it is not that of this release.
+/// Describes the origin of the installed CRD of a kind, if it is not from this release.
 async fn other_release(client: &Client, kind: Kind) -> Option<String> {
     let definitions: Api<CustomResourceDefinition> = Api::all(client.clone());
-    // Not every installation grants this, and nothing depends on it.
+    // Not every installation grants this permission, and only a warning depends on it.
     let definition = definitions.get_metadata(&format!("{}.{GROUP}", kind.plural())).await.ok()?;
     match definition.annotations().get(RELEASE) {
         Some(release) if release == env!("CARGO_PKG_VERSION") => None,
@@ -104,7 +103,7 @@ mod tests {
     use serde_json::{Value, json};
     use tokio::net::TcpListener;
 
-    /// An API server with these groups, and these resources in version v1 of ours.
+    /// Starts an API server with these groups, and with these resources in `kafka.strimzi.io/v1`.
     async fn server(groups: Value, resources: &'static [&'static str]) -> Client {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();

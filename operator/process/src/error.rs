@@ -1,4 +1,4 @@
-//! Why a reconciliation did not come to its end, and how long until the next try.
+//! Errors of reconciliations, and the backoff after them.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -8,49 +8,49 @@ use ottla_client::ClientError;
 
 use crate::kubernetes;
 
-/// The wait after the first failure; it doubles with each further one.
+/// The delay after the first failure. It doubles with each further one.
 const RETRY_FIRST: Duration = Duration::from_secs(1);
-/// Longer than this nobody wants to wait after having mended something outside.
+/// The longest delay, which bounds how long a user waits after fixing a problem.
 const RETRY_LONGEST: Duration = Duration::from_secs(60);
 
-/// Why a reconciliation did not come to its end.
+/// Why a reconciliation failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
-    /// The API server did not do what was asked.
+    /// A request to the API server failed.
     #[error("{attempt}: {}", told(error))]
     Kubernetes {
-        /// What was asked, and of what.
+        /// The operation and its object.
         attempt: String,
-        /// What it said.
+        /// The underlying error.
         error: Box<kube::Error>,
     },
-    /// The brokers did not do what was asked.
+    /// A request to the brokers failed.
     #[error("{attempt}: {error}")]
     Kafka {
-        /// What was asked, and of what.
+        /// The operation and its object.
         attempt: String,
-        /// What they said.
+        /// The underlying error.
         error: Box<ClientError>,
     },
-    /// Something else changes an object as it is written, such as a webhook.
+    /// An object was mutated as it was written, for example by a webhook.
     #[error(
         "{object} does not stay as it is written: {field} is changed on its way, by a webhook or the API server itself"
     )]
     Rewritten {
-        /// Which object.
+        /// The object's kind and name.
         object: String,
-        /// The first field that is not as it was written.
+        /// The first field that differs from what was written.
         field: String,
     },
-    /// A plan went on asking.
+    /// A plan kept asking questions.
     #[error("the plan still had questions after {0} rounds of answers: this is a fault of the operator")]
     Questions(usize),
-    /// It took longer than one reconciliation may.
+    /// The reconciliation exceeded its timeout.
     #[error("not done after {} s", .0.as_secs())]
     TimedOut(Duration),
 }
 
-/// The API server's message without the rest of its answer, which says the same again.
+/// Returns the API server's message without the rest of the status, which only repeats it.
 fn told(error: &kube::Error) -> String {
     match error {
         kube::Error::Api(status) if !status.message.is_empty() => status.message.clone(),
@@ -59,12 +59,12 @@ fn told(error: &kube::Error) -> String {
 }
 
 impl Error {
-    /// Whether somebody else wrote at the same time, which the next look settles.
+    /// Returns whether this is a write conflict, which the next pass resolves.
     pub(crate) fn is_conflict(&self) -> bool {
         matches!(self, Error::Kubernetes { error, .. } if matches!(&**error, kube::Error::Api(status) if status.code == 409))
     }
 
-    /// Whether the namespace is on its way out, and everything in it with it: nothing is to be mended.
+    /// Returns whether the namespace is terminating, in which case there is nothing to fix.
     pub(crate) fn is_of_ending_namespace(&self) -> bool {
         let Error::Kubernetes { error, .. } = self else { return false };
         let kube::Error::Api(status) = &**error else { return false };
@@ -72,18 +72,18 @@ impl Error {
         causes.any(|cause| cause.reason == "NamespaceTerminating")
     }
 
-    /// Whether the API server answered, however it did: then it will answer other requests too.
+    /// Returns whether the API server responded, even with an error, so that further requests are worth trying.
     pub(crate) fn is_answer(&self) -> bool {
         match self {
             Error::Rewritten { .. } => true,
             Error::Kubernetes { error, .. } => matches!(&**error, kube::Error::Api(_)),
-            // What a broker says or fails to say is no news about the API server.
+            // A broker's error says nothing about the API server.
             Error::Kafka { .. } => true,
             Error::Questions(_) | Error::TimedOut(_) => false,
         }
     }
 
-    /// What the API server denies us until somebody grants a right or defines a kind.
+    /// Returns a message if the request will keep failing until a permission is granted or a CRD is installed.
     pub(crate) fn denial(&self) -> Option<String> {
         let Error::Kubernetes { attempt, error } = self else { return None };
         match &**error {
@@ -92,12 +92,12 @@ impl Error {
         }
     }
 
-    /// Why the API server refused or did otherwise, where somebody has to mend something; nothing where trying again will do.
+    /// Returns the reason if the error needs a user's intervention, or `None` if a retry may succeed.
     pub(crate) fn refusal(&self) -> Option<String> {
         match self {
             Error::Rewritten { .. } => Some(self.to_string()),
             Error::Kubernetes { error, .. } => match &**error {
-                // A webhook that cannot be reached is told as an error of the server itself.
+                // An unreachable webhook is reported as 500, so that code counts as a refusal.
                 kube::Error::Api(status) if !matches!(status.code, 409 | 429 | 503 | 504) => {
                     Some(status.message.clone())
                 }
@@ -109,9 +109,9 @@ impl Error {
     }
 }
 
-/// Says of an error what was attempted.
+/// Adds the attempted operation to an error.
 pub(crate) trait Attempt<T> {
-    /// Adds what was attempted.
+    /// Wraps the error with a description of the operation.
     fn attempt(self, attempt: impl FnOnce() -> String) -> Result<T, Error>;
 }
 
@@ -127,14 +127,14 @@ impl<T> Attempt<T> for Result<T, ClientError> {
     }
 }
 
-/// How often each resource has failed in a row. As large as the number of resources that fail.
+/// The number of consecutive failures of each resource. Holds one entry per failing resource.
 #[derive(Debug, Default)]
 pub(crate) struct Retries {
     failures: Mutex<BTreeMap<String, u32>>,
 }
 
 impl Retries {
-    /// Notes a failure and gives the wait until the next try.
+    /// Records a failure, and returns the delay before the retry.
     pub(crate) fn failed(&self, resource: &str) -> Duration {
         let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
         let count = failures.entry(resource.to_owned()).or_default();
@@ -142,23 +142,23 @@ impl Retries {
         wait_after(*count)
     }
 
-    /// Notes that it went well, or that the resource is gone.
+    /// Resets the backoff after a success or a deletion.
     pub(crate) fn settled(&self, resource: &str) {
         self.failures.lock().unwrap_or_else(PoisonError::into_inner).remove(resource);
     }
 }
 
-/// Objects that did not stay as they were written. Each write of such an object is a change of it, which wakes the next
-/// reconciliation, which would write it again.
+/// Backoff for objects that are mutated when written. Without it, each write would trigger a reconciliation that writes
+/// the object again.
 #[derive(Debug, Default)]
 pub(crate) struct Rewrites {
     held: Mutex<BTreeMap<String, Held>>,
 }
 
-/// An object that is not written for a while.
+/// An object whose writes are suspended.
 #[derive(Debug)]
 struct Held {
-    /// What was written: something else is written at once.
+    /// A fingerprint of the desired state. A different desired state is written immediately.
     wanted: String,
     count: u32,
     until: Instant,
@@ -166,10 +166,10 @@ struct Held {
 }
 
 impl Rewrites {
-    /// Notes that an object is not what was written, and in which field.
+    /// Records that `field` of an object was mutated, and suspends further writes.
     pub(crate) fn note(&self, object: &str, wanted: &str, field: &str, now: Instant) {
         let mut held = self.held();
-        // What nobody has tried to write for so long is gone, or is wanted no more.
+        // Drop entries that have not been retried for a long time: the object is gone or no longer wanted.
         held.retain(|_, held| now < held.until + 10 * RETRY_LONGEST);
         let before = held.get(object).filter(|before| before.wanted == wanted).map_or(0, |before| before.count);
         let count = before.saturating_add(1);
@@ -177,14 +177,14 @@ impl Rewrites {
         held.insert(object.to_owned(), Held { wanted, count, until, field });
     }
 
-    /// The field for whose sake the object is not written now.
+    /// Returns the mutated field if writes of the object are currently suspended.
     pub(crate) fn field(&self, object: &str, wanted: &str, now: Instant) -> Option<String> {
         let held = self.held();
         let held = held.get(object).filter(|held| held.wanted == wanted && now < held.until)?;
         Some(held.field.clone())
     }
 
-    /// Notes that an object stays as it was written.
+    /// Records that an object was stored as written.
     pub(crate) fn settled(&self, object: &str) {
         self.held().remove(object);
     }
@@ -194,12 +194,12 @@ impl Rewrites {
     }
 }
 
-/// The wait after so many failures in a row, the first being 1.
+/// Returns the delay after `count` consecutive failures, counting from 1.
 fn wait_after(count: u32) -> Duration {
     doubled(RETRY_FIRST, count.saturating_sub(1), RETRY_LONGEST)
 }
 
-/// A wait doubled so many times, and no longer than the longest.
+/// Returns `first` doubled `times` times, capped at `longest`.
 pub(crate) fn doubled(first: Duration, times: u32, longest: Duration) -> Duration {
     first.saturating_mul(1 << times.min(16)).min(longest)
 }

@@ -1,7 +1,7 @@
-//! Takes Strimzi's finalizer off KafkaTopics.
+//! Removes Strimzi's finalizer from KafkaTopics.
 //!
-//! Strimzi's operators put it on, and so did earlier versions of ours. A resource that carries it blocks the deletion of its
-//! namespace for ever once the operator, or its rights in that namespace, are gone first.
+//! Strimzi's operators add it, and so did earlier versions of ours. It blocks the deletion of a namespace forever if
+//! the operator or its permissions in that namespace are deleted first.
 
 use kube::api::{Api, Patch, PatchParams};
 use ottla_crds::KafkaTopic;
@@ -13,7 +13,8 @@ use crate::error::{Attempt, Error};
 use crate::glimpse::TopicGlimpse;
 use crate::kubernetes;
 
-/// Takes the finalizer off a resource that is still as it was read, so that nobody else's finalizer is lost.
+/// Removes the finalizer, provided that the resource is unchanged since it was read, so that no other finalizer is
+/// lost.
 pub(crate) async fn remove(context: &Context, topic: &KafkaTopic) -> Result<(), Error> {
     let mut finalizers = topic.metadata.finalizers.clone().unwrap_or_default();
     let before = finalizers.len();
@@ -29,7 +30,7 @@ pub(crate) async fn remove(context: &Context, topic: &KafkaTopic) -> Result<(), 
     let params = PatchParams { field_manager: Some(kubernetes::FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let api: Api<TopicGlimpse> = Api::namespaced(context.client.clone(), topic.namespace());
     match api.patch(topic.name(), &params, &Patch::Merge(&json!({"metadata": metadata}))).await {
-        // It was the last finalizer of a deleted resource, which went with it.
+        // The resource is already gone.
         Err(error) if kubernetes::is_absent(&error) => Ok(()),
         done => done
             .map(drop)

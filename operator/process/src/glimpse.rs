@@ -1,10 +1,10 @@
-//! Custom resources as watches deliver them, in a form that is cheap to keep by the thousand.
+//! A compact form of the custom resources that watches deliver, cheap enough to cache by the thousand.
 //!
-//! Specs and statuses are kept as text, so that nothing has to be read again for each resource.
+//! Specs and statuses are cached as JSON text, so that no resource has to be fetched again.
 //!
-//! A resource may hold nearly anything. One that is nested too deeply for a parser would break the list that contains it, and
-//! with it the watch of all others. So whatever is nested too deeply is left out, and [`Glimpse::is_whole`] tells. Managed
-//! fields are skipped for the same reason.
+//! A resource may hold almost anything. One that is nested too deeply for the parser would break the list that contains
+//! it, and with it the watch of all others. So values beyond a depth limit are dropped, which [`Glimpse::is_whole`]
+//! reports. Managed fields are skipped for the same reason.
 
 use core::cell::Cell;
 use core::fmt;
@@ -22,29 +22,29 @@ use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
-/// Values nested more deeply than this within a spec or a status are left out. No field of any resource lies half as deep,
-/// and a parser gives up at 128.
+/// Values nested more deeply than this within a spec or a status are dropped. No real field is half as deep, and the
+/// JSON parser gives up at 128.
 const DEPTH_MAX: usize = 64;
 
-/// A Kafka as watches tell it.
+/// A cached Kafka.
 pub(crate) type KafkaGlimpse = Glimpse<OfKafka>;
-/// A pool as watches tell it.
+/// A cached KafkaNodePool.
 pub(crate) type PoolGlimpse = Glimpse<OfKafkaNodePool>;
-/// A topic as watches tell it.
+/// A cached KafkaTopic.
 pub(crate) type TopicGlimpse = Glimpse<OfKafkaTopic>;
-/// A user as watches tell it.
+/// A cached KafkaUser.
 pub(crate) type UserGlimpse = Glimpse<OfKafkaUser>;
-/// A KafkaAccess as watches tell it.
+/// A cached KafkaAccess.
 pub(crate) type AccessGlimpse = Glimpse<OfKafkaAccess>;
 
 /// A custom resource as a watch delivered it.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(bound = "", from = "Delivered")]
 pub(crate) struct Glimpse<K: Marker> {
-    /// Of topics and users without annotations, and of topics without labels: `marks` has those that count.
+    /// Omits the annotations of topics and users, and the labels of topics. `marks` has the relevant ones.
     metadata: ObjectMeta,
     marks: Marks,
-    /// As text, which takes a fraction of the memory; nothing for null.
+    /// JSON text, which takes a fraction of the memory of a parsed value; `None` for null.
     spec: Option<Box<str>>,
     status: Option<Box<str>>,
     /// The `spec.topicName` of a KafkaTopic.
@@ -53,8 +53,8 @@ pub(crate) struct Glimpse<K: Marker> {
     marker: PhantomData<K>,
 }
 
-/// The labels and annotations of topics and users that mean something to us. Maps would be the larger half of a resource; those of users
-/// are kept because their Secrets have the same labels.
+/// The labels and annotations of topics and users that the operator acts on. The full maps would more than double a
+/// resource's size. Users keep their labels anyway, because these are copied to their Secrets.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Marks {
     cluster: Option<Box<str>>,
@@ -72,7 +72,7 @@ struct Delivered {
     status: Content,
 }
 
-/// A value down to a certain depth.
+/// A value truncated at [`DEPTH_MAX`].
 #[derive(Default)]
 struct Content {
     value: Value,
@@ -109,32 +109,32 @@ impl<K: Marker> From<Delivered> for Glimpse<K> {
 }
 
 impl<K: Marker> Glimpse<K> {
-    /// Its name.
+    /// Returns the resource's name.
     pub(crate) fn name(&self) -> &str {
         self.metadata.name.as_deref().unwrap_or_default()
     }
 
-    /// Its namespace.
+    /// Returns the resource's namespace.
     pub(crate) fn namespace(&self) -> &str {
         self.metadata.namespace.as_deref().unwrap_or_default()
     }
 
-    /// The value of an annotation of a Kafka or a pool.
+    /// Returns an annotation. Always `None` for topics and users.
     pub(crate) fn annotation(&self, key: &str) -> Option<&str> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
     }
 
-    /// The cluster that a topic or a user belongs to.
+    /// Returns the cluster that a topic or a user belongs to.
     pub(crate) fn cluster(&self) -> Option<&str> {
         self.marks.cluster.as_deref()
     }
 
-    /// Whether nothing is to be done for a topic or a user.
+    /// Returns whether the reconciliation of a topic or a user is paused.
     pub(crate) fn is_paused(&self) -> bool {
         self.marks.is_paused
     }
 
-    /// The resource; a topic or a user with those labels and annotations that mean something to us.
+    /// Returns the parsed resource. Topics and users have only the labels and annotations that were kept.
     pub(crate) fn resource(&self) -> CustomResource<K> {
         let parse = |text: &Option<Box<str>>| {
             let value = text.as_ref().map(|text| serde_json::from_str(text));
@@ -153,17 +153,17 @@ impl<K: Marker> Glimpse<K> {
         resource
     }
 
-    /// The topic that a KafkaTopic names; nothing for other kinds.
+    /// Returns the topic that a KafkaTopic names, or `None` for other kinds.
     pub(crate) fn topic(&self) -> Option<&str> {
         (K::KIND == Kind::KafkaTopic).then(|| self.topic.as_deref().unwrap_or(self.name()))
     }
 
-    /// Whether nothing of the spec was nested too deeply to be read.
+    /// Returns whether the spec was within the depth limit.
     pub(crate) fn is_whole(&self) -> bool {
         self.is_whole
     }
 
-    /// Whether the other asks for the same: only what means nothing to us may differ, such as the status.
+    /// Returns whether both have the same desired state. Ignores irrelevant fields, such as the status.
     pub(crate) fn asks_the_same(&self, other: &Glimpse<K>) -> bool {
         let (ours, theirs) = (&self.metadata, &other.metadata);
         self.spec == other.spec
@@ -183,7 +183,7 @@ impl<'de> Deserialize<'de> for Content {
     }
 }
 
-/// Reads a value down to a depth, and puts nulls in the place of what lies deeper.
+/// Deserializes a value down to `depth`, and replaces anything deeper with null.
 #[derive(Clone, Copy)]
 struct Shallow<'a> {
     depth: usize,
@@ -302,7 +302,7 @@ fn metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D:
     }
     let metadata = Metadata::deserialize(deserializer)?;
     let mut annotations = metadata.annotations;
-    // A second copy of the whole resource, which nobody reads here.
+    // This is a second copy of the whole resource, and the operator never reads it.
     annotations.iter_mut().for_each(|all| drop(all.remove("kubectl.kubernetes.io/last-applied-configuration")));
     Ok(ObjectMeta {
         name: metadata.name,

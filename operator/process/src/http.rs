@@ -1,7 +1,6 @@
-//! Health, readiness and figures over HTTP.
+//! The HTTP endpoint for health, readiness and metrics.
 //!
-//! Given whether the process is ready, it answers `/healthy`, `/ready` and `/metrics`, and the same under the names that
-//! Kubernetes' own programs use. Nothing can be changed through it.
+//! Serves `/healthy`, `/ready` and `/metrics`, and the aliases that Kubernetes' own components use. It is read-only.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -21,27 +20,27 @@ use tokio::sync::Semaphore;
 
 use crate::metrics::Metrics;
 
-/// Probes and a few scrapers need no more; whoever comes beyond them waits.
+/// Enough for probes and a few scrapers. Further connections wait.
 const CONNECTIONS_MAX: usize = 32;
-/// A connection that says nothing for so long makes room.
+/// A connection that sends no request within this time is closed.
 const HEADER_PATIENCE: Duration = Duration::from_secs(10);
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Whether the process does what it is there for: working, or standing by.
+/// Whether the process is ready: reconciling, or on standby.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Readiness(Arc<AtomicBool>);
 
 impl Readiness {
-    /// Says whether it is ready.
+    /// Sets the readiness.
     pub(crate) fn set(&self, ready: bool) {
         self.0.store(ready, Ordering::Relaxed);
     }
 }
 
-/// Listens, and serves in the background for as long as the process lives.
+/// Binds the address, and serves in the background until the process exits.
 ///
 /// # Errors
-/// When the address cannot be listened on.
+/// When the address cannot be bound.
 pub(crate) async fn serve(
     address: std::net::SocketAddr,
     metrics: Arc<Metrics>,
@@ -57,7 +56,7 @@ pub(crate) async fn serve(
                 Ok((stream, _)) => stream,
                 Err(error) => {
                     tracing::warn!(%error, "no connection could be accepted");
-                    // Out of descriptors: trying at once would only turn in circles.
+                    // Probably out of file descriptors, so an immediate retry would spin.
                     tokio::time::sleep(Duration::from_millis(100)).await;
                     continue;
                 }

@@ -1,6 +1,6 @@
-//! A Kafka resource: observe, plan, apply, report.
+//! The controller of Kafka resources: observe, plan, apply, report.
 //!
-//! Woken by changes of the resource, its pools and everything made for it, and from time to time without any.
+//! A reconciliation is triggered by a change of the resource, its pools or its objects, and periodically.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,15 +24,15 @@ use crate::{kubernetes, observe, report, wake};
 
 /// The number of clusters that are reconciled at the same time. More of them would only wait for the API server.
 const CONCURRENT_MAX: u16 = 8;
-/// What was just done shows itself soon, should no watch tell.
+/// The requeue delay after a pass with actions, in case no watch event follows.
 const AFTER_ACTIONS: Duration = Duration::from_secs(2);
-/// Clusters that want new keys while too many others do come back one by one, this far apart. Each of these passes reads everything afresh,
-/// and if all came back together, all but a few would be turned away again.
+/// The spacing between retries of clusters that found the queue for new keys full. Each retry reads everything from the
+/// API server, and if all retried together, most would be turned away again.
 const KEY_TURNS_APART: Duration = Duration::from_secs(2);
-/// What is awaited is looked for so often, should no watch tell.
+/// The requeue delay while a plan waits for something, in case no watch event arrives.
 const WHILE_WAITING: Duration = Duration::from_secs(10);
 
-/// Serves the Kafka resources of a namespace, or of all, until told to stop.
+/// Reconciles the Kafka resources of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(
     context: Arc<Context>,
     namespace: Option<String>,
@@ -77,7 +77,7 @@ pub(crate) async fn run(
 struct Kafkas {
     context: Arc<Context>,
     watched: Watched,
-    /// When the last of the clusters that wait for keys comes back.
+    /// When the last of the clusters that wait for keys will retry.
     last_key_turn: Mutex<Instant>,
 }
 
@@ -97,13 +97,13 @@ impl Kafkas {
         let applied = apply(context, &seen.kafka, &plan, &seen.world).await;
         context.keys.applied(namespace, name, &applied.progress);
         plan.conclude(&seen.kafka, &seen.pools, &applied.progress, now());
-        // Whatever came of it: topics are served as long as there are brokers.
+        // Even if actions failed, topics and users are served as long as there are brokers.
         match plan.access.clone() {
             Some(access) => {
                 let link = Link::new(access, plan.topics.clone(), plan.is_settled()).with_users(plan.users.clone());
                 context.clusters.learn(namespace, name, link);
             }
-            // Another operator runs it, perhaps since just now.
+            // Another operator runs this cluster, and may have only just taken it over.
             None => context.clusters.forget(namespace, name),
         }
         report::cluster(&context.client, &seen, &plan).await?;
@@ -111,7 +111,7 @@ impl Kafkas {
             return Err(error);
         }
         if !plan.questions.is_empty() {
-            // It was told what it is like, and its topics are served; the rest has to wait for keys.
+            // The status is written and topics are served. Everything else has to wait for keys.
             return Ok(Action::requeue(self.next_key_turn()));
         }
         let next = next_look(context, &plan);
@@ -130,8 +130,8 @@ impl Kafkas {
         wait
     }
 
-    /// Plans from what watches show. If anything would have to be written, it is decided again on what the API server says now: watches
-    /// may be late, and know nothing of objects that do not carry our labels. Returns nothing when the resource is gone or about to go.
+    /// Plans from the watch caches. If that plan would write anything, plans again from fresh reads, because watches
+    /// may lag and do not see objects without our labels. Returns `None` if the resource is gone or being deleted.
     async fn plan(&self, kafka: &KafkaGlimpse) -> Result<Option<(Observed, Plan)>, Error> {
         let context = &self.context;
         if let Some(mut seen) = self.watched.observed(kafka)
@@ -144,7 +144,7 @@ impl Kafkas {
         }
         self.watched.read(kafka);
         let seen = observe::resource(&context.client, kafka.namespace(), kafka.name()).await?;
-        // Kubernetes takes what was made away with its owner.
+        // Kubernetes garbage-collects the objects with their owner.
         let Some(mut seen) = seen.filter(|seen| seen.kafka.metadata.deletion_timestamp.is_none()) else {
             return Ok(None);
         };
@@ -162,8 +162,9 @@ impl Kafkas {
     }
 }
 
-/// Plans until no question is open, or only those for new private keys: where these are not to be made, because a plan that wants some
-/// has something to write, which is decided on fresh reads; and while too many others wait for theirs.
+/// Plans and answers questions until none is open. Leaves requests for private keys open if too many clusters are
+/// already waiting for keys, or if `makes_keys` is false: a plan that needs keys has something to write, which requires
+/// fresh reads.
 async fn answered_plan(context: &Context, seen: &mut Observed, makes_keys: bool) -> Result<Plan, Error> {
     let Observed { kafka, pools, world } = seen;
     for _ in 0..ROUNDS_MAX {
@@ -191,7 +192,7 @@ fn next_look(context: &Context, plan: &Plan) -> Duration {
         (true, true) => context.settings.full_interval,
     };
     let asked = plan.again_at.map(|time| Duration::from_millis(u64::try_from(time.0 - now().0).unwrap_or(0)));
-    // Never in a tight circle, whatever a plan asks for.
+    // Never requeue in a tight loop, whatever the plan requests.
     let asked = asked.map_or(usual, |asked| asked.clamp(AFTER_ACTIONS, usual.max(AFTER_ACTIONS)));
     asked.min(context.settings.full_interval)
 }

@@ -1,8 +1,8 @@
-//! New private keys, which take long to make: one of an authority has 4096 bits, and costs a processor one to three seconds.
+//! Generates private keys in the background. A CA key has 4096 bits and takes one to three seconds of CPU time.
 //!
-//! One thread makes them, however many are wanted, so that the rest of the operator always has a processor to run on: it has to renew
-//! its lease. A few are kept in reserve, so a new cluster does not wait. After an upgrade from an operator that made none, every cluster
-//! wants some at once; then only a few wait for them, and reconciliations of the others go on.
+//! A single thread generates all keys, so that the rest of the operator always has CPU time to renew its lease. A small
+//! reserve saves a new cluster from waiting. After an upgrade from an operator without certificates, all clusters need
+//! keys at once; only a few may then wait for them, so that other reconciliations continue.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -12,28 +12,28 @@ use ottla_pki::{CryptoError, KeySize, PrivateKey, Role};
 use ottla_plan::{ObjectKind, Progress, names};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
-/// The reserve: what a cluster of three nodes takes, with its two authorities and the operator's own certificate.
+/// The reserve: enough for a three-node cluster with its two authorities and the operator's own certificate.
 const RESERVE: [(KeySize, usize); 3] = [(KeySize::Elliptic, 6), (KeySize::Node, 4), (KeySize::Authority, 2)];
-/// How many clusters may wait for keys. Each takes one of the places for reconciliations, of which there are twice as many.
+/// How many clusters may wait for keys. Each occupies a reconciliation slot, and this is half of those slots.
 const WAITING_MAX: usize = 4;
-/// Without random numbers there are no keys, and trying again at once would only keep a processor busy.
+/// The delay after a failure of the random source. An immediate retry would spin.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
 
-/// Makes private keys and keeps a few.
+/// Generates private keys and keeps a reserve.
 pub(crate) struct Keys {
     reserve: Mutex<BTreeMap<KeySize, Vec<PrivateKey>>>,
     taken: Condvar,
     made: Notify,
     places: Semaphore,
-    /// Keys that were given out and are not written yet, by cluster and holder. A pass that comes to nothing finds them again, or one that
-    /// is refused for ever would keep a processor busy with new ones.
+    /// Keys that were handed out but not yet written, by cluster and holder. A retry reuses them; otherwise a cluster
+    /// whose Secrets are always rejected would keep a CPU busy generating keys.
     given: Mutex<BTreeMap<(String, String), Given>>,
 }
 
 /// The keys of one cluster, by holder and kind.
 type Given = BTreeMap<(String, KeySize), PrivateKey>;
 
-/// How a key is made.
+/// A function that generates a key.
 type Make = fn(KeySize) -> Result<PrivateKey, CryptoError>;
 
 impl Default for Keys {
@@ -44,26 +44,26 @@ impl Default for Keys {
 }
 
 impl Keys {
-    /// Begins to make keys; nobody gets one before.
+    /// Starts the generating thread. No key is available before this call.
     ///
     /// # Errors
-    /// When the system gives no thread.
+    /// When the thread cannot be spawned.
     pub(crate) fn start(self: &Arc<Keys>) -> std::io::Result<()> {
         self.start_with(PrivateKey::generate)
     }
 
     fn start_with(self: &Arc<Keys>, make: Make) -> std::io::Result<()> {
         let keys = Arc::clone(self);
-        // It ends with the process: a key that is half made is of no use to anybody.
+        // The thread is never joined, since it has nothing to clean up.
         std::thread::Builder::new().name("keys".to_owned()).spawn(move || keys.fill(make)).map(drop)
     }
 
-    /// A place among those who may wait for keys, if there is one.
+    /// Returns a permit to wait for keys, if one is available.
     pub(crate) fn place(&self) -> Option<SemaphorePermit<'_>> {
         self.places.try_acquire().ok()
     }
 
-    /// Gives the key of a holder in a cluster: the same until it is written.
+    /// Returns the key for a holder in a cluster. Returns the same key until it has been written.
     pub(crate) async fn give(&self, namespace: &str, cluster: &str, holder: &str, size: KeySize) -> PrivateKey {
         let of = (namespace.to_owned(), cluster.to_owned());
         let holder = (holder.to_owned(), size);
@@ -75,7 +75,8 @@ impl Keys {
         key
     }
 
-    /// Forgets the keys that a pass has written, whatever other steps failed: a key that is in use must not be given as a new one.
+    /// Forgets the keys that a pass has written, even if other steps failed: a key in use must never be handed out as
+    /// new.
     pub(crate) fn applied(&self, namespace: &str, cluster: &str, progress: &Progress) {
         let missing = progress.failures.iter().flat_map(|failure| failure.delayed.iter().chain([&failure.object]));
         let missing: Vec<&String> = missing.filter(|key| key.kind == ObjectKind::Secret).map(|key| &key.name).collect();
@@ -100,10 +101,10 @@ impl Keys {
         self.given.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Gives a key that nobody else has, and waits for it if need be.
+    /// Takes a key out of the reserve, waiting for one if necessary.
     async fn take(&self, size: KeySize) -> PrivateKey {
         loop {
-            // Before looking, so that a key which is made in between is not missed.
+            // Register before checking, so that a key generated in between is not missed.
             let made = self.made.notified();
             let mut made = std::pin::pin!(made);
             made.as_mut().enable();
@@ -131,7 +132,7 @@ impl Keys {
         }
     }
 
-    /// Waits until the reserve lacks a key, and says of which size.
+    /// Waits until the reserve is short of a key, and returns that key's size.
     fn next(&self) -> KeySize {
         let mut reserve = self.reserve();
         loop {

@@ -1,30 +1,30 @@
-//! How the plan's kinds are spoken of to an API server.
+//! Maps the plan's object kinds to Kubernetes APIs, and classifies API errors.
 
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Client, Resource};
 use ottla_plan::ObjectKind;
 use serde_json::Value;
 
-/// The name that we are the owner of fields by, in server-side apply.
+/// The operator's field manager in server-side apply.
 pub(crate) const FIELD_MANAGER: &str = "ottla-operator";
 
-/// A kind as the API server has it.
+/// Returns the API resource of a kind.
 pub(crate) fn resource(kind: ObjectKind) -> ApiResource {
     resource_in(kind, kind.api_version())
 }
 
-/// A kind in one of its versions.
+/// Returns the API resource of a kind in a given version.
 pub(crate) fn resource_in(kind: ObjectKind, api_version: &str) -> ApiResource {
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
     ApiResource::from_gvk_with_plural(&GroupVersionKind::gvk(group, version, kind.name()), kind.plural())
 }
 
-/// Objects of a kind in a namespace.
+/// Returns the API for objects of a kind in a namespace.
 pub(crate) fn objects(client: &Client, namespace: &str, kind: ObjectKind) -> Api<DynamicObject> {
     Api::namespaced_with(client.clone(), namespace, &resource(kind))
 }
 
-/// Resources of one of our own kinds, in one namespace or all.
+/// Returns the API for one of our custom resources, in one namespace or in all.
 pub(crate) fn resources<K>(client: &Client, namespace: Option<&str>) -> Api<K>
 where
     K: Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
@@ -35,23 +35,23 @@ where
     }
 }
 
-/// The version of an observed object that changes with every write.
+/// Returns the resource version of an observed object.
 pub(crate) fn resource_version(body: &Value) -> Option<String> {
     body["metadata"]["resourceVersion"].as_str().map(str::to_owned)
 }
 
-/// Whether the API server says that there is no such thing.
+/// Returns whether the error is 404 Not Found.
 pub(crate) fn is_absent(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == 404)
 }
 
-/// Whether the API server does not know the kind of an object. Where it does and has no such object, it says which.
+/// Returns whether a 404 is about the kind rather than the object. For a missing object, the status names the object.
 pub(crate) fn is_unknown_kind(error: &kube::Error) -> bool {
     let kube::Error::Api(status) = error else { return false };
     status.code == 404 && status.details.as_ref().is_none_or(|details| details.name.is_empty())
 }
 
-/// Whether trying again will not help until somebody has granted a right, or made a namespace or a definition.
+/// Returns whether retrying is futile until a permission is granted, or a namespace or CRD is created.
 pub(crate) fn is_denial(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 401 | 403 | 404))
 }

@@ -1,11 +1,12 @@
-//! One of several operators works, the others stand by: who holds the lease works.
+//! Leader election: the operator that holds the Lease reconciles, and the others are on standby.
 //!
-//! Given the election's settings, a [`Candidate`] waits until it is elected, then keeps the lease until it fails to; a process
-//! that has lost its lease ends, and comes back as one that stands by.
+//! A [`Candidate`] waits until it is elected, and then renews the lease for as long as it can. A process that loses its
+//! lease exits, and is restarted as a standby.
 //!
-//! Two rules make it safe. Every write names the version of the lease that was read, so of two that try one fails. And nobody
-//! compares the clocks of two machines: a lease has run out when *this* process has seen no change of it for its whole
-//! duration; whoever holds it gives up earlier than that, by its own clock, when it could not renew it.
+//! Two rules make this safe. Every write is conditional on the resource version that was read, so only one of two
+//! concurrent writers succeeds. And clocks of different machines are never compared: a lease has expired when *this*
+//! process has seen no change for the lease's whole duration. A holder that cannot renew steps down earlier than that,
+//! by its own clock.
 
 use std::time::Duration;
 
@@ -25,19 +26,19 @@ pub(crate) struct Candidate {
     leases: Api<Lease>,
     election: Election,
     seen: Option<Seen>,
-    /// When the last successful renewal was begun.
+    /// When the last successful renewal started.
     renewed: Instant,
     predecessor: Option<String>,
 }
 
-/// The lease as it was read last.
+/// The lease as it was last read.
 struct Seen {
     lease: Lease,
     /// When it was first read in this state.
     since: Instant,
 }
 
-/// What one try came to.
+/// The outcome of one attempt to acquire or renew the lease.
 #[derive(Debug, PartialEq, Eq)]
 enum Standing {
     Leads,
@@ -45,10 +46,10 @@ enum Standing {
 }
 
 impl Candidate {
-    /// Stands for election, as soon as the API server answers.
+    /// Joins the election, as soon as the API server responds.
     ///
     /// # Errors
-    /// When the lease cannot be read: the rights are missing, or the namespace.
+    /// When the lease cannot be read because permissions or the namespace are missing.
     pub(crate) async fn stand(client: &Client, election: &Election) -> Result<Candidate> {
         let namespace = match election.namespace.as_str() {
             "" => client.default_namespace(),
@@ -62,14 +63,14 @@ impl Candidate {
             match in_time(election.renew_deadline, candidate.look()).await {
                 Ok(()) => return Ok(candidate),
                 Err(error) if kubernetes::is_denial(&error) => return Err(error).with_context(what),
-                // To end would be to come back later and later, and to be late when it is there again.
+                // Exiting would lead to CrashLoopBackOff, and delay recovery once the API server is back.
                 Err(error) => tracing::warn!(%error, "{} was not possible; trying again", what()),
             }
             sleep(election.retry).await;
         }
     }
 
-    /// Returns once this process leads.
+    /// Waits until this process is the leader.
     pub(crate) async fn elected(&mut self) {
         loop {
             let began = Instant::now();
@@ -85,19 +86,19 @@ impl Candidate {
         }
     }
 
-    /// The version of the lease as the last leader left it: the state of the API server when that leader was last seen.
+    /// Returns the lease's resource version as the previous leader left it, which marks when that leader was last seen.
     pub(crate) fn predecessor(&self) -> Option<&str> {
         self.predecessor.as_deref()
     }
 
-    /// Keeps the lease. Returns once this process leads no more: another holds the lease, or it could not be renewed for so
-    /// long that another may soon.
+    /// Keeps renewing the lease. Returns once leadership is lost: another process holds the lease, or the renew
+    /// deadline has passed.
     pub(crate) async fn lost(&mut self) {
         loop {
             sleep(self.election.retry).await;
             let began = Instant::now();
             let deadline = self.renewed + self.election.renew_deadline;
-            // So that a connection on which nothing comes back any more leaves time for another.
+            // Use half the deadline, so that a hung connection leaves time for another attempt.
             let attempt = in_time(self.election.renew_deadline / 2, self.attempt());
             match timeout_at(deadline, attempt).await {
                 Ok(Ok(Standing::Leads)) => self.renewed = began,
@@ -111,14 +112,14 @@ impl Candidate {
         }
     }
 
-    /// Gives the lease up, so that another need not wait for its end.
+    /// Releases the lease, so that a standby need not wait for it to expire.
     pub(crate) async fn resign(mut self) {
         if let Err(error) = in_time(self.election.renew_deadline, self.give_up()).await {
             tracing::warn!(%error, "the lease could not be given up; another will wait for its end");
         }
     }
 
-    /// Reads the lease, and takes or renews it when it may be.
+    /// Reads the lease, and acquires or renews it if allowed.
     async fn attempt(&mut self) -> kube::Result<Standing> {
         self.look().await?;
         let now = Instant::now();
@@ -127,13 +128,13 @@ impl Candidate {
             return Ok(Standing::StandsBy);
         }
         let before = self.seen.as_ref().map(|seen| &seen.lease);
-        // A process that was restarted in its pod finds its own name there, and has a predecessor all the same.
+        // A process that was restarted in the same pod finds its own name in the lease, but still has a predecessor.
         if self.predecessor.is_none() || self.seen.as_ref().is_some_and(|seen| seen.holder() != Some(identity)) {
             self.predecessor = before.and_then(|lease| lease.metadata.resource_version.clone());
         }
         match self.write(self.claim(before)).await {
             Ok(()) => Ok(Standing::Leads),
-            // Somebody else was quicker.
+            // Another candidate wrote first.
             Err(kube::Error::Api(status)) if status.code == 409 => Ok(Standing::StandsBy),
             Err(error) => Err(error),
         }
@@ -148,13 +149,13 @@ impl Candidate {
         let mut lease = seen.lease.clone();
         if let Some(spec) = &mut lease.spec {
             spec.holder_identity = None;
-            // Free at once for whoever looks next, and for those that have no notion of a lease without a holder.
+            // Also shorten the duration, for clients that do not treat a lease without a holder as free.
             spec.lease_duration_seconds = Some(1);
         }
         self.write(lease).await
     }
 
-    /// Reads the lease, and notes since when it is as it is.
+    /// Reads the lease, and records when it last changed.
     async fn look(&mut self) -> kube::Result<()> {
         let found = match self.leases.get(&self.election.lease).await {
             Ok(lease) => Some(lease),
@@ -177,7 +178,7 @@ impl Candidate {
         self.seen = Some(Seen { lease, since });
     }
 
-    /// The lease as it is to be while this process holds it.
+    /// Returns the lease updated to show this process as its holder.
     fn claim(&self, before: Option<&Lease>) -> Lease {
         let now = MicroTime(jiff::Timestamp::now());
         let mut lease = before.cloned().unwrap_or_else(|| Lease {
@@ -195,7 +196,7 @@ impl Candidate {
         lease
     }
 
-    /// Writes the lease over the version that it was read in, or makes it.
+    /// Updates the lease if its resource version is unchanged, or creates it.
     async fn write(&mut self, lease: Lease) -> kube::Result<()> {
         let params = PostParams { field_manager: Some(kubernetes::FIELD_MANAGER.to_owned()), ..PostParams::default() };
         let written = match lease.metadata.resource_version {
@@ -207,7 +208,7 @@ impl Candidate {
     }
 }
 
-/// Ends what takes too long: a connection may be dead without anybody having said so.
+/// Applies a timeout to a request, because a connection can die silently.
 async fn in_time<T>(patience: Duration, work: impl Future<Output = kube::Result<T>>) -> kube::Result<T> {
     timeout(patience, work).await.unwrap_or_else(|late| Err(kube::Error::Service(Box::new(late))))
 }
@@ -217,7 +218,7 @@ impl Seen {
         self.lease.spec.as_ref()?.holder_identity.as_ref().filter(|holder| !holder.is_empty())
     }
 
-    /// Whether the lease is this process's, nobody's, or has run out.
+    /// Returns whether the lease is held by this process, free, or expired.
     fn may_be_had(&self, identity: &String, now: Instant) -> bool {
         let seconds = self.lease.spec.as_ref().and_then(|spec| spec.lease_duration_seconds).unwrap_or(0);
         let duration = Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
@@ -279,7 +280,7 @@ mod tests {
         (listener, client)
     }
 
-    /// Takes connections and never answers; ends when it was tried so often.
+    /// Accepts `count` connections and never responds.
     async fn swallow(listener: &TcpListener, count: usize) {
         let mut connections = Vec::new();
         while connections.len() < count {
@@ -287,7 +288,7 @@ mod tests {
         }
     }
 
-    /// Time stands still but for waits.
+    /// The paused clock advances only when all tasks are waiting.
     #[tokio::test(start_paused = true)]
     async fn an_api_server_that_does_not_answer_is_asked_again() {
         let ((listener, client), election) = (server().await, election());
@@ -308,7 +309,7 @@ mod tests {
         assert!(begin.elapsed() <= Duration::from_secs(11), "{:?}", begin.elapsed());
     }
 
-    /// An API server with one lease, which anybody may replace.
+    /// Runs an API server with a single lease, which any client may replace.
     async fn keep(listener: TcpListener, lease: Value) {
         let lease = Arc::new(Mutex::new(lease));
         let answer = service_fn(move |request: Request<Incoming>| {
@@ -352,7 +353,7 @@ mod tests {
         let ((listener, client), election) = (server().await, election());
         let refuse = async {
             let (mut stream, _) = listener.accept().await.unwrap();
-            // A connection on which more is said than was asked is a broken one.
+            // Read the request first: the client treats an unsolicited response as a broken connection.
             let _ = stream.read(&mut [0; 4096]).await.unwrap();
             let body =
                 r#"{"kind": "Status", "status": "Failure", "message": "no", "reason": "Forbidden", "code": 403}"#;

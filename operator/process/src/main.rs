@@ -1,12 +1,14 @@
-//! The operator process: a thin shell around `ottla-plan`, which decides everything.
+//! The operator process: a thin shell around `ottla-plan`, which makes all decisions.
 //!
-//! Given a Kubernetes, it keeps watch over Kafka, KafkaNodePool, KafkaTopic, KafkaUser and KafkaAccess resources and makes the world match them:
-//! [`watched`] and [`observe`] read, the plan decides, [`apply`] writes, [`report`] tells. `plan -f FILE` shows a plan without a cluster.
+//! It watches Kafka, KafkaNodePool, KafkaTopic, KafkaUser and KafkaAccess resources and reconciles them: [`watched`]
+//! and [`observe`] read, the plan decides, [`apply`] writes objects, and [`report`] writes statuses. `plan -f FILE`
+//! prints a plan without a cluster.
 //!
-//! Deliberately not here: what objects look like, when a pod is restarted, what a status says. That is the plan's. Brokers are asked and
-//! changed by `ottla-administration`.
+//! Deliberately not here: the contents of objects and statuses, and when to restart a pod, which the plan decides; and
+//! requests to brokers, which `ottla-administration` sends.
 //!
-//! Reading order: [`kafka`], [`topic`], [`user`] and [`binding`] are a page each; then [`observe`], [`apply`], [`report`]; [`run`] starts it all.
+//! Reading order: the controllers [`kafka`], [`topic`], [`user`] and [`binding`]; then [`observe`], [`apply`] and
+//! [`report`]. [`run`] starts everything.
 
 mod apply;
 mod binding;
@@ -47,7 +49,8 @@ use clap::{Parser, Subcommand};
 
 use settings::Settings;
 
-/// Runs Kafka clusters on Kubernetes from Strimzi's custom resources. Settings are environment variables in Strimzi's names.
+/// Runs Kafka clusters on Kubernetes from Strimzi's custom resources. Configured by the same environment variables as
+/// Strimzi.
 #[derive(Debug, Parser)]
 #[command(name = "ottla-operator", version)]
 struct Arguments {
@@ -57,9 +60,9 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Serves a Kubernetes until told to stop. This is what happens without a command.
+    /// Runs the operator until it is stopped. This is the default.
     Run,
-    /// Prints what would be made of resources, without any cluster.
+    /// Prints the objects that the operator would create for resources. Needs no cluster.
     Plan {
         /// Files with Kafka resources and their pools; `-` is standard input.
         #[arg(short, long = "file", required = true, num_args = 1..)]
@@ -74,15 +77,26 @@ fn main() -> Result<ExitCode> {
         Command::Plan { file } => plan_command::print(&file, &settings.plan),
         Command::Run => {
             settings.log()?;
-            // One thread: the operator waits nearly always, and each further thread costs memory.
+            // One thread is enough: the operator is mostly idle, and each further thread costs memory.
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
-                // They resolve names, and compute the credentials of users.
+                // For DNS lookups and for computing the credentials of users.
                 .max_blocking_threads(4)
                 .build()
                 .context("start the runtime")?;
             runtime.block_on(run::run(settings))?;
             Ok(ExitCode::SUCCESS)
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_lines_in_the_pages_parse() {
+        let parse = |words: Vec<String>| Arguments::try_parse_from(words).map(drop);
+        ottla_harness::pages::check_commands("ottla-operator", parse).unwrap();
     }
 }

@@ -1,8 +1,8 @@
-//! Resources that name their cluster by a label, KafkaTopics and KafkaUsers, as a watch delivers them: which there are, which
-//! claim the same topic, and which are due.
+//! The cache and work queue for KafkaTopics and KafkaUsers, which name their cluster by a label. Tracks which resources
+//! exist, which claim the same topic, and which are due.
 //!
-//! Given events and times, it hands out batches, one at a time for each cluster, so the cost of a change follows the change and
-//! not the number of resources. [`crate::passes`] drives it with a real watch and a real clock.
+//! Takes watch events and times, and hands out batches, one at a time per cluster. The cost of a change therefore does
+//! not depend on the number of resources. [`crate::passes`] drives it with a real watch and a real clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,23 +16,24 @@ use tokio::time::Instant;
 use crate::clusters::{Key, Link};
 use crate::glimpse::Glimpse;
 
-/// As many topics as one request to a broker names. Their descriptions are half a megabyte.
+/// The most resources in a batch, and so in one request to a broker. 200 topic descriptions take half a megabyte.
 const BATCH_MAX: usize = 200;
-/// Deleted resources are checked against a fresh list of those that exist, which is worth sharing.
+/// The most deleted resources in a batch. It is larger because all of them share one fresh list of the existing
+/// resources.
 const GONE_MAX: usize = 1000;
-/// A deleted resource is dealt with after this time. Tools that replace a resource delete it and create it again, and whoever
-/// deletes a namespace or a definition takes a moment to say so.
+/// The delay before a deletion is acted on. Some tools replace a resource by deleting and recreating it, and the
+/// deletion of a namespace or CRD takes a moment to become visible.
 pub(crate) const GRACE: Duration = Duration::from_secs(5);
 
-/// The resources of one kind. `M` is what is remembered of a cluster between two passes.
+/// The resources of one kind. `M` is the per-cluster state that is kept between passes.
 pub(crate) struct Members<K: Marker, M> {
     /// By namespace and name.
     known: BTreeMap<Key, Arc<Glimpse<K>>>,
-    /// Names of the resources that claim a topic of another name than their own, by namespace and topic.
+    /// The names of resources whose topic name differs from their own name, by namespace and topic.
     claims: BTreeMap<Key, BTreeSet<String>>,
     /// By namespace and cluster; the cluster is empty for resources without the label.
     groups: BTreeMap<Key, Group<K, M>>,
-    /// What a new list has named so far.
+    /// The resources seen so far in a relist.
     listing: BTreeSet<Key>,
     is_listed: bool,
 }
@@ -41,21 +42,21 @@ pub(crate) struct Members<K: Marker, M> {
 struct Group<K: Marker, M> {
     link: Option<Arc<Link>>,
     members: Turns,
-    /// Each with the time at which it is due.
+    /// Resources that have left the cluster, each with the time at which it is due.
     gone: Vec<(Instant, Arc<Glimpse<K>>)>,
-    /// When a pass is due whatever the members are like.
+    /// When a pass is due even if no member is.
     call: Option<Instant>,
-    /// Nothing while a pass is under way.
+    /// `None` while a pass is running.
     memory: Option<M>,
 }
 
-/// What one pass works on.
+/// The input of one pass.
 pub(crate) struct Batch<K: Marker, M> {
     /// The namespace of the resources, and the cluster that they name.
     pub(crate) key: Key,
     /// The cluster, if it is known.
     pub(crate) link: Option<Arc<Link>>,
-    /// What the last pass remembered.
+    /// The state kept from the previous pass.
     pub(crate) memory: M,
     /// The resources that are due.
     pub(crate) members: Vec<Member<K>>,
@@ -67,21 +68,21 @@ pub(crate) struct Batch<K: Marker, M> {
 pub(crate) struct Member<K: Marker> {
     /// The resource.
     pub(crate) glimpse: Arc<Glimpse<K>>,
-    /// Others that claim the same topic.
+    /// Other resources that claim the same topic.
     pub(crate) siblings: Vec<Arc<Glimpse<K>>>,
 }
 
-/// What a pass leaves behind.
+/// The result of a pass.
 pub(crate) struct Done<K: Marker, M> {
-    /// As in the batch.
+    /// The key of the batch.
     pub(crate) key: Key,
-    /// For the next pass.
+    /// The state to keep for the next pass.
     pub(crate) memory: M,
-    /// When each resource is due again, should nothing change.
+    /// The delay until each resource is due again, unless it changes earlier.
     pub(crate) next: Vec<(String, Duration)>,
-    /// Of those that are gone, the ones still to be dealt with.
+    /// The departed resources that still need handling.
     pub(crate) gone: Vec<Arc<Glimpse<K>>>,
-    /// When to try again for their sake.
+    /// The delay until the next pass, which also retries `gone`.
     pub(crate) again: Option<Duration>,
 }
 
@@ -98,7 +99,7 @@ impl<K: Marker, M> Default for Members<K, M> {
 }
 
 impl<K: Marker, M: Default> Members<K, M> {
-    /// Takes in what a watch tells.
+    /// Handles a watch event.
     pub(crate) fn hear(&mut self, event: Event<Glimpse<K>>, now: Instant) {
         match event {
             Event::Init => self.listing.clear(),
@@ -117,7 +118,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         }
     }
 
-    /// Takes in what is known of clusters. All resources of a cluster are due when it changes.
+    /// Updates the links to clusters. When a link changes, all resources of that cluster become due.
     pub(crate) fn follow(&mut self, links: &BTreeMap<Key, Arc<Link>>, now: Instant) {
         for key in links.keys() {
             self.groups.entry(key.clone()).or_default();
@@ -132,7 +133,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         }
     }
 
-    /// The next batch that is due of a cluster on which nobody works.
+    /// Takes the next due batch of a cluster that has no pass running.
     pub(crate) fn take(&mut self, now: Instant) -> Option<Batch<K, M>> {
         if !self.is_listed {
             return None;
@@ -154,16 +155,16 @@ impl<K: Marker, M: Default> Members<K, M> {
         Some(Batch { key, link, memory, members, gone })
     }
 
-    /// When the next batch will be due.
+    /// Returns when the next batch is due.
     pub(crate) fn next(&self) -> Option<Instant> {
         self.groups.values().filter_map(Group::next).min().filter(|_| self.is_listed)
     }
 
-    /// Takes in what a pass leaves behind.
+    /// Records the result of a pass.
     pub(crate) fn settle(&mut self, done: Done<K, M>, now: Instant) {
         let Some(group) = self.groups.get_mut(&done.key) else { return };
         group.memory = Some(done.memory);
-        // What was removed meanwhile stays removed.
+        // Do not reschedule resources that were removed during the pass.
         let next = done.next.into_iter().filter(|(name, _)| group.members.by_name.contains_key(name));
         let next: Vec<(String, Duration)> = next.collect();
         next.into_iter().for_each(|(name, wait)| group.members.set(&name, now + wait));
@@ -175,7 +176,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         }
     }
 
-    /// The uids of the resources that belong to a cluster, and of those that are gone and still to be dealt with.
+    /// Returns the uids of a cluster's resources, including departed ones that still need handling.
     pub(crate) fn uids(&self, key: &Key) -> BTreeSet<String> {
         let Some(group) = self.groups.get(key) else { return BTreeSet::new() };
         let names = group.members.by_name.keys();
@@ -186,14 +187,14 @@ impl<K: Marker, M: Default> Members<K, M> {
             .collect()
     }
 
-    /// The names of the resources that belong to a cluster, and of those that are gone and still to be dealt with.
+    /// Returns the names of a cluster's resources, including departed ones that still need handling.
     pub(crate) fn names(&self, key: &Key) -> BTreeSet<String> {
         let Some(group) = self.groups.get(key) else { return BTreeSet::new() };
         let gone = group.gone.iter().map(|(_, glimpse)| glimpse.name().to_owned());
         group.members.by_name.keys().cloned().chain(gone).collect()
     }
 
-    /// All resources.
+    /// Returns all resources.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Glimpse<K>> {
         self.known.values().map(|glimpse| &**glimpse)
     }
@@ -209,7 +210,7 @@ impl<K: Marker, M: Default> Members<K, M> {
             let is_same = old.meta().uid == glimpse.meta().uid;
             let group = group_of(&old);
             if !is_same || group != group_of(&glimpse) {
-                // Another resource took its name, or it names another cluster now.
+                // The resource was recreated, or moved to another cluster.
                 self.leave(&group, &key.1, Arc::clone(&old), now);
             }
             self.disclaim(&old, now);
@@ -224,7 +225,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         }
     }
 
-    /// `last` is the resource as it was when it was deleted, if that is known.
+    /// Removes a deleted resource. `last` is its final state, if known.
     fn remove(&mut self, key: &Key, last: Option<Glimpse<K>>, now: Instant) {
         let Some(old) = self.known.remove(key) else { return };
         self.disclaim(&old, now);
@@ -250,7 +251,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         self.wake(&claim, now);
     }
 
-    /// Whoever claims the same topic may have won or lost it.
+    /// Makes all claimants of a topic due, because its owner may have changed.
     fn wake(&mut self, claim: &Key, now: Instant) {
         for glimpse in self.claimants(claim) {
             if let Some(group) = self.groups.get_mut(&group_of(&glimpse)) {
@@ -259,7 +260,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         }
     }
 
-    /// The resources that claim a topic.
+    /// Returns the resources that claim a topic.
     fn claimants(&self, claim: &Key) -> Vec<Arc<Glimpse<K>>> {
         let namesake = self.known.get(claim).filter(|glimpse| glimpse.topic() == Some(&claim.1));
         let others = self.claims.get(claim).into_iter().flatten();
@@ -283,7 +284,7 @@ impl<K: Marker, M: Default> Default for Group<K, M> {
 }
 
 impl<K: Marker, M> Group<K, M> {
-    /// When a pass is due; never while one is under way.
+    /// Returns when the next pass is due; `None` while one is running.
     fn next(&self) -> Option<Instant> {
         self.memory.as_ref()?;
         let gone = self.gone.iter().map(|(due, _)| *due).min();
@@ -291,16 +292,16 @@ impl<K: Marker, M> Group<K, M> {
     }
 }
 
-/// Names and when each is due.
+/// A queue of names, ordered by when each is due.
 #[derive(Default)]
 struct Turns {
-    /// Nothing for one that is being worked on.
+    /// `None` while the resource is being reconciled.
     by_name: BTreeMap<String, Option<Instant>>,
     order: BTreeSet<(Instant, String)>,
 }
 
 impl Turns {
-    /// Has a name due at a time, or earlier if it was before.
+    /// Schedules a name at `at`, unless it is already due earlier.
     fn set(&mut self, name: &str, at: Instant) {
         let due = self.by_name.entry(name.to_owned()).or_default();
         if due.is_some_and(|due| due <= at) {

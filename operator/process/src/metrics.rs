@@ -1,6 +1,6 @@
-//! Figures about the operator, under the names that Strimzi's dashboards and alerts ask for.
+//! The operator's metrics, under the names that Strimzi's dashboards and alerts use.
 //!
-//! Given what happened, it counts; asked for its text, it counts the resources that are there as well.
+//! Counters are updated as reconciliations finish. Resources are counted at each scrape.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -13,21 +13,22 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-/// Upper bounds in seconds: a settled cluster takes a tenth, one that is being made some, and a stuck one the timeout.
+/// Upper bounds in seconds. A settled cluster takes a tenth of a second, a new one a few seconds, and a stuck one the
+/// whole timeout.
 const BUCKETS: [f64; 8] = [0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 30.0, 300.0];
 
-/// The labels of all figures.
+/// The labels of all metrics.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Labels {
     kind: &'static str,
     namespace: String,
 }
 
-/// A resource that is there: its namespace, and whether it is paused.
+/// An existing resource: its namespace, and whether it is paused.
 pub(crate) type Present = (String, bool);
 type Census = Box<dyn Fn() -> Vec<Present> + Send>;
 
-/// The figures.
+/// The operator's metrics.
 pub(crate) struct Metrics {
     registry: Registry,
     total: Family<Labels, Counter>,
@@ -41,7 +42,7 @@ pub(crate) struct Metrics {
 }
 
 impl Metrics {
-    /// All figures at zero.
+    /// Creates and registers all metrics.
     pub(crate) fn new() -> Metrics {
         let mut metrics = Metrics {
             registry: Registry::default(),
@@ -71,7 +72,7 @@ impl Metrics {
     pub(crate) fn reconciled(&self, kind: Kind, namespace: &str, took: Duration, is_done: bool) {
         let labels = Labels { kind: kind.name(), namespace: namespace.to_owned() };
         self.total.get_or_create(&labels).inc();
-        // Both are made, so that an alert on failures has a zero to rise from.
+        // Create both series, so that an alert on failures has a zero to rise from.
         self.successful.get_or_create(&labels).inc_by(u64::from(is_done));
         self.failed.get_or_create(&labels).inc_by(u64::from(!is_done));
         self.seconds.get_or_create(&labels).observe(took.as_secs_f64());
@@ -83,12 +84,12 @@ impl Metrics {
         self.restarts.get_or_create(&labels).inc();
     }
 
-    /// Has the resources of a kind counted whenever somebody asks.
+    /// Registers a function that lists the resources of a kind at each scrape.
     pub(crate) fn count(&self, kind: Kind, census: impl Fn() -> Vec<Present> + Send + 'static) {
         self.censuses.lock().unwrap_or_else(PoisonError::into_inner).push((kind, Box::new(census)));
     }
 
-    /// All figures as OpenMetrics text.
+    /// Renders all metrics as OpenMetrics text.
     pub(crate) fn text(&self) -> String {
         self.resources.clear();
         self.paused.clear();
@@ -109,6 +110,18 @@ impl Metrics {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_documented_metrics_exist() {
+        let metrics = Metrics::new();
+        metrics.count(Kind::Kafka, || vec![("a".to_owned(), false)]);
+        metrics.reconciled(Kind::Kafka, "a", Duration::ZERO, true);
+        metrics.restarted("a");
+        let text = metrics.text();
+        let mut missing = ottla_harness::pages::metric_names("Operator metrics").unwrap();
+        missing.retain(|name| !text.contains(&format!("\n{name}{{")) && !text.contains(&format!("# TYPE {name} ")));
+        assert!(missing.is_empty(), "{missing:?}");
+    }
 
     #[test]
     fn names_are_those_that_dashboards_ask_for() {

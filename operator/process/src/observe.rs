@@ -1,8 +1,8 @@
-//! Reads the world of a Kafka resource: the resource, its pools, every object that is labelled as its own, and the answers to
-//! what its plan asks.
+//! Reads the inputs of a Kafka resource's plan: the resource, its pools, all objects with its label, and the answers to
+//! the plan's questions.
 //!
-//! Every read is answered by the store of Kubernetes itself, not by a cache, so a plan is never older than the read. What watches
-//! show of the same is in [`crate::watched`].
+//! All reads are consistent reads from the API server, never from a cache. [`crate::watched`] provides the cached
+//! equivalent.
 
 use std::collections::BTreeMap;
 
@@ -19,10 +19,10 @@ use crate::error::{Attempt, Error};
 use crate::keys::Keys;
 use crate::kubernetes;
 
-/// The versions in which Strimzi's own kind is served, by its age.
+/// The API versions of StrimziPodSet, which depend on Strimzi's release.
 const POD_SET_VERSIONS: [&str; 2] = ["core.strimzi.io/v1", "core.strimzi.io/v1beta2"];
 
-/// A Kafka resource with everything that its plan is made from.
+/// A Kafka resource with all inputs of its plan.
 pub(crate) struct Observed {
     /// The resource.
     pub(crate) kafka: Kafka,
@@ -32,7 +32,7 @@ pub(crate) struct Observed {
     pub(crate) world: World,
 }
 
-/// Reads a Kafka resource and its pools, and nothing of the world yet. Returns nothing when the resource is gone.
+/// Reads a Kafka resource and its pools, but none of its objects. Returns `None` if the resource is gone.
 pub(crate) async fn resource(client: &Client, namespace: &str, name: &str) -> Result<Option<Observed>, Error> {
     let kafkas: Api<Kafka> = Api::namespaced(client.clone(), namespace);
     let kafka = match kafkas.get(name).await {
@@ -48,7 +48,7 @@ pub(crate) async fn resource(client: &Client, namespace: &str, name: &str) -> Re
     Ok(Some(Observed { kafka, pools: pools.items, world: World::partial() }))
 }
 
-/// The objects that carry the cluster's label. Whatever else a plan needs, it asks for.
+/// Lists the objects that carry the cluster's label. The plan asks for any others by name.
 pub(crate) async fn world(client: &Client, kafka: &Kafka) -> Result<World, Error> {
     let mut world = World::partial();
     if is_label_value(kafka.name()) {
@@ -59,7 +59,7 @@ pub(crate) async fn world(client: &Client, kafka: &Kafka) -> Result<World, Error
     Ok(world)
 }
 
-/// Answers the questions of a plan, all at once.
+/// Answers the questions of a plan concurrently.
 pub(crate) async fn answer(
     client: &Client,
     keys: &Keys,
@@ -73,8 +73,8 @@ pub(crate) async fn answer(
     Ok(())
 }
 
-/// Returns why an object cannot be read, if the plan should decide what goes on without it. Other errors, such as those of a busy
-/// API server, end the pass, which is then retried.
+/// Returns why an object cannot be read, if the plan should decide how to continue without it. Other errors, such as
+/// those of a busy API server, fail the pass, which is then retried.
 fn why_unreadable(kind: ObjectKind, error: &Error) -> Option<String> {
     if kind == ObjectKind::Secret {
         return error.refusal().map(|_| error.to_string());
@@ -117,7 +117,7 @@ async fn answer_one(client: &Client, keys: &Keys, kafka: &Kafka, question: &Ques
     })
 }
 
-/// The first address of each type.
+/// Returns a node's first address of each type.
 fn addresses(node: &Node) -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     for address in node.status.iter().filter_map(|status| status.addresses.as_ref()).flatten() {
@@ -154,7 +154,7 @@ pub(crate) async fn get(client: &Client, namespace: &str, key: &ObjectKey) -> Re
         } else {
             api.get(&key.name).await.map(|item| observed_item(key.kind, &item))
         };
-        // A kind that the API server does not know is as absent as an object that it does not have.
+        // An unknown kind counts as a missing object, except in the first case below.
         let found = match found {
             // The user has to know that an extension is not installed.
             Err(error) if key.kind.may_be_unavailable() && kubernetes::is_unknown_kind(&error) => {
@@ -171,7 +171,7 @@ pub(crate) async fn get(client: &Client, namespace: &str, key: &ObjectKey) -> Re
     Ok(None)
 }
 
-/// The ways to a kind: one, but for a kind that is not ours and whose version depends on its age.
+/// Returns the APIs for a kind. Only StrimziPodSet has several, one for each possible version.
 fn apis(client: &Client, namespace: &str, kind: ObjectKind) -> Vec<Api<DynamicObject>> {
     match kind {
         ObjectKind::StrimziPodSet => POD_SET_VERSIONS
@@ -182,13 +182,13 @@ fn apis(client: &Client, namespace: &str, kind: ObjectKind) -> Vec<Api<DynamicOb
     }
 }
 
-/// Of these only the metadata is read.
+/// Returns whether only the metadata of this kind is read.
 fn is_only_looked_at(kind: ObjectKind) -> bool {
     kind == ObjectKind::StrimziPodSet
 }
 
-/// Whether a name can be the value of a label. Nothing carries another one, and to ask for it is an error; the plan says
-/// what is wrong with it.
+/// Returns whether a name is short enough for a label value. No object can carry a longer one, and selecting by it is
+/// an error. The plan reports the invalid name.
 fn is_label_value(name: &str) -> bool {
     name.len() <= 63
 }
@@ -201,8 +201,8 @@ fn observed_item(kind: ObjectKind, item: &impl Serialize) -> Option<Object> {
     observed(kind, serde_json::to_value(item).ok()?)
 }
 
-/// Makes an object of a document. Items of lists lack their kind; who wrote which field is of no interest, and is half of an
-/// object's size.
+/// Converts a document into an object. Adds the kind, which list items lack, and drops the managed fields, which are
+/// unused and make up half of an object's size.
 pub(crate) fn observed(kind: ObjectKind, mut body: Value) -> Option<Object> {
     body["kind"] = Value::from(kind.name());
     body["apiVersion"] = Value::from(kind.api_version());

@@ -1,7 +1,7 @@
-//! Works on resources that name their cluster by a label, in batches: one pass at a time for each cluster, all clusters side by
-//! side. So a cluster that does not answer holds up nobody but its own resources.
+//! The event loop for KafkaTopics and KafkaUsers. Runs one pass at a time per cluster, and all clusters concurrently,
+//! so an unresponsive cluster delays only its own resources.
 //!
-//! Given a watch and what is known of clusters, it hands batches to a [`Care`], which does the work.
+//! It feeds watch events and cluster changes into [`Members`], and hands the due batches to a [`Care`].
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,20 +20,20 @@ use crate::glimpse::Glimpse;
 use crate::members::{Batch, Done, Members};
 use crate::{kubernetes, wake};
 
-/// How long to sleep when nothing is due: any event ends it.
+/// How long to sleep when nothing is due. Any event ends the sleep early.
 const IDLE: Duration = Duration::from_secs(3600);
 
-/// The work for one kind of resource.
+/// The reconciler for one kind of resource.
 pub(crate) trait Care {
     /// The kind.
     type Kind: Marker;
-    /// What is remembered of a cluster between two passes.
+    /// The per-cluster state that is kept between passes.
     type Memory: Default;
 
-    /// The clusters whose resources are looked after, by the namespace of the resources.
+    /// Returns the clusters, by the namespace of their resources of this kind.
     fn links(&self, clusters: &Clusters) -> BTreeMap<Key, Arc<Link>>;
 
-    /// Works on a batch. It never fails: what went wrong is tried again with a later batch.
+    /// Reconciles a batch. Never fails: failed resources are scheduled for a later batch.
     fn pass(&self, batch: Batch<Self::Kind, Self::Memory>) -> impl Future<Output = Done<Self::Kind, Self::Memory>>;
 }
 
@@ -45,7 +45,7 @@ pub(crate) fn lock<K: Marker, M>(members: &Shared<K, M>) -> MutexGuard<'_, Membe
     members.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Has the metrics count the resources that name a cluster.
+/// Registers the resources that name a cluster with the metrics.
 pub(crate) fn count<K: Marker, M: Default + Send + 'static>(context: &Context, members: &Shared<K, M>) {
     let members = Arc::clone(members);
     context.metrics.count(K::KIND, move || {
@@ -55,7 +55,7 @@ pub(crate) fn count<K: Marker, M: Default + Send + 'static>(context: &Context, m
     });
 }
 
-/// Serves the resources of a namespace, or of all, until told to stop. Passes that are under way come to their end.
+/// Reconciles the resources of one namespace, or of all, until `stop` completes. Running passes are allowed to finish.
 pub(crate) async fn run<C: Care>(
     context: &Context,
     namespace: Option<&str>,
@@ -64,7 +64,7 @@ pub(crate) async fn run<C: Care>(
     stop: impl Future<Output = ()>,
 ) {
     let api = kubernetes::resources::<Glimpse<C::Kind>>(&context.patient, namespace);
-    // Those without the label too, so that losing it is not taken for a deletion.
+    // Watch unlabelled resources too, so that removing the label is not mistaken for a deletion.
     let events = wake::mended(watcher(api, watcher::Config::default()).default_backoff());
     let events = events.inspect_ok(|event| {
         if let Event::Apply(resource) | Event::InitApply(resource) | Event::Delete(resource) = event {

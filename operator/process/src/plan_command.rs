@@ -1,4 +1,4 @@
-//! `ottla-operator plan -f FILE`: what would be made of resources, shown without a cluster.
+//! `ottla-operator plan -f FILE`: prints the plan for resources, without a cluster.
 
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use ottla_pki::PrivateKey;
 
 use crate::context::now;
 
-/// Prints the plan of every Kafka resource in the files. The exit code says whether all could be planned.
+/// Prints the plan of every Kafka resource in the files. The exit code is a failure if any could not be planned.
 ///
 /// # Errors
 /// When a file cannot be read, or holds no Kafka resource.
@@ -26,7 +26,8 @@ pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> 
             match document["kind"].as_str() {
                 Some("Kafka") => kafkas.push(serde_json::from_value(document).with_context(what)?),
                 Some("KafkaNodePool") => pools.push(serde_json::from_value(document).with_context(what)?),
-                // Topics and users are no part of a cluster's plan; objects of Kubernetes answer its questions.
+                // Topics and users are not part of a cluster's plan. Kubernetes objects are kept to answer its
+                // questions.
                 _ => others.extend(Object::observed(document)),
             }
         }
@@ -36,7 +37,7 @@ pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> 
     }
     let mut code = ExitCode::SUCCESS;
     let mut output = std::io::stdout().lock();
-    // As kubectl would send them.
+    // Default the namespace, as kubectl would.
     let metadata = kafkas.iter_mut().map(|kafka| &mut kafka.metadata);
     for metadata in metadata.chain(pools.iter_mut().map(|pool| &mut pool.metadata)) {
         metadata.namespace.get_or_insert_with(|| DEFAULT_NAMESPACE.to_owned());
@@ -62,7 +63,7 @@ pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> 
     Ok(code)
 }
 
-/// Plans with what the files tell, and gives the questions that they leave open.
+/// Plans with the objects from the files. Also returns the questions that the files do not answer.
 fn plan(
     kafka: &Kafka,
     pools: &[KafkaNodePool],
@@ -81,7 +82,7 @@ fn plan(
                     world.learn(question.clone(), answer);
                     unanswered.push(question);
                 }
-                // Nobody will ever use it, so it need not be a good one.
+                // The key is never used, so a cheap one will do.
                 None => world.learn(question, Answer::PrivateKey(PrivateKey::sample()?)),
             }
         }

@@ -1,4 +1,4 @@
-//! An API server for tests, a few lines for each request that the control of topics and users makes. It counts them.
+//! A fake API server for tests of the topic and user controllers. It counts the requests.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -23,7 +23,7 @@ use crate::settings::Settings;
 /// The namespace of the Kafka resource, and of resources that name no other.
 pub(crate) const NAMESPACE: &str = "a";
 
-/// The server.
+/// A running fake API server.
 #[derive(Clone)]
 pub(crate) struct Server {
     state: Arc<Mutex<State>>,
@@ -31,7 +31,7 @@ pub(crate) struct Server {
     address: String,
 }
 
-/// What the server has.
+/// The server's contents.
 #[derive(Default)]
 pub(crate) struct State {
     /// KafkaTopics or KafkaUsers by name.
@@ -42,9 +42,9 @@ pub(crate) struct State {
     pub(crate) secrets: BTreeMap<String, Value>,
     /// Requests by method and kind, such as `PATCH kafkatopics/status`.
     pub(crate) requests: BTreeMap<String, usize>,
-    /// Merged into the metadata of what resources owe their existence to, by kind.
+    /// Overrides for the metadata of the Kafka resource, the CRD and the namespace, by kind.
     pub(crate) metadata: BTreeMap<&'static str, Value>,
-    /// Everything that watches were told, as lines.
+    /// All watch events so far, one line each.
     events: Vec<String>,
     version: u64,
     heard: Option<watch::Sender<()>>,
@@ -71,7 +71,7 @@ impl Server {
         server
     }
 
-    /// What an operator that has just started shares.
+    /// Returns the context of a newly started operator.
     pub(crate) fn context(&self) -> Context {
         let config = kube::Config::new(format!("http://{}", self.address).parse().unwrap());
         let client = kube::Client::try_from(config).unwrap();
@@ -83,7 +83,7 @@ impl Server {
         self.state.lock().unwrap()
     }
 
-    /// Waits until the server's state is so.
+    /// Waits until the server's state satisfies a condition.
     pub(crate) async fn until(&self, is_so: impl Fn(&State) -> bool) {
         loop {
             let changed = self.changed.notified();
@@ -121,7 +121,7 @@ impl Server {
         Ok(response)
     }
 
-    /// Events after a version; a line each. A watch of one second ends with those of the past.
+    /// Streams the events after a resource version. A watch with a timeout of one second ends after the past events.
     fn watch(&self, query: &str) -> UnsyncBoxBody<Bytes, Infallible> {
         let number = |name: &str| query.split('&').find_map(|part| part.strip_prefix(name)?.parse::<usize>().ok());
         let (seen, is_short) = (number("resourceVersion=").unwrap(), number("timeoutSeconds=") == Some(1));
@@ -166,17 +166,17 @@ impl State {
         self.tell("DELETED", &mut topic);
     }
 
-    /// The version of everything.
+    /// Returns the current resource version.
     pub(crate) fn version(&self) -> String {
         self.version.to_string()
     }
 
-    /// How many requests were counted under names that begin like this.
+    /// Returns the number of requests whose name starts with `prefix`.
     pub(crate) fn count(&self, prefix: &str) -> usize {
         self.requests.iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, count)| count).sum()
     }
 
-    /// The first condition of a resource: its status, and its message.
+    /// Returns the status and message of a resource's first condition.
     pub(crate) fn condition(&self, name: &str) -> (String, String) {
         let condition = &self.resources[name]["status"]["conditions"][0];
         let text = |field: &str| condition[field].as_str().unwrap_or_default().to_owned();
@@ -261,7 +261,7 @@ fn conflict() -> Option<Value> {
     Some(json!({"kind": "Status", "status": "Failure", "code": 409, "reason": "Conflict"}))
 }
 
-/// JSON merge patch.
+/// Applies a JSON merge patch.
 fn merge(value: &mut Value, change: &Value) {
     let Value::Object(changes) = change else { return value.clone_from(change) };
     if !value.is_object() {

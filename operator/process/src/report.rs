@@ -1,9 +1,9 @@
-//! Writes statuses, where they differ from what stands there.
+//! Writes statuses that have changed.
 //!
-//! Given a status as the plan made it, it replaces the old one, and only that of the very resource that the plan was made for.
-//! This takes a JSON patch. Server-side apply refuses a whole status for one field that the installed definition lacks, which may
-//! be Strimzi's or that of an earlier release; a JSON patch loses only that field. And a merge patch of a status may name the
-//! resource's uid, but the API server does not compare it.
+//! A status is replaced as a whole by a JSON patch that also tests the resource's uid. The alternatives do not work.
+//! Server-side apply rejects the whole status if the installed CRD, which may be Strimzi's or an older one of ours,
+//! lacks a single field; a JSON patch loses only that field. A merge patch of a status may include the uid, but the API
+//! server does not check it.
 
 use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
@@ -28,7 +28,7 @@ pub(crate) async fn cluster(client: &Client, seen: &Observed, plan: &Plan) -> Re
     Ok(())
 }
 
-/// Whether the Kafka resource and its pools already have the statuses that a plan gives them.
+/// Returns whether the Kafka resource and its pools already have the planned statuses.
 pub(crate) fn is_written(seen: &Observed, plan: &Plan) -> bool {
     seen.kafka.status == plan.status && of_pools(seen, plan).all(|(pool, planned)| pool.status == *planned)
 }
@@ -37,8 +37,8 @@ fn of_pools<'a>(seen: &'a Observed, plan: &'a Plan) -> impl Iterator<Item = (&'a
     seen.pools.iter().filter_map(|pool| Some((pool, plan.pool_statuses.get(pool.name())?)))
 }
 
-/// Tells of a Kafka resource that nothing can be planned for it, where the API server denies what a plan has to know. What runs
-/// goes on as it is.
+/// Marks a Kafka resource as blocked if the API server denied a read that its plan needs. The cluster keeps running
+/// unchanged.
 pub(crate) async fn denied(client: &Client, kafka: &Kafka, error: &Error) -> Result<(), Error> {
     let Some(why) = error.denial() else { return Ok(()) };
     let mut planned = kafka.status.as_object().cloned().unwrap_or_default();
@@ -47,7 +47,7 @@ pub(crate) async fn denied(client: &Client, kafka: &Kafka, error: &Error) -> Res
     status(client, kafka, &not_ready(&Value::Object(planned), &kafka.status, REFUSED, &why, now())).await
 }
 
-/// Writes the status of a resource, unless it stands there already.
+/// Writes the status of a resource, unless it is unchanged.
 pub(crate) async fn status<K: Marker>(
     client: &Client,
     resource: &CustomResource<K>,
@@ -61,7 +61,7 @@ pub(crate) async fn status<K: Marker>(
         {"op": "add", "path": "/status", "value": status},
     ]);
     let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("it is a JSON patch"));
-    // What comes back is of no interest, and may be nested too deeply to be read.
+    // Parse the response as a glimpse: it is not needed, and may be nested too deeply for a full parse.
     let api: Api<Glimpse<K>> = Api::namespaced(client.clone(), resource.namespace());
     let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     match api.patch_status(resource.name(), &params, &patch).await {

@@ -1,4 +1,4 @@
-//! The life of the process: connect, listen, wait to be elected, work, and stop when told to.
+//! The lifecycle of the process: connect, serve HTTP, wait to be elected, reconcile, and stop on a signal.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,15 +16,15 @@ use crate::metrics::Metrics;
 use crate::settings::{Scope, Settings};
 use crate::{binding, discovery, kafka, topic, user};
 
-/// An API server that says nothing for so long is not waited for: the connection may be dead.
+/// The read timeout for requests to the API server, which detects dead connections.
 const READ_PATIENCE: Duration = Duration::from_secs(30);
-/// The same for watches, which may be silent until the API server ends them, after 290 seconds.
+/// The read timeout for watches, which may be silent until the API server ends them after 290 seconds.
 const WATCH_PATIENCE: Duration = Duration::from_secs(300);
 
 /// Runs until SIGTERM or SIGINT.
 ///
 /// # Errors
-/// When it cannot start, or has lost its lease.
+/// When the operator cannot start, or loses its lease.
 pub(crate) async fn run(mut settings: Settings) -> Result<()> {
     let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("listen for SIGINT")?;
@@ -65,7 +65,7 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
         candidate = Candidate::stand(&client, &election) => candidate?,
         () = told(&stopped) => return Ok(()),
     };
-    // Standing by is what this process is there for, too.
+    // A standby is ready too.
     readiness.set(true);
     let is_elected = tokio::select! {
         () = candidate.elected() => true,
@@ -89,7 +89,8 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
     Ok(())
 }
 
-/// Serves every namespace of the scope. Ends when told to, after what was begun has come to its end.
+/// Runs the controllers for every namespace in scope. After a stop signal, returns once running reconciliations have
+/// finished.
 async fn work(context: Context, stopped: &watch::Receiver<bool>) {
     let own = context.client.default_namespace().to_owned();
     let namespaces: Vec<Option<String>> = match &context.settings.scope {
@@ -108,11 +109,11 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
     future::join_all(each).await;
 }
 
-/// Returns once the process was told to stop.
+/// Returns a future that completes on a stop signal.
 fn told(stopped: &watch::Receiver<bool>) -> impl Future<Output = ()> + Send + Sync + use<> {
     let mut stopped = stopped.clone();
     async move {
-        // An error means that whoever tells has gone, and so shall we.
+        // An error means that the sender is gone, which also means stop.
         let _ = stopped.wait_for(|stopped| *stopped).await;
     }
     .map(|()| ())

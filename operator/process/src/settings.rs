@@ -1,6 +1,7 @@
-//! What the operator is told by its environment, in Strimzi's names where Strimzi has them. Empty and absent are the same.
+//! The operator's settings, read from environment variables. They have Strimzi's names where Strimzi has the setting.
+//! An empty variable counts as unset.
 //!
-//! Given a way to read variables, it gives checked settings or says which variable is wrong and what is allowed.
+//! An invalid value is reported with the name of the variable and the allowed values.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -9,24 +10,24 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use ottla_plan::settings::{IGNORED_USERS, KeyPattern, WATCHED_NAMESPACES};
 
-/// Everything that the process is set to.
+/// All settings of the process.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     /// Which namespaces are served.
     pub(crate) scope: Scope,
     /// A label selector that Kafka resources must match.
     pub(crate) selector: Option<String>,
-    /// Every resource is looked at again after this time, whether or not anything was seen to change.
+    /// The interval at which every resource is reconciled, even without changes.
     pub(crate) full_interval: Duration,
     /// The longest time that one reconciliation may take.
     pub(crate) operation_timeout: Duration,
-    /// How one of several operators is chosen; nobody else is asked when absent.
+    /// The settings of leader election; `None` if it is disabled.
     pub(crate) election: Option<Election>,
     /// Where health and metrics are served.
     pub(crate) http_address: SocketAddr,
-    /// The name of the operator's pod, told in events.
+    /// The name of the operator's pod, which appears in events.
     pub(crate) instance: String,
-    /// What the plan is made with.
+    /// The settings that plans depend on.
     pub(crate) plan: ottla_plan::Settings,
     log_filter: String,
     log_json: bool,
@@ -35,26 +36,26 @@ pub(crate) struct Settings {
 /// Which namespaces are served.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// Every one, those to come included.
+    /// All namespaces, including future ones.
     All,
-    /// These; when none is named, the one that the client's configuration says is its own.
+    /// These namespaces. If the list is empty, the default namespace of the client's configuration.
     Some(Vec<String>),
 }
 
-/// How one of several operators is chosen.
+/// The settings of leader election.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Election {
-    /// The lease that is held.
+    /// The name of the Lease.
     pub(crate) lease: String,
-    /// Its namespace; the client's own when empty.
+    /// Its namespace; the client's default namespace if empty.
     pub(crate) namespace: String,
-    /// Who holds it.
+    /// The identity under which this process holds the lease.
     pub(crate) identity: String,
-    /// How long others leave it to a holder that does not renew it; whole seconds.
+    /// How long other candidates wait for a holder that does not renew, in whole seconds.
     pub(crate) duration: Duration,
-    /// How long its holder tries to renew it before it stops working; less than the duration.
+    /// How long the holder tries to renew before it steps down; less than `duration`.
     pub(crate) renew_deadline: Duration,
-    /// How often it is looked at, and renewed by its holder; less than the deadline.
+    /// How often the lease is checked or renewed; less than `renew_deadline`.
     pub(crate) retry: Duration,
 }
 
@@ -62,7 +63,7 @@ impl Settings {
     /// Reads the settings.
     ///
     /// # Errors
-    /// The first variable whose value is not allowed.
+    /// When a variable has an invalid value.
     pub(crate) fn from_environment(read: &dyn Fn(&str) -> Option<String>) -> Result<Settings> {
         let text = |name: &str| read(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty());
         let millis = |name: &str, default: u64| match text(name) {
@@ -93,7 +94,7 @@ impl Settings {
             image_pull_secrets: text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
             operator_namespace: text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),
             service_domain: text("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
-            // Known once the API server was asked.
+            // Set later, by API discovery.
             assigned_users: defaults.assigned_users,
             network_policies: flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
             disruption_budgets: flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
@@ -106,7 +107,7 @@ impl Settings {
         let election = match flag("STRIMZI_LEADER_ELECTION_ENABLED", true)? {
             false => None,
             true => {
-                // A lease counts in seconds.
+                // A Lease stores its duration in seconds.
                 let duration = millis("STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS", 15_000)?.div_ceil(1000) * 1000;
                 let renew_deadline = millis("STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS", 10_000)?;
                 let retry = millis("STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS", 2_000)?;
@@ -151,7 +152,7 @@ impl Settings {
     /// Starts logging to standard output.
     ///
     /// # Errors
-    /// When the filter cannot be read.
+    /// When the log filter is invalid.
     pub(crate) fn log(&self) -> Result<()> {
         let filter = tracing_subscriber::EnvFilter::try_new(&self.log_filter).with_context(|| {
             format!("STRIMZI_LOG_LEVEL is {:?} and must be a level or a filter of tracing", self.log_filter)
@@ -173,7 +174,7 @@ fn scope(namespaces: Option<&str>) -> Scope {
     }
 }
 
-/// The words of a list, each once.
+/// Splits a comma-separated list, dropping duplicates.
 fn words(list: &str) -> Vec<String> {
     let mut known = BTreeSet::new();
     let words = list.split(',').map(str::trim).filter(|word| !word.is_empty());

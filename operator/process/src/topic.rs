@@ -1,10 +1,10 @@
-//! KafkaTopics: topics are created, changed and deleted to match them.
+//! The controller of KafkaTopics: creates, changes and deletes topics to match them.
 //!
-//! Woken by changes of the resources and of their clusters, and from time to time without any, so that what a client changed by
-//! hand is changed back. All topics of a cluster that are due are worked on together, over one connection.
+//! A reconciliation is triggered by a change of the resource or its cluster, and periodically, which reverts changes
+//! made by clients. All due topics of a cluster are reconciled together, over one connection.
 //!
-//! In the order of a pass: [`crate::unserved`] tells why nobody serves a resource, [`topics`] makes topics match, [`departure`] finds
-//! the topics to delete, [`record`] remembers which topics are deleted with their resources.
+//! In the order of a pass: [`crate::unserved`] explains why no cluster serves a resource, [`topics`] reconciles topics,
+//! [`departure`] finds the topics to delete, and [`record`] stores which topics are deleted with their resources.
 
 mod departure;
 mod origin;
@@ -38,14 +38,14 @@ use crate::passes::{self, Care, Shared, lock};
 use crate::unserved::{Served, served};
 use crate::{finalizer, report};
 
-/// No topic is looked at more often than this when nothing changes.
+/// The lower bound of the periodic reconciliation interval.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
-/// As many topics are deleted with one request.
+/// The most topics deleted by one request.
 const DELETIONS_MAX: usize = 200;
-/// When something is tried again that was refused for all topics alike.
+/// The retry delay after a failure that affects all topics of a batch.
 const RETRY: Duration = Duration::from_secs(30);
 
-/// Serves the KafkaTopics of a namespace, or of all, until told to stop.
+/// Reconciles the KafkaTopics of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: impl Future<Output = ()>) {
     let members: Shared<OfKafkaTopic, Memory> = Shared::default();
     passes::count(&context, &members);
@@ -61,16 +61,16 @@ struct Topics {
 type Task = topics::Task<TopicGlimpse>;
 type Verdict = topics::Verdict<TopicGlimpse>;
 
-/// What is remembered of a cluster between two passes.
+/// The per-cluster state that is kept between passes.
 #[derive(Default)]
 struct Memory {
     connection: Connection,
     record: Option<Record>,
-    /// The state of the cluster under which the record was read.
+    /// The cluster's link at the time when the record was read.
     link: Option<Arc<Link>>,
 }
 
-/// Resources that are gone and still to be dealt with, and when.
+/// Departed resources that still need handling, and the delay until the retry.
 type Gone = (Vec<Arc<TopicGlimpse>>, Option<Duration>);
 
 impl Care for Topics {
@@ -96,7 +96,7 @@ impl Care for Topics {
         }
         let again = match &link {
             Some(link) => self.abandon(&key, link, &mut memory, &gone).await,
-            // The record goes with its Kafka resource.
+            // The record is garbage-collected with its Kafka resource.
             None => {
                 memory = Memory::default();
                 None
@@ -111,7 +111,7 @@ impl Care for Topics {
 }
 
 impl Topics {
-    /// Makes the topics of a cluster match, and deletes those whose resources are gone.
+    /// Reconciles the topics of a cluster, and deletes those whose resources are gone.
     async fn control(
         &self,
         key: &Key,
@@ -145,8 +145,8 @@ impl Topics {
         (missed, later.into_iter().chain(again).min())
     }
 
-    /// Takes resources that are gone from the record of a cluster that does not manage topics: their topics stay, also when it
-    /// manages them again. Gives when to try again if that fails.
+    /// Removes departed resources from the record of a cluster that does not manage topics, so that their topics stay
+    /// even if management is enabled again. Returns the retry delay if that fails.
     async fn abandon(
         &self,
         key: &Key,
@@ -167,8 +167,8 @@ impl Topics {
         }
     }
 
-    /// Reads the record of a cluster that is new to us, or has changed. Gives the resources that it names and that are gone, but
-    /// for those of which more is known: `gone`, and whatever else waits to be dealt with.
+    /// Reads the record of a new or changed cluster. Returns the recorded resources that no longer exist, except those
+    /// whose final state is already known: `gone`, and any others that are waiting to be handled.
     async fn load(&self, key: &Key, link: &Arc<Link>, memory: &mut Memory, gone: &[Arc<TopicGlimpse>]) -> Gone {
         let is_outdated = memory.record.as_ref().is_some_and(Record::is_outdated);
         if !is_outdated && memory.link.as_ref().is_some_and(|known| Arc::ptr_eq(known, link)) {
@@ -199,7 +199,7 @@ impl Topics {
         }
     }
 
-    /// What has to be asked of the brokers.
+    /// Runs the part of a pass that needs the brokers.
     async fn ask(
         &self,
         key: &Key,
@@ -229,7 +229,7 @@ impl Topics {
         }
     }
 
-    /// Deletes the topics of resources that are gone. Gives those that a broker refuses to delete.
+    /// Deletes the topics of departed resources. Returns the resources whose topics could not be deleted.
     async fn delete(
         &self,
         key: &Key,
@@ -266,14 +266,15 @@ impl Topics {
         let dealt: Vec<String> = dealt.iter().map(|seen| uid(seen)).collect();
         let released = dealt.iter().map(|uid| (uid.as_str(), "", Control::Release));
         if let Err(error) = record.write(&self.context, released).await {
-            // They are looked for once more when the record is read again.
+            // They are checked once more when the record is next read.
             tracing::warn!(namespace = key.0, cluster = key.1, %error, "deleted topics stay in the record");
         }
         let again = (!left.is_empty()).then_some(RETRY);
         Ok((left, again))
     }
 
-    /// Says why nobody serves these resources. Gives whether a deleted one may go whatever its finalizer waits for.
+    /// Adds verdicts that explain why no cluster serves these resources. Returns whether deleted ones may have their
+    /// finalizer removed.
     async fn judge(&self, key: &Key, link: Option<&Link>, tasks: Vec<Task>, verdicts: &mut Vec<Verdict>) -> bool {
         if tasks.is_empty() {
             return false;
@@ -291,7 +292,7 @@ impl Topics {
         }
     }
 
-    /// Writes what came of resources: the record first, then statuses. Gives when each is due again.
+    /// Writes the verdicts: first the record, then the statuses. Returns the delay until each resource is due again.
     async fn conclude(
         &self,
         verdicts: Vec<Verdict>,
@@ -306,7 +307,7 @@ impl Topics {
         if let Some(record) = record
             && let Err(error) = record.write(&self.context, controls).await
         {
-            // Statuses do not wait for it: at worst a topic outlives its resource. The next pass writes it.
+            // Write the statuses anyway: at worst a topic outlives its resource. The next pass retries the record.
             tracing::warn!(%error, "the record of topics was not written");
         }
         let is_free = &is_free;
@@ -344,7 +345,7 @@ impl TopicResource for TopicGlimpse {
     }
 }
 
-/// The resources of a batch, and verdicts on those that cannot be read.
+/// Converts a batch into tasks, and into verdicts for the resources that cannot be parsed.
 fn read(members: Vec<Member<OfKafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
     let (mut tasks, mut verdicts) = (Vec::new(), Vec::new());
     for Member { glimpse, siblings } in members {
@@ -363,7 +364,7 @@ fn read(members: Vec<Member<OfKafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
     (tasks, verdicts)
 }
 
-/// The verdict on a resource that we do not serve.
+/// Returns the verdict for a resource that this operator does not serve.
 fn judged(served: &Served, task: Task) -> Verdict {
     let topic = task.resource.resource();
     let status = served.why_not(&topic).map(|why| {
@@ -373,7 +374,7 @@ fn judged(served: &Served, task: Task) -> Verdict {
     Verdict { resource: task.resource, control: Control::Keep, status, next: Ok(served.next()) }
 }
 
-/// The verdict on a resource whose topic could not be looked at. A topic that is ready stays so meanwhile.
+/// Returns the verdict for a resource whose topic could not be checked. A ready topic stays ready until the retry.
 fn unserved(task: Task, why: Option<&str>, next: Option<Duration>) -> Verdict {
     let topic = task.resource.resource();
     let conditions = topic.status["conditions"].as_array().into_iter().flatten();

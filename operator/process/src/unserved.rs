@@ -1,4 +1,4 @@
-//! KafkaTopics and KafkaUsers that no cluster of this operator serves, and why.
+//! Explains why no cluster of this operator serves a KafkaTopic or KafkaUser.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ use crate::glimpse::KafkaGlimpse;
 use crate::kubernetes;
 use crate::settings::Scope;
 
-/// By then every Kafka resource has been looked at, if all goes well. A status that names a missing one before would soon be
-/// taken back.
+/// The time after startup within which every Kafka resource is normally reconciled. Reporting a missing cluster earlier
+/// could be premature.
 pub(crate) const SETTLING: Duration = Duration::from_secs(15);
 
 /// Who serves the topics or users that name a cluster.
@@ -24,12 +24,12 @@ pub(crate) enum Served {
     NotYet,
     /// Perhaps another operator.
     Elsewhere,
-    /// Nobody, for this reason. `is_certain` says that no operator whatsoever can serve them.
+    /// No operator, for this reason. `is_certain` means that no other operator could serve them either.
     Nowhere { why: String, is_certain: bool },
 }
 
 impl Part {
-    /// What the resources are about, and the field that asks for their controller.
+    /// Returns the plural noun for messages, and the field of `entityOperator` that enables the controller.
     fn words(self) -> (&'static str, &'static str) {
         match self {
             Part::Topics => ("topics", "topicOperator"),
@@ -38,7 +38,7 @@ impl Part {
     }
 }
 
-/// Finds out who serves the resources of a namespace that name a cluster, when we do not.
+/// Determines who serves the resources that name a cluster, given that this operator does not.
 pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Option<&Link>) -> Result<Served, Error> {
     let (namespace, cluster) = (&key.0, &key.1);
     let (things, controller) = part.words();
@@ -76,31 +76,32 @@ pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Optio
 }
 
 impl Served {
-    /// Why nobody serves a resource, if that is ours to tell: otherwise an operator of another making may have said something about it.
+    /// Returns the reason to write into a resource's status. Returns `None` if that could overwrite the status from
+    /// another operator.
     pub(crate) fn why_not<K: Marker>(&self, resource: &CustomResource<K>) -> Option<&str> {
         let Served::Nowhere { why, is_certain } = self else { return None };
         let may_tell = resource.metadata.deletion_timestamp.is_none() && (*is_certain || is_untold(resource));
         may_tell.then_some(why)
     }
 
-    /// When to look again, if not after the usual time.
+    /// Returns the requeue delay, if it differs from the regular interval.
     pub(crate) fn next(&self) -> Option<Duration> {
         matches!(self, Served::NotYet).then_some(SETTLING)
     }
 
-    /// Whether a deleted resource may go whatever its finalizer waits for.
+    /// Returns whether no operator serves the resources, so that the finalizer of a deleted one may be removed.
     pub(crate) fn is_nowhere(&self) -> bool {
         matches!(self, Served::Nowhere { .. })
     }
 }
 
-/// Whether nobody but us has written the status.
+/// Returns whether the status is empty or was written by this module.
 fn is_untold<K: Marker>(resource: &CustomResource<K>) -> bool {
     let first = &resource.status["conditions"][0];
     first.is_null() || first["reason"] == "NotServed"
 }
 
-/// Whether a Kafka resource of this name stands in any namespace from which those of this one may be served.
+/// Returns whether a Kafka resource of this name exists in any namespace from which it could serve `namespace`.
 async fn exists(context: &Context, namespace: &str, cluster: &str) -> Result<bool, Error> {
     let attempt = || format!("look for a Kafka {cluster}");
     let named = ListParams::default().fields(&format!("metadata.name={cluster}"));

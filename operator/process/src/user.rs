@@ -1,8 +1,8 @@
-//! KafkaUsers: what brokers know of users, and the Secrets that clients log in with, are made to match them.
+//! The controller of KafkaUsers: reconciles the users on the brokers, and the Secrets with their credentials.
 //!
-//! All users of a cluster that are due are worked on together, as topics are: their Secrets are read, the brokers tell what they know of all
-//! users, each user is planned for, the changes of all go out together, and then Secrets and statuses are written. Users that brokers know and
-//! that have no KafkaUser are forgotten in the same way.
+//! As with topics, all due users of a cluster are reconciled together. A pass reads their Secrets and the brokers'
+//! users, plans each user, sends all changes in batches, and then writes Secrets and statuses. It also deletes users
+//! that exist on the brokers but have no KafkaUser.
 
 mod secret;
 
@@ -33,17 +33,17 @@ use crate::passes::{self, Care, Shared, lock};
 use crate::unserved::served;
 use crate::{apply, observe, report};
 
-/// No user is looked at more often than this when nothing changes.
+/// The lower bound of the periodic reconciliation interval.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
-/// What brokers know is read again after this time, and kept up to date by our own changes until then. So thousands of new users cost a few
-/// readings, and a change by hand is seen as soon as its user is due.
+/// How long the users read from the brokers are cached; our own changes update the cache. Thousands of new users thus
+/// cost only a few reads, and a manual change is still seen when its user is next due.
 const KNOWN_MAX: Duration = Duration::from_secs(15);
-/// As many users are forgotten in one pass.
+/// The most users deleted in one pass.
 const FAREWELLS_MAX: usize = 500;
-/// When something is tried again that somebody may have mended, or that only takes a moment.
+/// The retry delay for a problem that is temporary or that a user may have fixed.
 const RETRY: Duration = Duration::from_secs(10);
 
-/// Serves the KafkaUsers of a namespace, or of all, until told to stop.
+/// Reconciles the KafkaUsers of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: impl Future<Output = ()>) {
     let members: Shared<OfKafkaUser, Memory> = Shared::default();
     passes::count(&context, &members);
@@ -56,7 +56,7 @@ struct Users {
     members: Shared<OfKafkaUser, Memory>,
 }
 
-/// What is remembered of a cluster between two passes.
+/// The per-cluster state that is kept between passes.
 #[derive(Default)]
 struct Memory {
     connection: Connection,
@@ -65,7 +65,7 @@ struct Memory {
     has_more_farewells: bool,
 }
 
-/// A user that is due, with its Secret and the one that has a password of the user's choice.
+/// A due user, with its own Secret and the Secret that holds a user-provided password.
 struct Task {
     glimpse: Arc<UserGlimpse>,
     user: KafkaUser,
@@ -95,7 +95,7 @@ impl Care for Users {
 
     async fn pass(&self, batch: Batch<OfKafkaUser, Memory>) -> Done<OfKafkaUser, Memory> {
         let began = Instant::now();
-        // Those that are gone are found by their absence.
+        // `gone` is not needed: deleted users are found by comparing with the brokers.
         let Batch { key, link, mut memory, members, .. } = batch;
         let done = |memory, next, again| Done { key: key.clone(), memory, next, gone: Vec::new(), again };
         let Some((link, controller)) = link.as_ref().and_then(|link| Some((link, link.users.as_ref()?))) else {
@@ -104,7 +104,7 @@ impl Care for Users {
         };
         let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
         let interval = interval.max(INTERVAL_MIN);
-        // Before anything is read for brokers that are away.
+        // Connect first, so that no Secrets are read while the brokers are unreachable.
         let opened = memory.connection.open(&link.access).await.map(drop);
         if let Err(unreached) = opened {
             let next = self.postpone(members, &unreached, began).await;
@@ -139,7 +139,7 @@ impl Care for Users {
 }
 
 impl Users {
-    /// Reads the Secrets of a user. One that is left alone needs none.
+    /// Reads the Secrets of a user, unless the user is paused, being deleted or unreadable.
     async fn task(&self, member: Member<OfKafkaUser>, controller: &UserController) -> Task {
         let (glimpse, user) = (Arc::clone(&member.glimpse), member.glimpse.resource());
         if glimpse.is_paused() || glimpse.meta().deletion_timestamp.is_some() || !glimpse.is_whole() {
@@ -163,7 +163,7 @@ impl Users {
         observe::get(&self.context.client, namespace, key).await
     }
 
-    /// Reads the authority that issues certificates, if some of these users have any.
+    /// Reads the clients CA, if any of these users authenticates by TLS.
     async fn clients_ca(&self, cluster: &str, link: &Link, controller: &UserController, tasks: &[Task]) -> ClientsCa {
         if !tasks.iter().any(|task| task.user.spec["authentication"]["type"] == "tls") {
             return ClientsCa::unreadable("no user needs it".to_owned());
@@ -176,7 +176,7 @@ impl Users {
         }
     }
 
-    /// Plans for users, and has the brokers do what is for them.
+    /// Plans the users, and applies their changes to the brokers.
     async fn control(
         &self,
         key: &Key,
@@ -242,7 +242,7 @@ impl Users {
         farewells.collect()
     }
 
-    /// Writes what came of a user. Gives when it is due again.
+    /// Writes the outcome for a user. Returns its name and the delay until it is due again.
     async fn conclude(&self, task: Task, outcome: Outcome, interval: Duration, began: Instant) -> (String, Duration) {
         let _permit = self.context.writes.acquire().await;
         let user = &task.user;
@@ -284,7 +284,7 @@ impl Users {
         Ok(plan.is_waiting.then_some(RETRY))
     }
 
-    /// Says why nobody serves these users.
+    /// Writes statuses that explain why no cluster serves these users.
     async fn judge(
         &self,
         key: &Key,
@@ -308,7 +308,7 @@ impl Users {
         self.tell(members, status, again, began).await
     }
 
-    /// Leaves users for later whose brokers do not answer. Those that are ready stay so meanwhile.
+    /// Requeues users whose brokers are unreachable. Ready users stay ready.
     async fn postpone(
         &self,
         members: Vec<Member<OfKafkaUser>>,
@@ -323,7 +323,7 @@ impl Users {
         self.tell(members, status, unreached.wait, began).await
     }
 
-    /// Writes a status to each user for which there is one.
+    /// Writes a status to each user for which `status` returns one.
     async fn tell(
         &self,
         members: Vec<Member<OfKafkaUser>>,
@@ -346,7 +346,8 @@ impl Users {
     }
 }
 
-/// Plans for a user on another thread, since signing a certificate takes milliseconds. A user that cannot be read gets only a status.
+/// Plans a user on another thread, since signing a certificate takes milliseconds. An unreadable user gets only a
+/// status.
 async fn plan(task: &Task, known: &KnownUsers, common: Arc<Common>) -> UserPlan {
     let name = task.user.name();
     if !task.glimpse.is_whole() {

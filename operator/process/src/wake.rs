@@ -1,6 +1,6 @@
-//! What wakes a reconciliation: changes of a resource, and of what was made for it.
+//! The watches that trigger reconciliations: on custom resources, and on the objects created for them.
 //!
-//! Each watch keeps a store of what it delivered, and wakes nobody before the store shows it.
+//! Each watch fills a cache, and triggers a reconciliation only once the cache shows the change.
 
 use std::convert::Infallible;
 
@@ -18,7 +18,7 @@ use crate::glimpse::{KafkaGlimpse, PoolGlimpse};
 use crate::kubernetes;
 use crate::watched::{Failures, ObjectGlimpse};
 
-/// The kinds that are made for a Kafka resource, or by what is made for it.
+/// The kinds that are created for a Kafka resource, directly or by its StatefulSets.
 pub(crate) const OWNED: [ObjectKind; 8] = [
     ObjectKind::ServiceAccount,
     ObjectKind::ConfigMap,
@@ -30,13 +30,13 @@ pub(crate) const OWNED: [ObjectKind; 8] = [
     ObjectKind::Pod,
 ];
 
-/// Pods have 10 to 20 KB each, and a page is in memory as a whole before its objects are.
+/// A pod takes 10 to 20 KB, and a whole page is held in memory while it is parsed.
 const OBJECTS_PER_PAGE: u32 = 100;
-/// A watch is begun again after this time, and so is one whose connection died silently. Nobody reads afresh meanwhile, and a
-/// user may be waiting for pods.
+/// Watches are restarted after this time, which also recovers from silently dead connections. It is short because no
+/// fresh reads happen meanwhile, and a user may be waiting for pods.
 const WATCH_SECONDS: u32 = 60;
 
-/// Changes of the Kafka resources that a selector admits.
+/// Watches the Kafka resources that match a selector.
 pub(crate) fn kafkas(
     client: &Client,
     namespace: Option<&str>,
@@ -48,7 +48,7 @@ pub(crate) fn kafkas(
     shown(watch(kubernetes::resources(client, namespace), selected), writer, failures.clone())
 }
 
-/// Changes of pools.
+/// Watches node pools.
 pub(crate) fn pools(
     client: &Client,
     namespace: Option<&str>,
@@ -58,7 +58,7 @@ pub(crate) fn pools(
     shown(watch(kubernetes::resources(client, namespace), Config::default()), writer, failures.clone())
 }
 
-/// Changes of the objects of a kind that were made for Kafka resources.
+/// Watches the objects of one kind that the operator manages.
 pub(crate) fn owned(
     client: &Client,
     namespace: Option<&str>,
@@ -76,8 +76,9 @@ pub(crate) fn owned(
     shown(watch(api, config), writer, failures.clone())
 }
 
-/// Keeps a store, and yields each change once the store shows it. A new list replaces the contents of the store when it is
-/// complete; whoever was woken by its first item would still find the old ones, and nothing would wake them again.
+/// Fills a store, and yields each change once the store shows it. A relist replaces the store's contents only when it
+/// is complete, so its items are held back until then. Otherwise a reconciliation would see the old contents and never
+/// be triggered again.
 pub(crate) fn shown<K>(
     events: impl Stream<Item = Result<Event<K>, watcher::Error>> + Send,
     writer: Writer<K>,
@@ -107,8 +108,8 @@ where
     mended(changes.try_flatten())
 }
 
-/// A watch whose errors are told here and go no further. Each watch waits by itself before it begins again; a controller would
-/// wait once more at each error of any of its watches, and meanwhile hear nothing of the others.
+/// Logs the errors of a watch and drops them. Each watch has its own backoff. If errors reached the controller, it
+/// would back off as well, and ignore all its other watches meanwhile.
 pub(crate) fn mended<T: Send>(
     watch: impl Stream<Item = Result<T, watcher::Error>> + Send,
 ) -> impl Stream<Item = Result<T, watcher::Error>> + Send {
@@ -120,14 +121,13 @@ pub(crate) fn mended<T: Send>(
     })
 }
 
-/// The Kafka resource that an object names by its label.
+/// Returns the Kafka resource that an object's label names.
 pub(crate) fn cluster_of<K: ResourceExt>(object: &K) -> Option<ObjectRef<KafkaGlimpse>> {
     let cluster = object.labels().get(names::CLUSTER)?;
     Some(ObjectRef::new(cluster).within(&object.namespace()?))
 }
 
-/// Drives a controller. Reconciliations and watches tell of their own errors, so what comes out here is a resource that is
-/// gone.
+/// Drives a controller, and calls `gone` for each deleted resource. Reconciliations and watches log their own errors.
 pub(crate) async fn drive<T>(
     results: impl Stream<Item = Result<T, Error<Infallible, watcher::Error>>>,
     mut gone: impl FnMut(&str, &str),
@@ -159,7 +159,7 @@ mod tests {
             Event::InitApply(pool("x", "1")),
             Event::InitDone,
             Event::Apply(pool("x", "2")),
-            // The watch broke, and begins with a new list.
+            // The watch failed and starts a relist.
             Event::Init,
             Event::InitApply(pool("x", "3")),
             Event::InitApply(pool("y", "3")),

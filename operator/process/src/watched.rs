@@ -1,7 +1,7 @@
-//! Clusters as watches show them, so that a pass in which nothing is to be done asks the API server nothing.
+//! The cached view of clusters, so that a pass with nothing to do sends no request to the API server.
 //!
-//! Watches lag behind, and one may be broken for a while before anybody knows. So what they show is good enough to find that nothing
-//! has to be done, and only while they show all objects that the last pass left behind. Everything else is decided on fresh reads
+//! Watches lag, and may be broken for a while unnoticed. So the cache is trusted only to show that there is nothing to
+//! do, and only while it has all objects of the last pass. Everything else is decided on fresh reads
 //! ([`crate::kafka`]).
 
 use std::borrow::Cow;
@@ -24,19 +24,20 @@ use crate::clusters::Key;
 use crate::glimpse::{KafkaGlimpse, PoolGlimpse};
 use crate::observe::{Observed, observed};
 
-/// Watches are not relied on for this time after one of them failed. It exceeds the longest wait between two attempts to begin a
-/// watch again, so a watch that keeps failing is never relied on.
+/// How long the cache is distrusted after a watch fails. This exceeds the longest backoff of a watch, so one that keeps
+/// failing is never trusted.
 const DISTRUST: Duration = Duration::from_secs(120);
 
-/// For how long a cluster is planned from watches alone. A watch can miss something for ever without failing: after the store of
-/// Kubernetes was restored from a backup, it goes on from a version that is still to come.
+/// The longest time that a cluster is planned from the cache alone. A watch can miss changes forever without failing:
+/// after etcd is restored from a backup, it resumes from a resource version in the future.
 const UNREAD_MAX: Duration = Duration::from_secs(600);
 
-/// Secrets are not watched, since whoever may watch them may read them all, and neither are routes. So those that a pass has read are
-/// kept for this time, which is less than the interval of full reconciliations: each of these reads them again, and sees what users have asked for.
+/// How long Secrets and routes are cached after a pass has read them. Neither is watched, Secrets because the
+/// permission to watch them exposes all of them. This is shorter than the default full reconciliation interval, so each
+/// full reconciliation sees annotations that users have set.
 const SECRETS_KEPT: Duration = Duration::from_secs(100);
 
-/// The clusters of a namespace, or of all, as watches show them.
+/// The cached clusters of one namespace, or of all.
 pub(crate) struct Watched {
     pools: Store<PoolGlimpse>,
     objects: Vec<(ObjectKind, Store<ObjectGlimpse>)>,
@@ -44,18 +45,18 @@ pub(crate) struct Watched {
     passes: Mutex<BTreeMap<Key, Pass>>,
 }
 
-/// What is remembered of the passes of a cluster.
+/// The state kept from a cluster's previous passes.
 struct Pass {
-    /// When everything was last read afresh.
+    /// When everything was last read from the API server.
     read_at: Instant,
-    /// The objects that the last pass left behind; `None` if it did not come to its end.
+    /// The objects that the last pass planned; `None` if it did not finish.
     left: Option<Vec<ObjectKey>>,
     /// The Secrets of the cluster, and when they were read.
     secrets: Option<(Instant, Vec<Object>)>,
 }
 
 impl Watched {
-    /// Reads the stores that watches keep.
+    /// Creates the view from the stores of the watches.
     pub(crate) fn new(
         pools: Store<PoolGlimpse>,
         objects: Vec<(ObjectKind, Store<ObjectGlimpse>)>,
@@ -64,8 +65,8 @@ impl Watched {
         Watched { pools, objects, failures, passes: Mutex::default() }
     }
 
-    /// Returns a Kafka resource with its pools and objects, if the watches can be relied on. After that, they are not relied on again
-    /// until [`Watched::expect`] was called: a pass that fails or is given up makes the next one read afresh.
+    /// Returns a Kafka resource with its pools and objects, if the cache can be trusted. It is not trusted again until
+    /// [`Watched::expect`] is called, so a pass that fails or is cancelled makes the next one use fresh reads.
     pub(crate) fn observed(&self, kafka: &KafkaGlimpse) -> Option<Observed> {
         let (expected, secrets) = {
             let mut passes = self.passes();
@@ -82,7 +83,7 @@ impl Watched {
         if !kafka.is_whole() || !pools.iter().all(|pool| pool.is_whole()) {
             return None;
         }
-        // The order in which the API server lists them.
+        // Use the same order as the API server.
         pools.sort_by(|one, other| one.name().cmp(other.name()));
         let mut world = World::partial();
         for (kind, store) in &self.objects {
@@ -95,12 +96,12 @@ impl Watched {
         is_complete.then(|| Observed { kafka: kafka.resource(), pools, world })
     }
 
-    /// Notes that everything is read afresh now.
+    /// Records that a pass is reading everything from the API server.
     pub(crate) fn read(&self, kafka: &KafkaGlimpse) {
         self.passes().insert(key(kafka), Pass { read_at: Instant::now(), left: None, secrets: None });
     }
 
-    /// Notes what a pass that succeeded has left behind, and the Secrets that it has read, unless it may have changed them.
+    /// Records the objects of a successful pass, and caches the Secrets that it read unless it may have changed them.
     pub(crate) fn expect(&self, kafka: &KafkaGlimpse, plan: &Plan, world: &World) {
         let keys = plan.objects.iter().map(|object| &object.key);
         let left = keys.filter(|key| !key.kind.is_asked_for()).cloned().collect();
@@ -109,7 +110,7 @@ impl Watched {
             if !plan.actions.is_empty() {
                 pass.secrets = None;
             } else if pass.secrets.is_none() {
-                // A route that has no host yet gets one any moment.
+                // Do not cache a route without a host, which may get one at any moment.
                 let is_lasting = |key: &ObjectKey, body: &Value| {
                     key.kind != ObjectKind::Route || body["status"]["ingress"].is_array()
                 };
@@ -134,7 +135,7 @@ fn key(kafka: &KafkaGlimpse) -> Key {
     (kafka.namespace().to_owned(), kafka.name().to_owned())
 }
 
-/// Whether a store holds all that there was at some time.
+/// Returns whether a store has received its initial list.
 fn is_filled<K>(store: &Store<K>) -> bool
 where
     K: Resource + Clone + 'static,
@@ -143,7 +144,7 @@ where
     store.wait_until_ready().now_or_never().is_some_and(|ready| ready.is_ok())
 }
 
-/// Whether an object or a pool names the Kafka resource by its label.
+/// Returns whether an object or a pool has the label of this Kafka resource.
 fn is_of(kafka: &KafkaGlimpse, object: &impl Resource) -> bool {
     let metadata = object.meta();
     let cluster = metadata.labels.as_ref().and_then(|labels| labels.get(names::CLUSTER));
@@ -155,7 +156,7 @@ fn is_of(kafka: &KafkaGlimpse, object: &impl Resource) -> bool {
 pub(crate) struct Failures(Arc<Mutex<Option<Instant>>>);
 
 impl Failures {
-    /// Notes that a watch has failed just now.
+    /// Records that a watch has just failed.
     pub(crate) fn note(&self) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
     }
@@ -166,11 +167,12 @@ impl Failures {
     }
 }
 
-/// An object of Kubernetes as a watch delivered it. It is kept as text, which takes a fraction of the memory of a parsed document.
+/// A Kubernetes object as a watch delivered it. It is kept as JSON text, which takes a fraction of the memory of a
+/// parsed document.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "Value")]
 pub(crate) struct ObjectGlimpse {
-    /// The fields that a watch needs, and the label of the cluster. The text has everything.
+    /// Only the fields that a watch needs, and the cluster label. `text` has the whole object.
     metadata: ObjectMeta,
     text: Arc<str>,
 }
@@ -183,7 +185,7 @@ impl ObjectGlimpse {
 
 impl From<Value> for ObjectGlimpse {
     fn from(mut body: Value) -> ObjectGlimpse {
-        // The larger half of many objects.
+        // Managed fields make up more than half of many objects.
         body.get_mut("metadata").and_then(Value::as_object_mut).map(|metadata| metadata.remove("managedFields"));
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let metadata = &body["metadata"];
@@ -192,7 +194,7 @@ impl From<Value> for ObjectGlimpse {
             metadata: ObjectMeta {
                 name: text(&metadata["name"]),
                 namespace: text(&metadata["namespace"]),
-                // From here a watch goes on when its connection ends.
+                // A watch resumes from this version after its connection ends.
                 resource_version: text(&metadata["resourceVersion"]),
                 labels: cluster.map(|cluster| [(names::CLUSTER.to_owned(), cluster)].into()),
                 ..ObjectMeta::default()
@@ -284,7 +286,7 @@ mod tests {
         assert_eq!(names_seen(), None, "nothing was read for long");
         watched.read(&kafka);
         assert_eq!(names_seen().as_deref(), Some("x"));
-        // Secrets are not watched: those that were read are kept for a while.
+        // Secrets are not watched, but cached for a while after they are read.
         let mut world = World::default();
         world.insert(object(ObjectKind::Secret, "s"));
         watched.read(&kafka);

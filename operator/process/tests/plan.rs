@@ -1,9 +1,9 @@
-//! `ottla-operator plan`: what would be done for a manifest, without any Kubernetes.
+//! Tests of `ottla-operator plan`, which prints the plan for a manifest without Kubernetes.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Whether the manifest is accepted, and what is said of it.
+/// Returns whether the manifest is accepted, and the command's output.
 fn plan(file: &str) -> (bool, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ottla-operator"));
     command.env_clear().args(["plan", "-f"]).arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file));

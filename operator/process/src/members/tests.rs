@@ -1,4 +1,4 @@
-//! Which resources are due, without a watch and without a clock.
+//! Tests of which resources are due, without a real watch or clock.
 
 use kube::runtime::watcher::Event;
 use ottla_crds::resource::OfKafkaTopic;
@@ -14,7 +14,7 @@ fn topic(name: &str, cluster: &str, spec: &Value) -> Glimpse<OfKafkaTopic> {
     serde_json::from_value(json!({"metadata": metadata, "spec": spec})).unwrap()
 }
 
-/// Everything that was listed at a time.
+/// Returns the members after an initial list of `topics`.
 fn listed(topics: Vec<Glimpse<OfKafkaTopic>>, now: Instant) -> Topics {
     let mut members = Topics::default();
     members.hear(Event::Init, now);
@@ -26,7 +26,7 @@ fn listed(topics: Vec<Glimpse<OfKafkaTopic>>, now: Instant) -> Topics {
     members
 }
 
-/// Works on everything that is due; the names of each batch.
+/// Runs all due batches, and returns the names in each.
 fn work(members: &mut Topics, now: Instant) -> Vec<Vec<String>> {
     let mut batches = Vec::new();
     while let Some(batch) = members.take(now) {

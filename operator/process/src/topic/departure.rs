@@ -1,7 +1,7 @@
-//! KafkaTopics that are gone: which of their topics are deleted too.
+//! Decides which topics to delete after their KafkaTopics are gone.
 //!
-//! A deleted topic is lost with all its records, so everything that speaks for its deletion is read afresh: that the namespace,
-//! the Kafka resource and the definition stand as before, and that no other KafkaTopic claims the topic.
+//! Deleting a topic destroys its records, so every precondition is read fresh from the API server: the namespace, the
+//! Kafka resource and the CRD must still exist as before, and no other KafkaTopic may claim the topic.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,21 +24,21 @@ use crate::context::Context;
 use crate::error::{Attempt, Error};
 use crate::glimpse::TopicGlimpse;
 
-/// Resources are listed in pages of this many, as watches do.
+/// The page size for listing resources, the same as that of watches.
 const PAGE: u32 = 500;
 
-/// How long past events are listened to at most. They come at once, but for a busy API server.
+/// The longest wait for past watch events. They arrive immediately unless the API server is busy.
 const RECALL: Duration = Duration::from_secs(10);
 
 /// A topic to be deleted.
 pub(super) struct Orphan {
-    /// The uid of the resource that is gone.
+    /// The uid of the deleted resource.
     pub(super) uid: String,
     pub(super) id: TopicId,
     pub(super) topic: String,
 }
 
-/// The KafkaTopic of an entry of the record, as far as the record tells.
+/// Reconstructs a minimal KafkaTopic from an entry of the record.
 pub(super) fn recorded(key: &Key, uid: &str, entry: &Entry) -> Arc<TopicGlimpse> {
     let topic = json!({
         "metadata": {"name": entry.topic, "namespace": key.0, "uid": uid, "labels": {names::CLUSTER: key.1}},
@@ -48,12 +48,12 @@ pub(super) fn recorded(key: &Key, uid: &str, entry: &Entry) -> Arc<TopicGlimpse>
     Arc::new(serde_json::from_value(topic).expect("it is a resource"))
 }
 
-/// Replaces resources that were deleted while no operator ran by their last state, as far as the API server remembers it: about a
-/// minute. Somebody may have made them unmanaged before deleting them.
+/// Replaces resources that were deleted while no operator ran with their final state, if the API server still has it
+/// (for about a minute). A user may have marked them as unmanaged before deleting them.
 pub(super) async fn recall(context: &Context, namespace: &str, missed: &mut [Arc<TopicGlimpse>]) {
     let Some(version) = context.predecessor.as_deref().filter(|_| !missed.is_empty()) else { return };
     let api: Api<TopicGlimpse> = Api::namespaced(context.client.clone(), namespace);
-    // Past events come at once; new ones are heard elsewhere.
+    // Only past events matter here. The regular watch delivers new ones.
     let events = match api.watch(&WatchParams::default().timeout(1).disable_bookmarks(), version).await {
         Ok(events) => events,
         Err(error) => return tracing::debug!(%error, "deleted KafkaTopics are forgotten"),
@@ -72,7 +72,7 @@ pub(super) async fn recall(context: &Context, namespace: &str, missed: &mut [Arc
     }
 }
 
-/// The topics to delete for resources that are gone from a cluster.
+/// Returns the topics to delete for resources that have left a cluster.
 pub(super) async fn topics_to_delete(
     context: &Context,
     key: &Key,
@@ -104,16 +104,16 @@ pub(super) async fn topics_to_delete(
     Ok(orphans.collect())
 }
 
-/// A resource as it was last seen, and its topic, if that was under control.
+/// Returns the final state of a resource and the id of its topic, if the topic was managed.
 fn controlled(seen: &TopicGlimpse, record: &Record) -> Option<(KafkaTopic, TopicId)> {
     let last = seen.resource();
     let entry = last.metadata.uid.as_deref().and_then(|uid| record.entry(uid));
-    // Strimzi's operators report the id too, so topics that they controlled need no entry.
+    // Strimzi also writes the id into the status, so topics that it managed need no entry.
     let id = entry.map(|entry| entry.id).or_else(|| topic_id(&last))?;
     Some((last, TopicId(id)))
 }
 
-/// The uids of all KafkaTopics of a namespace, and those that claim one of these topics. Nothing else of them is kept.
+/// Returns the uids of all KafkaTopics in a namespace, and the KafkaTopics that claim one of the topics in `gone`.
 async fn rivals(
     context: &Context,
     namespace: &str,

@@ -1,9 +1,9 @@
-//! What KafkaTopics owe their existence to: the Kafka resource that they belong to, the definition of their kind, and the
-//! namespace in which the cluster looks for them.
+//! The context that a cluster's KafkaTopics depend on: the Kafka resource, the KafkaTopic CRD, and the namespace that
+//! the cluster watches.
 //!
-//! When one of the first two is deleted, or the cluster turns to another namespace, KafkaTopics disappear from its view without
-//! anybody having asked for the deletion of a topic. So a topic is deleted only while all of them are as they were when it came
-//! under control.
+//! If one of the first two is deleted, or the cluster switches to another namespace, KafkaTopics disappear although
+//! nobody asked to delete a topic. So a topic is deleted only if all three are the same as when the operator began to
+//! manage it.
 
 use core::fmt;
 
@@ -19,12 +19,12 @@ use crate::error::{Attempt, Error};
 use crate::glimpse::KafkaGlimpse;
 use crate::kubernetes;
 
-/// Two uids and a namespace.
+/// The identity of the context in which KafkaTopics exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Origin {
     /// The uid of the Kafka resource.
     pub(super) kafka: String,
-    /// The uid of the definition of KafkaTopics; empty where the operator may not read it.
+    /// The uid of the KafkaTopic CRD; empty if the operator may not read it.
     definition: String,
     /// The namespace of the KafkaTopics, unless it is that of the Kafka resource.
     elsewhere: Option<String>,
@@ -38,8 +38,8 @@ impl fmt::Display for Origin {
 }
 
 impl Origin {
-    /// The present origin of a cluster's KafkaTopics in a namespace; nothing when the Kafka resource or the definition is gone or
-    /// about to go.
+    /// Reads the current origin of a cluster's KafkaTopics in a namespace. Returns `None` if the Kafka resource or the
+    /// CRD is gone or being deleted.
     pub(super) async fn read(context: &Context, cluster: &Key, namespace: &str) -> Result<Option<Origin>, Error> {
         let kafkas: Api<KafkaGlimpse> = Api::namespaced(context.client.clone(), &cluster.0);
         let kafka =
@@ -47,7 +47,7 @@ impl Origin {
         let definitions: Api<CustomResourceDefinition> = Api::all(context.client.clone());
         let name = format!("{}.{GROUP}", Kind::KafkaTopic.plural());
         let definition = match standing(definitions.get_metadata(&name).await) {
-            // Not every installation grants this.
+            // Not every installation grants this permission.
             Err(error) if is_forbidden(&error) => Some(String::new()),
             definition => definition.attempt(|| format!("read the definition {name}"))?,
         };
@@ -56,8 +56,8 @@ impl Origin {
     }
 }
 
-/// Whether a namespace is there to stay. Where its rights are gone it is taken for one that is not: a namespace that is being
-/// deleted loses its RoleBindings along with everything else.
+/// Returns whether a namespace exists and is not being deleted. A 403 counts as being deleted, because a terminating
+/// namespace loses its RoleBindings along with everything else.
 pub(super) async fn is_staying(context: &Context, namespace: &str) -> Result<bool, Error> {
     let namespaces: Api<Namespace> = Api::all(context.client.clone());
     let found: kube::Result<PartialObjectMeta<Namespace>> = namespaces.get_metadata(namespace).await;
@@ -67,7 +67,7 @@ pub(super) async fn is_staying(context: &Context, namespace: &str) -> Result<boo
     }
 }
 
-/// The uid of an object that is there and not being deleted.
+/// Returns the uid of an object if it exists and is not being deleted.
 fn standing<K: Resource>(found: kube::Result<K>) -> kube::Result<Option<String>> {
     match found {
         Ok(object) if object.meta().deletion_timestamp.is_some() => Ok(None),

@@ -1,9 +1,9 @@
-//! The record of which topics of a cluster are deleted with their KafkaTopics, so that a KafkaTopic which is deleted while no
-//! operator runs still takes its topic along. `docs/decisions/0013` argues why this is no finalizer.
+//! The record of which topics of a cluster are deleted with their KafkaTopics. It lets the operator delete a topic
+//! whose KafkaTopic was deleted while no operator ran. Decision 0013 explains why this is not a finalizer.
 //!
-//! It is kept in ConfigMaps that belong to the Kafka resource: the uid of a KafkaTopic, and the id and name of its topic. The
-//! id makes sure that no other topic of that name is ever deleted. An entry is written once the topic exists, so the worst that
-//! a crash can do is to leave a topic behind.
+//! The record is stored in ConfigMaps owned by the Kafka resource. Each entry maps the uid of a KafkaTopic to the id
+//! and name of its topic. The id ensures that a different topic of the same name is never deleted. An entry is written
+//! once the topic exists, so a crash can at worst leave a topic behind.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ use crate::context::Context;
 use crate::error::{Attempt, Error};
 use crate::kubernetes::{self, FIELD_MANAGER};
 
-/// Entries of one ConfigMap. With the longest names it has 320 KB, and a megabyte is allowed.
+/// The most entries in one ConfigMap. With the longest names they take 320 KB, and the limit is 1 MiB.
 const ENTRIES_MAX: usize = 1000;
 
 /// The record of one cluster.
@@ -41,13 +41,13 @@ pub(super) struct Record {
 pub(super) struct Entry {
     pub(super) id: Uuid,
     pub(super) topic: String,
-    /// Which ConfigMap has it.
+    /// The number of the ConfigMap that holds the entry.
     map: usize,
 }
 
 impl Record {
-    /// Reads the record of a cluster. Entries of another origin are discarded: the KafkaTopics that they speak of did not
-    /// disappear one by one.
+    /// Reads the record of a cluster. Discards entries of another origin, because their KafkaTopics were not deleted
+    /// individually.
     pub(super) async fn load(context: &Context, cluster: Key, origin: Origin) -> Result<Record, Error> {
         let attempt = || format!("read the record of the topics of {}/{}", cluster.0, cluster.1);
         let api = api(context, &cluster);
@@ -57,7 +57,7 @@ impl Record {
         let mut record = Record { cluster: cluster.clone(), origin, entries, maps, is_outdated: false };
         for config in found.items {
             let name = config.metadata.name.as_deref().unwrap_or_default();
-            // The first one has no number.
+            // The name of the first ConfigMap has no number.
             let map = name.rsplit_once('-').and_then(|(_, number)| number.parse().ok()).unwrap_or(0);
             if names::topic_record(&cluster.1, map) != name {
                 continue;
@@ -76,35 +76,35 @@ impl Record {
         Ok(record)
     }
 
-    /// The topic that is deleted with a KafkaTopic.
+    /// Returns the entry for a KafkaTopic.
     pub(super) fn entry(&self, uid: &str) -> Option<&Entry> {
         self.entries.get(uid)
     }
 
-    /// All entries, by the uid of the KafkaTopic.
+    /// Returns all entries, by the uid of the KafkaTopic.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &Entry)> {
         self.entries.iter().map(|(uid, entry)| (uid.as_str(), entry))
     }
 
-    /// The namespace and the name of the Kafka resource.
+    /// Returns the namespace and name of the Kafka resource.
     pub(super) fn cluster(&self) -> &Key {
         &self.cluster
     }
 
-    /// What the record was made under.
+    /// Returns the origin that the record belongs to.
     pub(super) fn origin(&self) -> &Origin {
         &self.origin
     }
 
-    /// Whether somebody has made ConfigMaps of this record anew, so that it has to be read again.
+    /// Returns whether a ConfigMap of this record has been recreated, so that the record must be read again.
     pub(super) fn is_outdated(&self) -> bool {
         self.is_outdated
     }
 
-    /// Writes what changes: for the uid of a KafkaTopic, its topic and whether that is deleted with it.
+    /// Writes changes, each given as the uid of a KafkaTopic, its topic, and whether the topic is deleted with it.
     ///
     /// # Errors
-    /// When the API server refuses. Then the record is as it was, but for the ConfigMaps that were written.
+    /// When a write fails. The record then reflects only the ConfigMaps that were written.
     pub(super) async fn write<'a>(
         &mut self,
         context: &Context,
@@ -124,7 +124,7 @@ impl Record {
         Ok(())
     }
 
-    /// What has to be written into which ConfigMap; nothing for an entry that goes.
+    /// Groups the necessary writes by ConfigMap. `None` removes an entry.
     fn changes<'a>(
         &self,
         changes: impl IntoIterator<Item = (&'a str, &'a str, Control)>,
@@ -156,10 +156,11 @@ impl Record {
         let attempt = || format!("write the record of the topics of {}/{}", self.cluster.0, self.cluster.1);
         if let Some(uid) = self.maps.get(&map) {
             let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-            // A pass that began before the cluster turned to another namespace must not add to the record of that one.
+            // Require the uid: a pass that began before the cluster switched namespaces must not write to the new
+            // record.
             let patch = json!({"metadata": {"uid": uid}, "data": data});
             match api.patch_metadata(&name, &params, &Patch::Merge(&patch)).await {
-                // Somebody deleted it. Its other entries are written again when their topics are due.
+                // The ConfigMap was deleted. Its other entries are written again when their topics are due.
                 Err(error) if kubernetes::is_absent(&error) => {
                     self.maps.remove(&map);
                     self.entries.retain(|_, entry| entry.map != map);
@@ -206,14 +207,14 @@ impl Entry {
     }
 }
 
-/// The first ConfigMap with room, which is taken.
+/// Reserves a slot in the first ConfigMap that has room, and returns its number.
 fn with_room(counts: &mut BTreeMap<usize, usize>) -> usize {
     let map = (0..).find(|map| counts.get(map).is_none_or(|count| *count < ENTRIES_MAX)).expect("there are enough");
     *counts.entry(map).or_default() += 1;
     map
 }
 
-/// Whether a ConfigMap was not written because there is another one of its name.
+/// Returns whether a write failed because a different ConfigMap has the same name.
 fn is_of_another(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 409 | 422))
 }

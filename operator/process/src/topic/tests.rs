@@ -1,4 +1,5 @@
-//! The control of topics against an API server and a broker in memory: what becomes of topics, and how many requests it takes.
+//! Tests of the topic controller against a fake API server and a fake broker: the resulting topics, and the number of
+//! requests.
 
 mod broker;
 
@@ -19,12 +20,12 @@ fn link(bootstrap: &str) -> Link {
     Link::new(Access::plaintext(bootstrap), Some(topics), true)
 }
 
-/// An operator, from its start until the work is done.
+/// Runs an operator until `work` completes.
 async fn operate(server: &Server, bootstrap: &str, work: impl Future<Output = ()>) {
     operate_after(server, None, bootstrap, work).await;
 }
 
-/// The same, after another operator that was last seen at a version of the server's state.
+/// Runs an operator whose predecessor was last seen at a given resource version, until `work` completes.
 async fn operate_after(server: &Server, predecessor: Option<String>, bootstrap: &str, work: impl Future<Output = ()>) {
     let mut context = server.context();
     context.predecessor = predecessor;
@@ -37,14 +38,14 @@ async fn operate_after(server: &Server, predecessor: Option<String>, bootstrap: 
     }
 }
 
-/// Lets the time pass after which deleted resources are dealt with.
+/// Advances the clock past the grace period for deletions.
 async fn wait_for_grace() {
     tokio::time::pause();
     tokio::time::advance(GRACE).await;
     tokio::time::resume();
 }
 
-/// How many topics are deleted with their resources.
+/// Returns the number of entries in the record.
 fn entries(server: &pretended::State) -> usize {
     server.configs["my-cluster-kafka-topics"]["data"].as_object().unwrap().len()
 }
@@ -70,7 +71,7 @@ async fn the_number_of_requests_follows_what_changed_and_not_what_exists() {
     let others = requests.values().sum::<usize>() - writes;
     assert!(writes == TOPICS && others <= 20, "{requests:?} for {TOPICS} new topics");
 
-    // A new operator finds everything as it should be. One topic is changed, so there is something to wait for.
+    // A restarted operator has nothing to do. Change one topic, so that there is something to wait for.
     server.state().apply(&name(7), &json!({"metadata": {"generation": 2}, "spec": {"config": {"retention.ms": 6}}}));
     let seen = || server.until(|state| state.resources[&name(7)]["status"]["observedGeneration"] == 2);
     operate(&server, &broker.address, async {
@@ -120,7 +121,7 @@ async fn a_resource_that_is_deleted_while_no_operator_runs_takes_its_topic_along
     let all_ready = || server.until(|state| state.resources.keys().all(|name| is_ready(state, name)));
     operate(&server, &broker.address, all_ready()).await;
     ["deleted", "recreated"].iter().for_each(|name| server.state().delete(name));
-    // A client has another topic under that name now.
+    // A client has recreated the topic under the same name.
     broker.state().topics.remove("recreated");
     broker.state().create("recreated", BTreeMap::new());
     operate(&server, &broker.address, async {
@@ -155,7 +156,7 @@ async fn a_resource_that_is_made_unmanaged_and_deleted_while_no_operator_runs_le
     assert_eq!(broker.state().topics.keys().collect::<Vec<_>>(), ["later", "released"]);
 }
 
-/// A change of the cluster has the record read again, which knows less than what was last seen of the resource.
+/// A change of the cluster reloads the record, which must not override the final state seen for the resource.
 #[tokio::test]
 async fn a_topic_that_was_released_stays_whatever_happens_to_the_cluster_meanwhile() {
     let (server, broker) = (Server::start().await, Broker::start().await);
@@ -169,7 +170,7 @@ async fn a_topic_that_was_released_stays_whatever_happens_to_the_cluster_meanwhi
     server.state().apply("released", &json!({"spec": {}}));
     let work = async {
         server.until(|state| is_ready(state, "released")).await;
-        // The deletion is heard before a pass can act on the annotation.
+        // The deletion arrives before a pass can act on the annotation.
         let annotations = json!({names::MANAGED: "false"});
         server.state().resources.get_mut("released").unwrap()["metadata"]["annotations"] = annotations;
         server.state().delete("released");
@@ -236,7 +237,7 @@ async fn topics_stay_when_their_cluster_turns_to_the_kafkatopics_of_another_name
             serve(namespace);
             create(names[0], namespace).await;
             assert!(number < server.state().count("GET configmaps"), "the record was read");
-            // This pass begins once the one that read the record is over, and the next after the time for deletions.
+            // This pass begins after the one that read the record, and the next one after the grace period.
             create(names[1], namespace).await;
             wait_for_grace().await;
             create(names[2], namespace).await;
@@ -250,7 +251,7 @@ async fn topics_stay_when_their_cluster_turns_to_the_kafkatopics_of_another_name
     }
 }
 
-/// A pass over the KafkaTopics of the old namespace may still be under way when the record of the new one is begun.
+/// A pass over the old namespace may still be running when the record for the new one is created.
 #[tokio::test]
 async fn a_record_takes_no_entries_of_its_predecessor() {
     let server = Server::start().await;
@@ -284,7 +285,7 @@ async fn topics_stay_when_their_resources_go_with_something_larger() {
             server.until(|state| is_ready(state, "my-topic")).await;
             server.state().metadata.insert(kind, metadata.clone());
             server.state().delete("my-topic");
-            // The deletion is heard before the time is up.
+            // Make sure that the deletion arrives before the clock advances.
             server.state().apply("later", &json!({"spec": {}}));
             server.until(|state| is_ready(state, "later")).await;
             wait_for_grace().await;

@@ -1,4 +1,4 @@
-//! A user's Secret as its plan needs it.
+//! Reads a user's Secret for its plan.
 
 use kube::Client;
 use kube::api::DynamicObject;
@@ -9,8 +9,8 @@ use crate::error::{Attempt, Error};
 use crate::kubernetes::{self, FIELD_MANAGER};
 use crate::observe;
 
-/// Reads a user's own Secret. It loses our mark if somebody else has written the password since we did, as a restored backup does: that one
-/// is not known to brokers.
+/// Reads a user's own Secret. If someone else has since written the password, as restoring a backup does, the result
+/// lacks our annotation, because the brokers do not know that password.
 pub(super) async fn read(client: &Client, namespace: &str, key: &ObjectKey) -> Result<Option<Object>, Error> {
     let found = kubernetes::objects(client, namespace, key.kind).get_opt(&key.name).await;
     let found = found.attempt(|| format!("read {key} in {namespace}"))?;
@@ -24,7 +24,7 @@ pub(super) async fn read(client: &Client, namespace: &str, key: &ObjectKey) -> R
     }))
 }
 
-/// An API server keeps who wrote which field last.
+/// Returns whether another field manager owns the password.
 fn is_password_of_others(secret: &DynamicObject) -> bool {
     let is_held = |fields: &Value| fields["f:data"]["f:password"].is_object();
     let mut writers = secret.metadata.managed_fields.iter().flatten();

@@ -1,4 +1,5 @@
-//! The control of users against an API server and a broker in memory: what becomes of users, and how many requests it takes.
+//! Tests of the user controller against a fake API server and a fake broker: the resulting users, and the number of
+//! requests.
 
 mod broker;
 
@@ -14,7 +15,7 @@ use super::*;
 use crate::members::GRACE;
 use crate::pretended::{NAMESPACE, Server, State};
 
-/// The plan for a Kafka resource that stands nowhere yet.
+/// Returns the plan for a new Kafka resource.
 fn plan_of(server: &Server) -> Plan {
     let spec = json!({
         "kafka": {
@@ -40,7 +41,7 @@ fn plan_of(server: &Server) -> Plan {
     }
 }
 
-/// An operator, from its start until the work is done. The Secrets of the cluster stand already.
+/// Runs an operator until `work` completes. Creates the cluster's Secrets first.
 async fn operate(server: &Server, broker: &Broker, work: impl Future<Output = ()>) {
     let context = Arc::new(server.context());
     let plan = plan_of(server);
@@ -93,7 +94,7 @@ async fn the_number_of_requests_follows_what_changed_and_not_what_exists() {
     let (secrets, statuses) = (requests["PATCH secrets"], requests["PATCH kafkausers/status"]);
     assert_eq!((secrets, statuses), (USERS, USERS), "{requests:?}");
 
-    // A new operator finds everything as it should be. One user is changed, so there is something to wait for.
+    // A restarted operator has nothing to do. Change one user, so that there is something to wait for.
     server.state().apply(&name(7), &json!({"metadata": {"generation": 2}, "spec": {"authorization": null}}));
     operate(&server, &broker, server.until(|state| state.resources[&name(7)]["status"]["observedGeneration"] == 2))
         .await;
@@ -126,7 +127,7 @@ async fn brokers_forget_a_user_whose_resource_is_deleted_and_one_that_never_had_
         tokio::time::pause();
         tokio::time::advance(GRACE).await;
         tokio::time::resume();
-        // The next pass is over once this one is ready.
+        // Wait for the pass that deletes the user.
         while broker.state().passwords.contains_key("deleted") {
             tokio::task::yield_now().await;
         }

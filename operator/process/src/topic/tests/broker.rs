@@ -1,4 +1,4 @@
-//! A broker with topics in memory, which answers what the control of topics asks. It counts the requests.
+//! A fake broker for tests of the topic controller. It keeps topics in memory and records the requests.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -30,7 +30,7 @@ const KEYS: [ApiKey; 6] = [
     ApiKey::ListPartitionReassignments,
 ];
 
-/// The broker.
+/// A running fake broker.
 #[derive(Clone)]
 pub(super) struct Broker {
     state: Arc<Mutex<State>>,
@@ -38,16 +38,16 @@ pub(super) struct Broker {
     pub(super) address: String,
 }
 
-/// What the broker has.
+/// The broker's contents.
 #[derive(Default)]
 pub(super) struct State {
     /// Topics by name.
     pub(super) topics: BTreeMap<String, Topic>,
     /// The requests, in their order.
     pub(super) requests: Vec<ApiKey>,
-    /// Whether it accepts changes of configurations and keeps what it has.
+    /// Whether it acknowledges configuration changes without applying them.
     pub(super) is_stubborn: bool,
-    /// The topic whose partition is moving, until the next answer to Metadata and after it.
+    /// The topic that is being reassigned before and after the next Metadata response.
     pub(super) moving: [Option<&'static str>; 2],
     created: u8,
 }

@@ -1,4 +1,4 @@
-//! A broker with access rules and passwords in memory, which answers what the control of users asks. It counts the requests.
+//! A fake broker for tests of the user controller. It keeps ACLs and passwords in memory and records the requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -26,7 +26,7 @@ const KEYS: [ApiKey; 5] = [
     ApiKey::AlterUserScramCredentials,
 ];
 
-/// The broker.
+/// A running fake broker.
 #[derive(Clone)]
 pub(super) struct Broker {
     state: Arc<Mutex<State>>,
@@ -34,10 +34,10 @@ pub(super) struct Broker {
     pub(super) address: String,
 }
 
-/// What the broker has.
+/// The broker's contents.
 #[derive(Default)]
 pub(super) struct State {
-    /// Names of topics that principals may read, or may not if the name begins with `denied`.
+    /// Pairs of principal and topic. Each allows reading, or denies it if the topic starts with `denied`.
     pub(super) rules: BTreeSet<(String, String)>,
     /// The salted passwords of users.
     pub(super) passwords: BTreeMap<String, Vec<u8>>,
