@@ -1,4 +1,4 @@
-//! A namespace as the ground of scripts.
+//! Runs scenario scripts in a Kubernetes namespace.
 
 use std::collections::BTreeMap;
 use std::process::Command;

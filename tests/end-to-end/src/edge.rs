@@ -1,5 +1,6 @@
-//! Load balancers and routers for a namespace, at loopback addresses. Like real ones, they know only the Services, Ingresses and Routes that
-//! the operator made, and report addresses in their statuses. Unlike real ones, they look once.
+//! Fake load balancers and routers for a namespace, on loopback addresses. Like real ones, they are configured only by
+//! the Services, Ingresses and Routes that the operator created, and report addresses in their statuses. Unlike real
+//! ones, they read these objects only once.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -11,27 +12,27 @@ use serde_json::{Value, json};
 use crate::Namespace;
 use crate::proxy::{Backends, Proxy};
 
-/// The domain of the hosts that the router makes up.
+/// The domain of the hosts that the router generates.
 pub const DOMAIN: &str = "apps.test";
 
 /// A router at port 443, which needs root.
 #[derive(Debug)]
 pub struct Router {
-    /// A hosts file that leads all of its names to it.
+    /// A hosts file that resolves all of the router's names to it.
     pub hosts: String,
     _proxy: Proxy,
 }
 
-/// Returns a loopback address that nothing else in this process has.
+/// Returns a loopback address that is unique within this process.
 pub fn new_address() -> Ipv4Addr {
     static NEXT: AtomicU8 = AtomicU8::new(1);
     Ipv4Addr::new(127, 0, 244, NEXT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// Waits for `count` Services of type LoadBalancer, and gives each the address that it asks for, or a new one.
+/// Waits for `count` Services of type LoadBalancer, and gives each its requested address or a new one.
 ///
 /// # Errors
-/// When they do not appear, or two want the same port of an address.
+/// When they do not appear, or two need the same address and port.
 pub fn balance(namespace: &Namespace, count: usize) -> Result<Vec<Proxy>> {
     let mut proxies = Vec::new();
     for (name, spec) in await_objects(namespace, "services", count, |spec| spec["type"] == "LoadBalancer")? {
@@ -50,7 +51,7 @@ impl Router {
     /// Waits for `count` Ingresses, and serves them.
     ///
     /// # Errors
-    /// When they do not appear, or lead nowhere.
+    /// When they do not appear, or have no backend.
     pub fn for_ingresses(namespace: &Namespace, count: usize) -> Result<Router> {
         let mut routes = BTreeMap::new();
         for (_, spec) in await_objects(namespace, "ingresses", count, |_| true)? {
@@ -64,7 +65,7 @@ impl Router {
     /// Waits for `count` Routes of OpenShift, gives each a host in [`DOMAIN`], and serves them.
     ///
     /// # Errors
-    /// When they do not appear, or lead nowhere.
+    /// When they do not appear, or have no backend.
     pub fn for_routes(namespace: &Namespace, count: usize) -> Result<Router> {
         let mut routes = BTreeMap::new();
         for (name, spec) in await_objects(namespace, "routes", count, |_| true)? {
@@ -83,8 +84,8 @@ impl Router {
     }
 }
 
-/// Waits for objects, and returns their names and specs. Those for bootstrapping come first: brokers start once they have their own addresses,
-/// and a name that is added to their certificates later takes kubelet a minute to deliver.
+/// Waits for objects, and returns their names and specs. Bootstrap objects come first: brokers start once they have
+/// their own addresses, and the kubelet takes a minute to deliver a certificate to which a name was added later.
 fn await_objects(
     namespace: &Namespace,
     kind: &str,

@@ -1,5 +1,5 @@
-//! The local Kubernetes with our operator on it, which serves all namespaces so that tests can run side by side. Everything
-//! is asked of the commands that a user types.
+//! The local Kubernetes with our operator installed. The operator serves all namespaces, so that tests can run in
+//! parallel. Everything is done through the commands that a user would type.
 
 use std::ffi::OsStr;
 use std::io::Write;
@@ -9,20 +9,20 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail, ensure};
 
-/// The operator's own namespace, the same as the demonstration's, so that either finds the other's release.
+/// The operator's namespace. The demo uses the same one, so that each upgrades the other's Helm release.
 pub const OPERATOR_NAMESPACE: &str = "kafka";
 
-/// How a command reaches the cluster.
+/// The environment in which commands reach the cluster.
 #[derive(Debug)]
 pub struct Kubernetes {
     kubeconfig: String,
     path: String,
 }
 
-/// The cluster, made at the first call in a process.
+/// Returns the cluster, starting it at the first call in a process.
 ///
 /// # Panics
-/// When it cannot be had, with the reason; every later call panics again.
+/// When it cannot be started. Every later call panics with the same reason.
 pub fn kubernetes() -> &'static Kubernetes {
     static ONCE: OnceLock<Result<Kubernetes, String>> = OnceLock::new();
     match ONCE.get_or_init(|| Kubernetes::start().map_err(|error| format!("{error:#}"))) {
@@ -31,7 +31,7 @@ pub fn kubernetes() -> &'static Kubernetes {
     }
 }
 
-/// The root of the checkout.
+/// Returns the root of the checkout.
 #[must_use]
 pub fn checkout() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate lies two folders deep")
@@ -39,14 +39,14 @@ pub fn checkout() -> &'static Path {
 
 impl Kubernetes {
     fn start() -> Result<Kubernetes> {
-        // Each in a zone of its own, for clusters that spread over them.
+        // Each node is in its own zone, for rack-aware clusters.
         run(xtask(["kubernetes", "up", "--nodes", "3"]))?;
         let kubernetes = Kubernetes::from_setup(&run(xtask(["kubernetes", "env"]))?)?;
         kubernetes.install(checkout())?;
         Ok(kubernetes)
     }
 
-    /// Understands what `cargo xtask kubernetes env` prints: `export KUBECONFIG=… PATH=…:$PATH`.
+    /// Parses the output of `cargo xtask kubernetes env`: `export KUBECONFIG=… PATH=…:$PATH`.
     fn from_setup(setup: &str) -> Result<Kubernetes> {
         let value = |name: &str| {
             let words = setup.split_whitespace();
@@ -57,13 +57,12 @@ impl Kubernetes {
         Ok(Kubernetes { kubeconfig: value("KUBECONFIG")?, path: value("PATH")?.replace("$PATH", &rest) })
     }
 
-    /// Builds the images of a checkout and installs its chart with them, in the place of what was installed. Gives the broker's
-    /// image.
+    /// Builds the images of a checkout, and installs or upgrades its chart with them. Returns the broker's image.
     ///
     /// # Errors
-    /// When something does not build or come up.
+    /// When the build or the installation fails.
     pub fn install(&self, checkout: &Path) -> Result<String> {
-        // A line an image: its name, its size, its archive.
+        // One line per image: name, size, archive.
         let built = run(xtask(["images"]).current_dir(checkout).env("CARGO_TARGET_DIR", checkout.join("target")))?;
         let images: Vec<(&str, PathBuf)> = built
             .lines()
@@ -90,7 +89,7 @@ impl Kubernetes {
         Ok((*broker).to_owned())
     }
 
-    /// Installs another operator of the same images, in a namespace that it serves alone.
+    /// Installs a second operator with the same images, which serves only its own namespace.
     ///
     /// # Errors
     /// When it does not come up.
@@ -104,7 +103,7 @@ impl Kubernetes {
         feed(&mut helm, &values).map(drop)
     }
 
-    /// kubectl or helm for this cluster.
+    /// Returns a kubectl or helm command for this cluster.
     #[must_use]
     pub fn command(&self, program: &str) -> Command {
         let found =
@@ -114,7 +113,7 @@ impl Kubernetes {
         command
     }
 
-    /// A program of this machine, seeing the cluster's names.
+    /// Wraps a local program so that it resolves the cluster's DNS names.
     #[must_use]
     pub fn within(&self, command: &Command) -> Command {
         let mut seeing = xtask(["kubernetes", "within"]);
@@ -127,10 +126,10 @@ impl Kubernetes {
         seeing
     }
 
-    /// What the operator has logged.
+    /// Returns the operator's log.
     ///
     /// # Errors
-    /// When kubectl cannot say.
+    /// When kubectl fails.
     pub fn operator_log(&self) -> Result<String> {
         let mut kubectl = self.command("kubectl");
         kubectl.args(["--namespace", OPERATOR_NAMESPACE, "logs", "--selector", "strimzi.io/kind=cluster-operator"]);
@@ -138,25 +137,25 @@ impl Kubernetes {
     }
 }
 
-/// One of the project's own chores.
+/// Returns a `cargo xtask` command.
 fn xtask<Word: AsRef<OsStr>>(words: impl IntoIterator<Item = Word>) -> Command {
     let mut command = Command::new(env!("CARGO"));
     command.args(["run", "--quiet", "--package", "ottla-xtask", "--"]).args(words).current_dir(checkout());
     command
 }
 
-/// Runs a command and gives what it prints.
+/// Runs a command and returns its standard output.
 ///
 /// # Errors
-/// When it fails, with what it said.
+/// When it fails. The error includes its output.
 pub fn run(mut command: impl std::borrow::BorrowMut<Command>) -> Result<String> {
     feed(command.borrow_mut(), "")
 }
 
-/// The same with an input.
+/// Runs a command with the given standard input, and returns its standard output.
 ///
 /// # Errors
-/// When it fails, with what it said.
+/// When it fails. The error includes its output.
 pub fn feed(command: &mut Command, input: &str) -> Result<String> {
     let mut child = command
         .stdin(Stdio::piped())
@@ -164,7 +163,7 @@ pub fn feed(command: &mut Command, input: &str) -> Result<String> {
         .stderr(Stdio::piped())
         .spawn()
         .with_context(|| format!("start {command:?}"))?;
-    // A program that does not want its input says so by its outcome.
+    // If the program closes its input early, its exit status reports the problem.
     let _ = child.stdin.take().expect("standard input is piped").write_all(input.as_bytes());
     let output = child.wait_with_output().with_context(|| format!("wait for {command:?}"))?;
     ensure!(

@@ -1,9 +1,11 @@
-//! The whole product on a real Kubernetes, as a user has it: the local Kubernetes of `cargo xtask kubernetes`, the images of
-//! `cargo xtask images`, the chart, manifests, and unchanged clients.
+//! Tests the whole product on a real Kubernetes, the way a user runs it: the local cluster of `cargo xtask kubernetes`,
+//! the images of `cargo xtask images`, the chart, manifests, and unmodified clients.
 //!
-//! [`kubernetes`] is the cluster with the operator on it, made once for all tests of a run; [`namespace`] is a test's own part
-//! of it, and where scripts of `tests/scenarios` are played ([`driver`]); [`load`] writes to its cluster. A machine that cannot have a Kubernetes fails the tests; nothing is skipped.
-//! [`edge`] plays the load balancers and routers that the local Kubernetes lacks, with the forwarding of [`proxy`].
+//! [`kubernetes`] is the cluster with the operator, set up once per run. [`namespace`] isolates one test, and runs the
+//! scripts of `tests/scenarios` ([`driver`]). [`load`] produces records during a test. [`edge`] provides the load
+//! balancers and routers that the local Kubernetes lacks, using [`proxy`].
+//!
+//! On a machine that cannot run Kubernetes, the tests fail; nothing is skipped.
 
 pub mod driver;
 pub mod edge;

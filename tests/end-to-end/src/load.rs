@@ -1,7 +1,7 @@
-//! A cluster of several nodes that is written to while something happens to it, and whether everything that was acknowledged is there
-//! afterwards.
+//! Produces records to a multi-node cluster during a disruption, and checks afterwards that no acknowledged record is
+//! missing.
 
-// These are parts of tests: what goes wrong is a failure.
+// This is test code, so it may panic.
 #![allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::kubernetes::{kubernetes, run};
 use crate::namespace::{CLUSTER, Namespace};
 
-/// Three partitions on three brokers, any of which can be lost.
+/// A topic with three partitions on three brokers, which survives the loss of any one.
 pub const TOPIC: &str = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\n\
                      metadata: {name: my-topic, labels: {strimzi.io/cluster: my-cluster}}\n\
                      spec: {partitions: 3, replicas: 3, config: {min.insync.replicas: 2}}\n";
@@ -23,12 +23,12 @@ pub const TOPIC: &str = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\n\
 /// How many records are written at once.
 const BATCH: usize = 100;
 
-/// The cluster as kubectl names it.
+/// Returns the Kafka resource's name for kubectl.
 pub fn kafka() -> String {
     format!("kafka/{CLUSTER}")
 }
 
-/// The pods of the cluster by name.
+/// Returns the pods of the cluster by name.
 pub fn pods(namespace: &Namespace) -> BTreeMap<String, Value> {
     let list = namespace.get("pods").unwrap();
     let items = list["items"].as_array().cloned().unwrap_or_default();
@@ -36,12 +36,12 @@ pub fn pods(namespace: &Namespace) -> BTreeMap<String, Value> {
     of_cluster.map(|pod| (pod["metadata"]["name"].as_str().unwrap().to_owned(), pod)).collect()
 }
 
-/// The pods of the cluster by what tells each from its successor.
+/// Returns the uids of the cluster's pods.
 pub fn uids(namespace: &Namespace) -> BTreeSet<String> {
     pods(namespace).values().map(|pod| pod["metadata"]["uid"].to_string()).collect()
 }
 
-/// Writes without a pause while `act` runs, and returns what was acknowledged.
+/// Produces continuously while `act` runs, and returns the acknowledged values.
 pub fn writing(namespace: &Namespace, bootstrap: &str, act: impl FnOnce()) -> BTreeSet<String> {
     let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
@@ -52,7 +52,7 @@ pub fn writing(namespace: &Namespace, bootstrap: &str, act: impl FnOnce()) -> BT
                 let values: Vec<String> = (first..first + BATCH).map(|number| format!("record {number}")).collect();
                 let record = |value: &String| Record { value: Some(value.clone()), ..Record::default() };
                 let records: Vec<Record> = values.iter().map(record).collect();
-                // Fails when a single one is refused.
+                // Fails if any record is rejected.
                 namespace.produce(bootstrap, "my-topic", &records).unwrap();
                 acknowledged.extend(values);
             }
@@ -66,7 +66,7 @@ pub fn writing(namespace: &Namespace, bootstrap: &str, act: impl FnOnce()) -> BT
     })
 }
 
-/// Waits until the cluster's DNS has forgotten that pods were gone, which it remembers for some seconds.
+/// Waits until all pods resolve. The cluster's DNS caches negative answers for a few seconds.
 pub fn await_names(namespace: &Namespace) {
     let deadline = Instant::now() + Duration::from_secs(60);
     for pod in pods(namespace).keys() {
@@ -79,7 +79,7 @@ pub fn await_names(namespace: &Namespace) {
     }
 }
 
-/// Every record that was acknowledged is there, and read once.
+/// Checks that every acknowledged record is read exactly once.
 pub fn check_all_there(namespace: &Namespace, bootstrap: &str, acknowledged: &BTreeSet<String>) {
     await_names(namespace);
     let read = namespace.consume(bootstrap, "my-topic", "checkers", acknowledged.len()).unwrap();

@@ -1,5 +1,5 @@
-//! A namespace for one test, under Pod Security *restricted*: what is admitted there is admitted anywhere. It is removed
-//! with all that is in it when the test passes, and left for a look when it fails.
+//! A namespace for one test. It enforces the *restricted* Pod Security level, so pods admitted here are admitted
+//! anywhere. It is deleted if the test passes, and left for inspection if it fails.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -10,12 +10,12 @@ use serde_json::Value;
 
 use crate::kubernetes::{Kubernetes, checkout, feed, kubernetes, run};
 
-/// Everything happens within seconds on an idle machine; one that compiles meanwhile may need minutes.
+/// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
 const PATIENCE: Duration = Duration::from_secs(180);
-/// Between two looks.
+/// The polling interval.
 const GLANCE: Duration = Duration::from_millis(200);
 
-/// The cluster that the examples make.
+/// The name of the cluster in the examples.
 pub const CLUSTER: &str = "my-cluster";
 
 /// A test's own namespace.
@@ -26,10 +26,10 @@ pub struct Namespace {
 }
 
 impl Namespace {
-    /// An empty namespace; what an earlier run left of it goes first.
+    /// Creates an empty namespace, after deleting any that an earlier run left behind.
     ///
     /// # Panics
-    /// When there is no Kubernetes, or it does not obey.
+    /// When Kubernetes is unavailable, or a command fails.
     #[must_use]
     pub fn new(name: &str) -> Namespace {
         let namespace = Namespace { kubernetes: kubernetes(), name: format!("test-{name}") };
@@ -43,13 +43,13 @@ impl Namespace {
         namespace
     }
 
-    /// Its name.
+    /// Returns the namespace's name.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// A program of this machine, seeing the cluster's names.
+    /// Wraps a local program so that it resolves the cluster's DNS names.
     pub(crate) fn within(&self, program: &Command) -> Command {
         self.kubernetes.within(program)
     }
@@ -89,19 +89,19 @@ impl Namespace {
         self.ask(&["patch", resource, "--type=merge", "--patch", &patch.to_string()]).map(drop)
     }
 
-    /// A resource as it is now; null when it is not there.
+    /// Returns a resource, or null if it does not exist.
     ///
     /// # Errors
-    /// When kubectl cannot say.
+    /// When kubectl fails.
     pub fn get(&self, resource: &str) -> Result<Value> {
         let text = self.ask(&["get", resource, "--ignore-not-found", "--output=json"])?;
         if text.trim().is_empty() { Ok(Value::Null) } else { serde_json::from_str(&text).context("read JSON") }
     }
 
-    /// Waits until a resource is as `is_so` wants it, and gives it.
+    /// Waits until a resource satisfies a condition, and returns it.
     ///
     /// # Errors
-    /// When time runs out, with the resource and what else may tell why.
+    /// On timeout. The error includes the resource and diagnostics.
     pub fn wait(&self, resource: &str, what: &str, is_so: impl Fn(&Value) -> bool) -> Result<Value> {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -117,7 +117,7 @@ impl Namespace {
     /// Waits until a resource is ready at its latest generation.
     ///
     /// # Errors
-    /// When time runs out.
+    /// On timeout.
     pub fn wait_ready(&self, resource: &str) -> Result<Value> {
         self.wait(resource, "ready", |found| {
             condition(found, "Ready").is_some_and(|ready| ready["status"] == "True")
@@ -125,7 +125,7 @@ impl Namespace {
         })
     }
 
-    /// Applies an example of a cluster and of a topic, waits for both, and gives the address of the cluster.
+    /// Applies an example cluster and the example topic, waits for both, and returns the bootstrap address.
     ///
     /// # Errors
     /// When one of them does not become ready.
@@ -138,10 +138,10 @@ impl Namespace {
         Ok(bootstrap.context("the status names no address")?.to_owned())
     }
 
-    /// The one pod of the cluster.
+    /// Returns the cluster's only pod.
     ///
     /// # Errors
-    /// When there is none or more.
+    /// When there is not exactly one.
     pub fn pod(&self) -> Result<Value> {
         let text =
             self.ask(&["get", "pods", "--selector", &format!("strimzi.io/cluster={CLUSTER}"), "--output=json"])?;
@@ -154,7 +154,7 @@ impl Namespace {
     /// Writes records with librdkafka.
     ///
     /// # Errors
-    /// When one is refused.
+    /// When a record is rejected.
     pub fn produce(&self, bootstrap: &str, topic: &str, records: &[Record]) -> Result<()> {
         let mut lines = String::new();
         for record in records {
@@ -166,10 +166,10 @@ impl Namespace {
         feed(&mut self.kubernetes.within(&client), &lines).map(drop)
     }
 
-    /// Reads `count` records with franz-go, in a group of its own name.
+    /// Reads `count` records with franz-go, as a member of `group`.
     ///
     /// # Errors
-    /// When they do not come.
+    /// When they do not arrive.
     pub fn consume(&self, bootstrap: &str, topic: &str, group: &str, count: usize) -> Result<Vec<Record>> {
         let mut client = Client::Franz.command()?;
         client.args(["consume", bootstrap, topic, group, &count.to_string()]);
@@ -177,7 +177,7 @@ impl Namespace {
         said.lines().map(|line| serde_json::from_str(line).with_context(|| format!("read {line}"))).collect()
     }
 
-    /// A command of Kafka's own tools.
+    /// Runs one of Kafka's command-line tools.
     ///
     /// # Errors
     /// When it fails.
@@ -187,10 +187,10 @@ impl Namespace {
         run(self.kubernetes.within(&tool))
     }
 
-    /// Removes the namespace with everything in it, which takes no longer than a minute.
+    /// Deletes the namespace with everything in it.
     ///
     /// # Errors
-    /// When it does not go.
+    /// When that takes longer than a minute.
     pub fn remove(&self) -> Result<()> {
         if run(self.kubernetes.command("kubectl").args(["get", "namespace", &self.name, "--ignore-not-found"]))?
             .is_empty()
@@ -200,7 +200,7 @@ impl Namespace {
         run(self.kubernetes.command("kubectl").args(["delete", "namespace", &self.name, "--timeout=60s"])).map(drop)
     }
 
-    /// What may tell why something is not as it should be.
+    /// Returns diagnostics for a failed test.
     pub(crate) fn diagnosis(&self) -> String {
         let questions: [&[&str]; 4] = [
             &["get", "kafka,kafkanodepool,kafkatopic,statefulset,pod,pvc"],
@@ -216,7 +216,7 @@ impl Namespace {
     }
 }
 
-/// The condition of this type in a resource's status.
+/// Returns the condition of this type in a resource's status.
 #[must_use]
 pub fn condition<'r>(resource: &'r Value, kind: &str) -> Option<&'r Value> {
     resource["status"]["conditions"].as_array()?.iter().find(|condition| condition["type"] == kind)

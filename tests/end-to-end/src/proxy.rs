@@ -77,7 +77,7 @@ fn forward(client: &TcpStream, backends: &Backends) -> Result<()> {
     Ok(())
 }
 
-/// Reads a ClientHello and no more. Returns its host name and its bytes.
+/// Reads exactly one ClientHello. Returns its host name and its bytes.
 fn read_hello(mut client: &TcpStream) -> Result<(String, Vec<u8>)> {
     let (mut acceptor, mut bytes, mut byte) = (Acceptor::default(), Vec::new(), [0]);
     loop {

@@ -1,5 +1,5 @@
-//! What only a real Kubernetes shows: images, rights, disks, events, names, other operators. Each test has a namespace of its own. What
-//! users do with clusters beside that is in the scripts of `tests/scenarios`.
+//! Tests that need a real Kubernetes: images, permissions, disks, events, DNS, other operators. Each test has its own
+//! namespace. Other user workflows are scripts in `tests/scenarios`.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -40,7 +40,7 @@ fn a_cluster_serves_and_takes_its_topics_and_all_that_runs_with_it() {
     assert_eq!(values(&read), values(&records()));
 
     namespace.ask(&["delete", "kafkatopic/my-topic", "--wait=true", "--timeout=60s"]).unwrap();
-    // The topic follows its resource within seconds.
+    // The topic is deleted within seconds of its resource.
     let arguments = ["--bootstrap-server", &bootstrap, "--describe", "--topic", "my-topic"];
     let deadline = Instant::now() + Duration::from_secs(60);
     while namespace.kafka_tool("org.apache.kafka.tools.TopicCommand", &arguments).is_ok() {
@@ -62,7 +62,7 @@ fn a_cluster_serves_and_takes_its_topics_and_all_that_runs_with_it() {
 fn a_volume_is_taken_away_with_none_of_its_records() {
     let namespace = Namespace::new("volume");
     let bootstrap = namespace.cluster("kafka-jbod.yaml").unwrap();
-    // Half of its partitions lie on the second volume.
+    // Half of the partitions end up on the second volume.
     namespace.patch("kafkatopic/my-topic", &json!({"spec": {"partitions": 8}})).unwrap();
     namespace
         .wait("kafkatopic/my-topic", "grown", |found| {
@@ -95,7 +95,7 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
     let namespace = Namespace::new("restart");
     namespace.cluster("kafka-persistent.yaml").unwrap();
     let before = namespace.pod().unwrap();
-    // Kafka reads this one at its start only.
+    // This setting requires a restart.
     namespace.patch(&kafka(), &json!({"spec": {"kafka": {"config": {"num.partitions": 4}}}})).unwrap();
     let name = before["metadata"]["name"].as_str().unwrap();
     namespace
@@ -164,7 +164,7 @@ fn a_namespace_with_an_operator_of_its_own_is_deleted_within_a_minute() {
     let namespace = Namespace::new("own-operator");
     kubernetes().install_operator_into(namespace.name()).unwrap();
     namespace.cluster("kafka-ephemeral.yaml").unwrap();
-    // Operator, rights and topics are deleted in any order, and nothing waits for another.
+    // The operator, its permissions and the topics are deleted in any order, and none may block another.
     namespace.remove().unwrap();
 }
 
@@ -175,7 +175,7 @@ fn names_are_resolved_inside_the_brokers_image() {
     let mut kubectl = kubernetes().command("kubectl");
     kubectl.args(["--namespace", OPERATOR_NAMESPACE, "get", "deployment/ottla-cluster-operator", path]);
     let image = run(kubectl).unwrap();
-    // It binds its listener to the address that its own name has, which only the cluster's DNS knows.
+    // The broker binds its listener to its own host name, which only the cluster's DNS can resolve.
     let name = format!("alone.brokers.{}.svc", namespace.name());
     let listeners = format!("listeners=PLAINTEXT://{name}:9092,CONTROLLER://127.0.0.1:9093");
     let labels = json!({"app": "alone"});

@@ -1,5 +1,5 @@
-//! Records pass through the listeners that lead out of Kubernetes. Cluster IPs and node ports are real; load balancers and routers are the
-//! test's own.
+//! Records pass through each type of external listener. Cluster IPs and node ports are real; the test provides the load
+//! balancers and routers.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -22,7 +22,7 @@ const ENTRANCES: usize = 4;
 /// The number of records that are written through each listener.
 const RECORDS: usize = 30;
 
-/// Waits until the cluster has settled with so many open listeners, and returns its status.
+/// Waits until the cluster has settled with `count` open listeners, and returns its status.
 fn await_listeners(namespace: &Namespace, count: usize) -> Value {
     let is_settled = |found: &Value| {
         let status = &found["status"];
@@ -32,8 +32,8 @@ fn await_listeners(namespace: &Namespace, count: usize) -> Value {
     namespace.wait(&kafka(), &format!("ready with {count} listeners"), is_settled).unwrap()["status"].take()
 }
 
-/// Writes to every partition through a listener of the status, and reads that back along with `earlier` records. Behind a router, clients
-/// resolve only its names.
+/// Writes to every partition through a listener from the status, and reads these and the `earlier` records back. With a
+/// router, clients can resolve only the router's names.
 fn round_trip(listener: &Value, authority: Option<&str>, router: Option<&Router>, earlier: usize) {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str, text: &str| {
@@ -94,7 +94,7 @@ fn records_pass_through_cluster_ips_node_ports_load_balancers_and_ingresses() {
     namespace.remove().unwrap();
 }
 
-/// `kafka-full.yaml` in sizes that one machine has.
+/// Returns `kafka-full.yaml`, scaled down to fit on one machine.
 fn full_manifest() -> Value {
     let mut manifest = documents(&checkout().join("tests/manifests/kafka-full.yaml")).remove(0);
     let part = &mut manifest["spec"]["kafka"];
@@ -126,7 +126,7 @@ fn create_certificate(namespace: &Namespace, folder: &Path) -> String {
 #[test]
 fn the_full_manifest_is_ready_without_routes_and_serves_its_route_once_there_is_a_router() {
     let (namespace, folder) = (Namespace::new("full"), tempfile::tempdir().unwrap());
-    // An earlier run may have left it.
+    // An earlier run may have left the CRD behind.
     namespace.ask(&["delete", "crd/routes.route.openshift.io", "--ignore-not-found"]).unwrap();
     let authority = create_certificate(&namespace, folder.path());
     namespace.apply(&full_manifest().to_string()).unwrap();
@@ -144,7 +144,7 @@ fn the_full_manifest_is_ready_without_routes_and_serves_its_route_once_there_is_
     let before = uids(&namespace);
     namespace.apply(&foreign_definition("route.openshift.io", "Route").to_string()).unwrap();
     eventually("routes are served", || namespace.ask(&["get", "routes"]).is_ok());
-    // Definitions are not watched; this saves waiting for the next full reconciliation.
+    // CRDs are not watched, so trigger a reconciliation instead of waiting for the periodic one.
     namespace.ask(&["annotate", &kafka(), "example.com/routes=installed"]).unwrap();
     let router = Router::for_routes(&namespace, ENTRANCES).unwrap();
     namespace.wait(&kafka(), "restarted", |_| uids(&namespace).is_disjoint(&before)).unwrap();

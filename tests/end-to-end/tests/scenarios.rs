@@ -1,5 +1,5 @@
-//! Some of the scripts of `tests/scenarios` on a real Kubernetes. All of them are played by `tests/local`, with clusters as processes of one
-//! machine: that these end with the same statuses here shows that what is proven there holds here.
+//! Runs some of the scripts of `tests/scenarios` on a real Kubernetes. `tests/local` runs all of them with local
+//! processes. Ending with the same statuses in both places shows that the local results carry over to Kubernetes.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 

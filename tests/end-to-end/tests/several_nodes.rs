@@ -1,5 +1,5 @@
-//! A cluster of several nodes on a real Kubernetes, whose own nodes are in zones of their own: racks, restarts, a machine that is
-//! drained, a new disk. Writers go on meanwhile, and every record that was acknowledged is read afterwards.
+//! A multi-node cluster on a real Kubernetes with one zone per machine: racks, restarts, a drain, a replaced disk. A
+//! producer runs throughout, and every acknowledged record is read afterwards.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothing() {
     let namespace = Namespace::new("racks");
     namespace.apply_example("kafka-three-brokers.yaml").unwrap();
-    // By this label of its pods a machine is drained of this cluster alone.
+    // The pods inherit this label, which limits the drain to this cluster.
     namespace.patch(&kafka(), &json!({"metadata": {"labels": {"drained": "racks"}}})).unwrap();
     namespace.apply(TOPIC).unwrap();
     let ready = namespace.wait_ready(&kafka()).unwrap();
@@ -33,7 +33,7 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
 
     let before = uids(&namespace);
     let acknowledged = writing(&namespace, bootstrap, || {
-        // Kafka reads this one at its start only.
+        // This setting requires a restart.
         namespace.patch(&kafka(), &json!({"spec": {"kafka": {"config": {"num.partitions": 4}}}})).unwrap();
         let is_rolled = |found: &Value| {
             uids(&namespace).is_disjoint(&before)
@@ -50,7 +50,7 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
         namespace.wait(&kafka(), "whole again", |found| found["status"]["readyBrokers"] == "3/3").unwrap();
         namespace.wait_ready(&kafka()).unwrap();
 
-        // The first node founded the cluster, and has to join it with an empty disk now.
+        // The first node bootstrapped the cluster, and now has to rejoin it with an empty disk.
         let first = format!("{CLUSTER}-dual-role-0");
         let claim = format!("pvc/data-{first}");
         let disk = namespace.get(&claim).unwrap()["metadata"]["uid"].clone();

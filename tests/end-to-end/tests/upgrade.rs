@@ -1,5 +1,5 @@
-//! `cargo xtask long upgrade`: chart, operator and brokers of an earlier version become those of this one, and go back, while records
-//! are written. In the end, features that the earlier version lacked are raised and used.
+//! `cargo xtask long upgrade`: upgrades chart, operator and brokers from an earlier version, and downgrades them again,
+//! while records are produced. Finally enables and uses features that the earlier version lacked.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -16,7 +16,7 @@ fn a_cluster_changes_its_version_and_back_under_load() {
     let earlier = PathBuf::from(std::env::var("OTTLA_UPGRADE_FROM").unwrap());
     kubernetes().install(&earlier).unwrap();
     let namespace = Namespace::new("upgrade");
-    // The example of the earlier version, because a newer one may use fields that it does not know.
+    // Use the earlier version's example, because the current one may have fields that it does not know.
     let manifest = std::fs::read_to_string(earlier.join("deploy/examples/kafka-three-brokers.yaml")).unwrap();
     namespace.apply(&manifest).unwrap();
     namespace.apply(TOPIC).unwrap();
@@ -28,7 +28,7 @@ fn a_cluster_changes_its_version_and_back_under_load() {
         for version in [checkout(), &earlier, checkout()] {
             let image = kubernetes().install(version).unwrap();
             println!("the operator of {image} is installed");
-            // Otherwise each cluster gets its brokers at a time of its own within ten minutes.
+            // Otherwise the operator staggers the rollout of a new image over ten minutes.
             namespace.ask(&["annotate", "statefulset", "--all", "strimzi.io/manual-rolling-update=true"]).unwrap();
             let is_changed = |found: &serde_json::Value| {
                 pods(&namespace).values().all(|pod| pod["spec"]["containers"][0]["image"] == image)
@@ -44,8 +44,9 @@ fn a_cluster_changes_its_version_and_back_under_load() {
     namespace.remove().unwrap();
 }
 
-/// Commits a transaction of the second protocol, and reads it and the `earlier` records in a group of KIP-848. Kafka's Java client
-/// uses the former whenever the cluster has it, and does not fall back from the latter.
+/// Commits a transaction with protocol version 2, and reads it and the `earlier` records in a KIP-848 group. Kafka's
+/// Java client uses that transaction protocol whenever the cluster supports it, and does not fall back to the classic
+/// group protocol.
 fn raise_and_use_features(namespace: &Namespace, bootstrap: &str, earlier: usize) {
     let tool = |main: &str, arguments: &str| {
         let arguments: Vec<&str> = ["--bootstrap-server", bootstrap].into_iter().chain(arguments.split(' ')).collect();

@@ -1,6 +1,7 @@
 //! Real brokers for clusters on a control plane without nodes, so that the operator can serve topics and users.
 //!
-//! Each is a process with the certificate that the operator issued, at a loopback address of its own: the operator always uses port 9091.
+//! Each broker is a process with the certificate that the operator issued. It needs its own loopback address, because
+//! the operator always connects to port 9091.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -13,7 +14,7 @@ use tempfile::TempDir;
 use crate::Kubectl;
 use crate::operator::eventually;
 
-/// The brokers of a test. They end when this is dropped.
+/// The brokers of a test. Dropping this stops them.
 #[derive(Debug)]
 pub struct Brokers {
     processes: Vec<Process>,
@@ -23,7 +24,7 @@ pub struct Brokers {
     clusters: Vec<(String, String)>,
 }
 
-/// A Kafka resource of one node that manages topics and users.
+/// Returns a single-node Kafka resource that manages topics and users.
 #[must_use]
 pub fn kafka(namespace: &str, name: &str) -> Value {
     let listener = json!({"name": "scram", "port": 9093, "type": "internal", "tls": true, "authentication": {"type": "scram-sha-512"}});
@@ -59,7 +60,7 @@ impl Brokers {
         brokers
     }
 
-    /// The hosts file by which an operator finds them.
+    /// Returns the hosts file through which an operator finds the brokers.
     #[must_use]
     pub fn hosts(&self) -> PathBuf {
         self.folder.path().join("hosts")

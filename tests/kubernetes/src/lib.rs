@@ -1,7 +1,7 @@
-//! kubectl against a real API server and etcd on loopback, which `cargo xtask kubernetes up --control-plane-only` keeps: no
-//! node, no controller, so what is written stays as it was written.
+//! Runs kubectl against the real API server and etcd of `cargo xtask kubernetes up --control-plane-only`. There are no
+//! nodes and no controllers, so objects stay as they were written.
 //!
-//! A machine without one is given one; if that fails, the test fails.
+//! The control plane is started if necessary. If that fails, the test fails.
 
 pub mod broker;
 pub mod operator;
@@ -14,19 +14,19 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// kubectl, led to the API server.
+/// Runs kubectl against the API server.
 #[derive(Debug)]
 pub struct Kubectl {
     environment: Vec<(String, String)>,
 }
 
-/// The root of the checkout.
+/// Returns the root of the checkout.
 #[must_use]
 pub fn checkout() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate lies two folders below the root")
 }
 
-/// The manifests of every age.
+/// Returns the test manifests of all API versions.
 #[must_use]
 pub fn manifests() -> Vec<PathBuf> {
     let entries = std::fs::read_dir(checkout().join("tests/manifests")).expect("the manifests are there").flatten();
@@ -37,7 +37,7 @@ pub fn manifests() -> Vec<PathBuf> {
     files
 }
 
-/// The documents of a file.
+/// Returns the YAML documents of a file.
 #[must_use]
 pub fn documents(file: &Path) -> Vec<Value> {
     let text = std::fs::read_to_string(file).expect("it can be read");
@@ -56,7 +56,7 @@ pub fn with_hosts(program: &Command, hosts: &Path) -> Command {
     command
 }
 
-/// The definition of another project's kind in version v1, with any fields.
+/// Returns a schemaless CRD for version v1 of another project's kind.
 #[must_use]
 pub fn foreign_definition(group: &str, kind: &str) -> Value {
     let plural = format!("{}s", kind.to_lowercase());
@@ -74,10 +74,10 @@ pub fn foreign_definition(group: &str, kind: &str) -> Value {
     })
 }
 
-/// The API server of this machine with our definitions installed, once for all tests of a process.
+/// Returns the API server, and installs our CRDs at the first call in a process.
 ///
 /// # Panics
-/// When there is none and none can be made.
+/// When the API server cannot be started.
 pub fn api_server() -> &'static Kubectl {
     static SERVER: OnceLock<Kubectl> = OnceLock::new();
     SERVER.get_or_init(|| {
@@ -96,15 +96,15 @@ pub fn api_server() -> &'static Kubectl {
 }
 
 impl Kubectl {
-    /// Runs kubectl; what it wrote, or what it complained of.
+    /// Runs kubectl, and returns its standard output.
     ///
     /// # Errors
-    /// Its complaint, when it failed.
+    /// When kubectl fails. The error is its standard error.
     pub fn try_run(&self, arguments: &[&str], input: &str) -> Result<String, String> {
         let mut command = self.command();
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().map_err(|error| format!("start kubectl: {error}"))?;
-        // One that fails early closes its input; its complaint says why.
+        // If kubectl fails early and closes its input, its error message says why.
         let _ = child.stdin.take().expect("standard input is piped").write_all(input.as_bytes());
         let output = child.wait_with_output().map_err(|error| format!("wait for kubectl: {error}"))?;
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
@@ -129,15 +129,15 @@ impl Kubectl {
         done.unwrap_or_else(|error| panic!("{error}\n{document:#}"));
     }
 
-    /// Waits until every resource that is defined can be asked for.
+    /// Waits until the resources of all CRDs can be listed.
     ///
     /// # Panics
-    /// When one cannot in time.
+    /// On timeout.
     pub fn await_definitions(&self) {
         ottla_harness::definitions::await_listed(|| self.command()).expect("resources that are defined are served");
     }
 
-    /// Defines the kinds of OpenShift and of the Gateway API that lead to listeners.
+    /// Installs the CRDs for OpenShift's Route and the Gateway API's TLSRoute.
     pub fn define_routes(&self) {
         for (group, kind) in [("route.openshift.io", "Route"), ("gateway.networking.k8s.io", "TLSRoute")] {
             self.apply(&foreign_definition(group, kind));
@@ -146,29 +146,29 @@ impl Kubectl {
         }
     }
 
-    /// The text of an entry in a Secret; `None` if either is missing.
+    /// Returns the text of an entry in a Secret; `None` if either is missing.
     #[must_use]
     pub fn secret_entry(&self, namespace: &str, secret: &str, entry: &str) -> Option<String> {
         let template = format!("--output=go-template={{{{index .data {entry:?} | base64decode}}}}");
         self.try_run(&["--namespace", namespace, "get", "secret", secret, &template], "").ok()
     }
 
-    /// An object as the API server has it.
+    /// Reads an object.
     ///
     /// # Panics
-    /// When it is not there.
+    /// When it does not exist.
     #[must_use]
     pub fn get(&self, namespace: &str, resource: &str, name: &str) -> Value {
         let text = self.run(&["--namespace", namespace, "get", resource, name, "-o", "json"]);
         serde_json::from_str(&text).expect("kubectl writes JSON")
     }
 
-    /// Makes an empty namespace that admits only restricted pods, and gives its name: the one given, and the process, so
-    /// that two runs at once do not meet. It is left behind, since nothing runs that would end it; it goes with the
-    /// control plane.
+    /// Creates an empty namespace that admits only restricted pods, and returns its name. The name ends with the
+    /// process id, so that concurrent runs do not collide. No namespace controller runs, so the namespace stays until
+    /// the control plane is removed.
     ///
     /// # Panics
-    /// When it cannot be made.
+    /// When it cannot be created.
     #[must_use]
     pub fn namespace(&self, name: &str) -> String {
         let name = format!("{name}-{}", std::process::id());
@@ -181,7 +181,7 @@ impl Kubectl {
         self.program("kubectl")
     }
 
-    /// A program of this Kubernetes, led to the API server by its environment.
+    /// Returns a command for one of this Kubernetes' programs, configured for the API server.
     ///
     /// # Panics
     /// When there is no such program.
@@ -189,7 +189,7 @@ impl Kubectl {
     pub fn program(&self, name: &str) -> Command {
         let path = self.environment.iter().find(|(name, _)| name == "PATH").map(|(_, path)| path.as_str());
         let mut folders = path.unwrap_or_default().split(':').map(|folder| Path::new(folder).join(name));
-        // Not by name: a program is looked for on the path of this process, not on the one that it is given.
+        // Use the full path: a bare name would be looked up in this process's PATH, not the child's.
         let program =
             folders.find(|file| file.is_file()).unwrap_or_else(|| panic!("the environment leads to no {name}"));
         let mut command = Command::new(program);

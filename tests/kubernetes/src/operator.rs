@@ -1,7 +1,7 @@
-//! Our operator as a process beside the control plane: built from this checkout, started with a kubeconfig of its own, and
-//! ended with the test.
+//! Runs the operator of this checkout as a process next to the control plane, with its own kubeconfig, for the duration
+//! of a test.
 //!
-//! [`service_account`] gives it the rights of the chart's roles and no others.
+//! [`service_account`] grants it exactly the permissions of the chart's roles.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -14,14 +14,14 @@ use serde_json::{Value, json};
 
 use crate::{Kubectl, checkout, documents, with_hosts};
 
-/// Everything happens within a second or two on an idle machine; one that compiles meanwhile may need more.
+/// The timeout for waits. They take a second or two on an idle machine, but longer on one that is compiling.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The pause between two checks. Most start kubectl, which takes processor time from the operator that they wait for.
+/// The polling interval. Most checks start kubectl, which takes CPU time away from the operator.
 const GLANCE: Duration = Duration::from_millis(300);
 /// The role of the chart that is granted in every namespace served.
 pub const SERVING_ROLE: &str = "ottla-cluster-operator";
 
-/// The binary: the one that `OTTLA_OPERATOR` names, or the one that cargo built for its own tests.
+/// Returns the operator's binary: `$OTTLA_OPERATOR`, or the one that cargo built.
 ///
 /// # Panics
 /// When there is none.
@@ -33,7 +33,7 @@ pub fn binary() -> &'static Path {
     })
 }
 
-/// The Roles and ClusterRoles of `deploy/ottla.yaml`.
+/// Returns the Roles and ClusterRoles of `deploy/ottla.yaml`.
 #[must_use]
 pub fn roles() -> Vec<Value> {
     documents(&checkout().join("deploy/ottla.yaml"))
@@ -58,8 +58,8 @@ pub fn grant(server: &Kubectl, home: &str, role: &Value, namespace: Option<&str>
     server.apply(&json!({"apiVersion": "v1", "kind": "List", "items": [copy, binding]}));
 }
 
-/// A service account in a namespace, with the roles of `deploy/ottla.yaml` in the namespaces served, or everywhere. Gives
-/// the kubeconfig with which a process is it.
+/// Creates a service account in `home` with the roles of `deploy/ottla.yaml`, in the `served` namespaces or in all.
+/// Returns a kubeconfig for that account.
 ///
 /// # Panics
 /// When the API server refuses any of it.
@@ -91,7 +91,7 @@ pub struct Operator {
 }
 
 impl Operator {
-    /// Starts it and waits until it is ready: until it works or stands by. `name` is its identity.
+    /// Starts an operator with the identity `name`, and waits until it is ready: reconciling or on standby.
     ///
     /// # Panics
     /// When it does not become ready.
@@ -100,7 +100,7 @@ impl Operator {
         Operator::run(Command::new(binary()), kubeconfig, name, environment)
     }
 
-    /// The same for an operator that resolves names by this file instead of `/etc/hosts`.
+    /// Like [`Operator::start`], for an operator that resolves names with `hosts` instead of `/etc/hosts`.
     ///
     /// # Panics
     /// When it does not become ready.
@@ -123,13 +123,13 @@ impl Operator {
         operator
     }
 
-    /// Its process.
+    /// Returns the process id.
     #[must_use]
     pub fn process_id(&self) -> u32 {
         self.child.id()
     }
 
-    /// What it has logged.
+    /// Returns the log so far.
     ///
     /// # Panics
     /// When the log cannot be read.
@@ -138,7 +138,8 @@ impl Operator {
         std::fs::read_to_string(&self.log).expect("the log can be read")
     }
 
-    /// The method and URL of each request to the API server so far. It needs `kube_client=debug` in `STRIMZI_LOG_LEVEL`.
+    /// Returns the method and URL of each request to the API server so far. Needs `kube_client=debug` in
+    /// `STRIMZI_LOG_LEVEL`.
     #[must_use]
     pub fn requests(&self) -> Vec<(String, String)> {
         let field = |line: &str, name: &str| Some(line.split_once(name)?.1.split(' ').next()?.to_owned());
@@ -147,7 +148,7 @@ impl Operator {
         log.lines().filter(|line| line.ends_with("requesting")).filter_map(request).collect()
     }
 
-    /// What it answers over HTTP, head and body.
+    /// Sends an HTTP GET, and returns the response with its headers.
     ///
     /// # Panics
     /// When it does not answer.
@@ -162,7 +163,7 @@ impl Operator {
         answer
     }
 
-    /// Sends it a signal of this name.
+    /// Sends a signal, given by name.
     ///
     /// # Panics
     /// When it is gone.
@@ -171,10 +172,10 @@ impl Operator {
         assert!(status.expect("kill starts").success(), "the operator is gone:\n{}", self.log());
     }
 
-    /// Waits until it has ended, and says whether that was well.
+    /// Waits until the process has exited, and returns whether it succeeded.
     ///
     /// # Panics
-    /// When it goes on.
+    /// When it keeps running.
     #[must_use]
     pub fn ended(&mut self) -> bool {
         let mut status = None;
@@ -194,7 +195,7 @@ impl Operator {
 
 impl Drop for Operator {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // It may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
         if std::thread::panicking() {
@@ -203,10 +204,10 @@ impl Drop for Operator {
     }
 }
 
-/// Waits until something is so.
+/// Waits until a condition holds.
 ///
 /// # Panics
-/// When it is not so in time.
+/// On timeout.
 pub fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !is_so() {

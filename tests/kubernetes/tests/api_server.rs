@@ -1,4 +1,4 @@
-//! What a real API server says of our definitions, of the manifests of every age, and of what the operator plans.
+//! Validates our CRDs, the manifests of all API versions, and the operator's planned objects against a real API server.
 
 use ottla_crds::{Kafka, KafkaNodePool, Kind};
 use ottla_pki::PrivateKey;
@@ -7,10 +7,10 @@ use ottla_test_kubernetes::{Kubectl, api_server, checkout, documents, manifests}
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-/// Any time will do, as long as it stays.
+/// An arbitrary fixed time.
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
-/// A document without its nulls, which say nothing and which the API server drops.
+/// Returns a document without its nulls, which the API server drops.
 fn without_nulls(value: &Value) -> Value {
     match value {
         Value::Object(fields) => {
@@ -111,7 +111,7 @@ fn a_status_written_in_one_version_is_whole_in_every_other() {
         let present = server.get(&namespace, &format!("kafkas.{version}.kafka.strimzi.io"), "eldest");
         assert_eq!(present["status"], status["status"], "{version}");
     }
-    // What people wait for in scripts.
+    // Users' scripts rely on this command.
     server.run(&["--namespace", &namespace, "wait", "kafka/eldest", "--for=condition=Ready", "--timeout=5s"]);
 }
 
@@ -161,7 +161,7 @@ fn apply(server: &Kubectl, plan: &Plan) {
     }
 }
 
-/// The objects of a plan as the API server has them.
+/// Reads the objects of a plan back from the API server.
 fn observe(server: &Kubectl, namespace: &str, plan: &Plan) -> World {
     let mut world = World::default();
     for object in &plan.objects {
@@ -171,8 +171,8 @@ fn observe(server: &Kubectl, namespace: &str, plan: &Plan) -> World {
     world
 }
 
-/// Defaults, rewritten quantities and dropped empty fields must not look like differences, or the operator would write for
-/// ever; and what it writes must be admitted where only restricted pods are.
+/// Defaults, normalized quantities and dropped empty fields must not look like differences, or the operator would keep
+/// writing forever. Its pods must also pass the restricted Pod Security level.
 #[test]
 fn what_is_planned_is_admitted_and_nothing_is_left_to_be_written_afterwards() {
     let server = api_server();
@@ -203,7 +203,7 @@ fn what_is_planned_is_admitted_and_nothing_is_left_to_be_written_afterwards() {
             if plan.questions.is_empty() {
                 return plan;
             }
-            // The world is known whole, so only new keys are asked for.
+            // All objects are known, so the only questions are for new keys.
             let key = || Answer::PrivateKey(PrivateKey::sample().expect("there are random numbers"));
             plan.questions.into_iter().for_each(|question| world.learn(question, key()));
         };
@@ -214,21 +214,21 @@ fn what_is_planned_is_admitted_and_nothing_is_left_to_be_written_afterwards() {
         apply(server, &first);
         let services = first.objects.iter().filter(|object| object.key.kind == ottla_plan::ObjectKind::Service);
         if 2 < services.count() {
-            // Listeners with services of their own open once these stand and have addresses.
+            // Listeners with their own Services open once these exist and have addresses.
             first = plan(observe(server, &namespace, &first));
             apply(server, &first);
         }
         let again = plan(observe(server, &namespace, &first));
         assert!(again.actions.is_empty(), "{}: {:#?}", file.display(), again.actions);
         admit_pod(server, &namespace, &first);
-        // Some have node ports of their own choice, which only one service can have.
+        // Some cases request fixed node ports, which only one Service can hold at a time.
         server.run(&["--namespace", &namespace, "delete", "services", "--all", "--wait=false"]);
         applied += 1;
     }
     assert!(10 < applied, "{applied} plans are not all");
 }
 
-/// A pod as the stateful set would make it.
+/// Dry-runs the creation of a pod from the plan's StatefulSet.
 fn admit_pod(server: &Kubectl, namespace: &str, plan: &Plan) {
     let set = plan.objects.iter().find(|object| object.key.kind == ottla_plan::ObjectKind::StatefulSet);
     let set = &set.expect("a plan has a stateful set").body;
@@ -236,7 +236,7 @@ fn admit_pod(server: &Kubectl, namespace: &str, plan: &Plan) {
     pod["apiVersion"] = json!("v1");
     pod["kind"] = json!("Pod");
     pod["metadata"]["name"] = json!("admitted");
-    // The classes that templates name are not there, and are not what is asked about.
+    // The priority classes that templates name do not exist, and are not under test.
     pod["spec"].as_object_mut().expect("it is an object").remove("priorityClassName");
     let claims = set["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten();
     for claim in claims {
@@ -252,7 +252,7 @@ fn admit_pod(server: &Kubectl, namespace: &str, plan: &Plan) {
 fn the_plain_yaml_and_its_examples_are_taken_strictly_and_the_operators_pod_is_admitted() {
     let server = api_server();
     let deploy = checkout().join("deploy");
-    // Its namespace is a fixed one, and may stand from an earlier run.
+    // The namespace has a fixed name, and may exist from an earlier run.
     let namespace = json!({
         "apiVersion": "v1",
         "kind": "Namespace",

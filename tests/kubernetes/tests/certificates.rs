@@ -1,4 +1,5 @@
-//! Certificate authorities in Secrets of a real API server: who owns a field there decides whether it can be removed.
+//! Certificate authorities in the Secrets of a real API server, where field ownership decides whether a field can be
+//! removed.
 
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
@@ -49,7 +50,7 @@ fn a_request_on_a_secret_is_fulfilled_once_and_removed_and_nothing_is_written_wi
     drop(operator);
 
     server.run(&["--namespace", &namespace, "annotate", "secret", name, "strimzi.io/force-renew=true"]);
-    // One that starts reads everything.
+    // A newly started operator reads everything.
     let operator = start();
     let annotations = || find()["metadata"]["annotations"].clone();
     eventually("the request is gone", || annotations()["strimzi.io/force-renew"].is_null());

@@ -1,12 +1,12 @@
-//! The operator where other definitions of our kinds are installed than those of its release: Strimzi's, or older ones of ours.
+//! The operator with CRDs that are not those of its release: Strimzi's, or older ones of ours.
 //!
-//! A program of its own, since definitions hold for the whole API server. Every program of these tests begins by installing ours.
+//! This is a separate test binary, because CRDs are cluster-wide. Every test binary starts by installing ours.
 
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
 use ottla_test_kubernetes::{api_server, checkout, documents};
 use serde_json::{Value, json};
 
-/// What we say of a cluster and Strimzi does not.
+/// The status fields that Strimzi's CRD lacks.
 const OWN_FIELDS: [&str; 2] = ["phase", "readyBrokers"];
 
 #[test]

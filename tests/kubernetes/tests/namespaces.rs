@@ -1,6 +1,6 @@
-//! The deletion of a namespace by the real controller of namespaces, when the operator and its rights are deleted first.
+//! Deletes a namespace with the real namespace controller, after the operator and its permissions are gone.
 //!
-//! A file, and so a process, of its own: the controller acts on every namespace.
+//! This is a separate test binary, because the controller acts on every namespace.
 
 use std::process::{Child, Stdio};
 
@@ -8,7 +8,7 @@ use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
 use ottla_test_kubernetes::{Kubectl, api_server, checkout, documents};
 use serde_json::json;
 
-/// The controller, ended with the test.
+/// The controller's process. Dropping this stops it.
 struct Controller(Child);
 
 impl Controller {
@@ -26,7 +26,7 @@ impl Controller {
 
 impl Drop for Controller {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // It may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -40,7 +40,7 @@ fn a_namespace_is_deleted_within_a_minute_after_its_operator_and_its_rights() {
         document["metadata"]["namespace"] = json!(namespace);
         server.apply(&document);
     }
-    // As Strimzi's operator leaves them.
+    // These topics have the finalizer that Strimzi leaves.
     for name in ["one", "two"] {
         let mut topic = documents(&checkout().join("deploy/examples/topic.yaml")).remove(0);
         topic["metadata"]["name"] = json!(name);

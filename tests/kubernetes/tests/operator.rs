@@ -1,7 +1,7 @@
-//! The operator against a real API server, with the rights of the chart and no others: which namespaces it serves, who of
-//! two works, whose objects it leaves alone, what it takes away again, what it says of itself.
+//! The operator against a real API server, with exactly the chart's permissions: watched namespaces, leader election,
+//! foreign objects, pruning, and metrics.
 //!
-//! No node is there, so no pod ever runs; what needs one is in `tests/end-to-end`.
+//! There are no nodes, so no pod ever runs. Tests that need pods are in `tests/end-to-end`.
 
 use std::path::Path;
 use std::sync::{PoisonError, RwLock};
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 const ALONE: [(&str, &str); 1] = [("STRIMZI_LEADER_ELECTION_ENABLED", "false")];
 
-/// A cluster of one node, as the example has it.
+/// Applies the single-node example cluster.
 fn apply_cluster(server: &Kubectl, namespace: &str) {
     for mut document in documents(&checkout().join("deploy/examples/kafka-ephemeral.yaml")) {
         document["metadata"]["namespace"] = json!(namespace);
@@ -28,7 +28,7 @@ fn status(server: &Kubectl, namespace: &str) -> Value {
     server.get(namespace, "kafka", "my-cluster")["status"].clone()
 }
 
-/// The first condition of the cluster, once there is one.
+/// Waits for the cluster's first condition, and returns it.
 fn judged(server: &Kubectl, namespace: &str) -> Value {
     let mut condition = Value::Null;
     eventually("the cluster has a condition", || {
@@ -47,7 +47,7 @@ fn start(kubeconfig: &Path, home: &str, namespaces: &str, more: &[(&str, &str)])
     Operator::start(kubeconfig, home, &[&own[..], more].concat())
 }
 
-/// Serves one namespace, several or all, and gives the operator and the namespaces: those it is told of, and another.
+/// Starts an operator for `count` namespaces or for all. Returns it, the `count` namespaces, and one other namespace.
 fn scope(name: &str, count: usize, is_all: bool) -> (Operator, Vec<String>, String) {
     let server = api_server();
     let served: Vec<String> = (0..count).map(|index| server.namespace(&format!("{name}-{index}"))).collect();
@@ -59,7 +59,8 @@ fn scope(name: &str, count: usize, is_all: bool) -> (Operator, Vec<String>, Stri
     let operator = start(&kubeconfig, &served[0], &namespaces, &ALONE);
     for namespace in &served {
         assert_eq!(judged(server, namespace)["reason"], "Creating");
-        // One that serves all makes keys for the clusters of other tests too, and this one may have its turn late.
+        // An operator for all namespaces also generates keys for other tests' clusters, so this one's turn may come
+        // late.
         eventually("the stateful set is there", || {
             is_all || names(server, namespace, "statefulsets").contains("dual-role")
         });
@@ -69,7 +70,7 @@ fn scope(name: &str, count: usize, is_all: bool) -> (Operator, Vec<String>, Stri
     (operator, served, other)
 }
 
-/// An operator that serves all namespaces serves those of the tests beside it too, which would look as if theirs did.
+/// An operator for all namespaces would also serve those that the other scope tests expect to be left alone.
 static NAMESPACES: RwLock<()> = RwLock::new(());
 
 #[test]
@@ -157,7 +158,7 @@ fn of_two_one_works_and_the_other_takes_over_when_it_ends_or_hangs() {
     assert!(third.log().contains("apply    StatefulSet") && !second.log().contains("apply    "));
 }
 
-/// Strimzi's own kind, as far as it matters here.
+/// Installs a minimal CRD for StrimziPodSet.
 fn define_pod_sets(server: &Kubectl) {
     server.apply(&foreign_definition("core.strimzi.io", "StrimziPodSet"));
     server.await_definitions();
@@ -180,7 +181,7 @@ fn what_another_operator_runs_is_left_alone_whatever_kind_it_is() {
     .enumerate()
     {
         let namespace = server.namespace(&format!("stranger-{index}"));
-        // Pods of others need not be admissible here.
+        // Foreign pods need not meet the restricted level.
         server.run(&["label", "namespace", &namespace, "pod-security.kubernetes.io/enforce-"]);
         let metadata = json!({"name": name, "namespace": namespace});
         let mut stranger = json!({"apiVersion": version, "kind": kind, "metadata": metadata});
@@ -188,7 +189,7 @@ fn what_another_operator_runs_is_left_alone_whatever_kind_it_is() {
             stranger["spec"] = spec;
         }
         if kind == "Pod" {
-            // Without controllers nobody makes the account that pods have by default.
+            // No controller is running to create the default service account.
             server.run(&["--namespace", &namespace, "create", "serviceaccount", "default"]);
         }
         server.apply(&stranger);
@@ -246,8 +247,8 @@ fn what_is_no_longer_wanted_is_taken_away_and_what_was_changed_by_hand_is_change
     assert!(policies().contains("not-ours"), "what is not ours stays");
 }
 
-/// Has the API server change objects of a namespace on their way, as a webhook would: those of this group and resource whose
-/// names end so.
+/// Makes the API server mutate objects in a namespace, as a webhook would: those of this group and resource whose names
+/// end with `end`.
 fn mutate(server: &Kubectl, namespace: &str, (group, resource): (&str, &str), end: &str, patch: &str) {
     let kind = |kind: &str, spec: &Value| {
         json!({
@@ -274,14 +275,14 @@ fn mutate(server: &Kubectl, namespace: &str, (group, resource): (&str, &str), en
     server.apply(&kind("MutatingAdmissionPolicyBinding", &json!({"policyName": namespace})));
 }
 
-/// Takes back what [`mutate`] made.
+/// Undoes [`mutate`].
 fn stop_mutating(server: &Kubectl, namespace: &str) {
     for kind in ["mutatingadmissionpolicybinding", "mutatingadmissionpolicy"] {
         server.run(&["delete", kind, namespace]);
     }
 }
 
-/// A stateful set with one container, to see what becomes of it.
+/// Returns a StatefulSet with one container, for probing a mutation.
 fn stateful_set(namespace: &str, container: &Value) -> Value {
     let labels = json!({"a": "b"});
     json!({
@@ -296,7 +297,7 @@ fn stateful_set(namespace: &str, container: &Value) -> Value {
     })
 }
 
-/// Waits until an object would be changed so that it holds a text.
+/// Waits until a dry run mutates an object so that it contains `text`.
 fn await_mutation(server: &Kubectl, object: &Value, text: &str) {
     eventually("objects are changed on their way", || {
         let arguments = ["create", "--dry-run=server", "--output=json", "-f", "-"];
@@ -320,7 +321,7 @@ fn what_a_policy_adds_to_our_pods_is_left_alone() {
     let set = || server.get(&namespace, "statefulset", "my-cluster-dual-role");
     let environment = set()["spec"]["template"]["spec"]["containers"][0]["env"].to_string();
     assert!(environment.contains("INJECTED") && environment.contains("POD_NAME"), "{environment}");
-    // A change that the operator makes is the sign that it has looked again.
+    // A propagated label shows that the operator has reconciled again.
     let patch = json!({"metadata": {"labels": {"team": "a"}}}).to_string();
     server.run(&["--namespace", &namespace, "patch", "kafka/my-cluster", "--type=merge", "--patch", &patch]);
     eventually("the label is handed on", || set()["metadata"]["labels"]["team"] == "a");
@@ -330,7 +331,7 @@ fn what_a_policy_adds_to_our_pods_is_left_alone() {
     stop_mutating(server, &namespace);
 }
 
-/// Platforms have images pulled from a registry of their own, and raise what containers request.
+/// Platforms redirect images to their own registry, and raise resource requests.
 #[test]
 fn what_a_policy_changes_in_our_pods_is_named_and_stops_no_later_change() {
     let server = api_server();
@@ -391,7 +392,7 @@ fn what_is_rewritten_on_its_way_is_named_and_not_written_again_and_again() {
         server.run(&["--namespace", &namespace, "get", "events", on_kafka, "--output=yaml"]).contains("StepFailed")
     });
     let service = || server.get(&namespace, "service", "my-cluster-kafka-bootstrap");
-    // Each try is three writes; with a wait of 1, 2 and 4 seconds there are four tries at most.
+    // Each attempt makes three writes. With delays of 1, 2 and 4 seconds there are at most four attempts.
     let before = service()["metadata"]["resourceVersion"].to_string();
     let mut versions = std::collections::BTreeSet::from([before]);
     let begin = std::time::Instant::now();
@@ -428,7 +429,7 @@ fn a_stateful_set_that_is_rewritten_at_its_creation_is_not_made_anew_again_and_a
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
     let operator = start(&kubeconfig, &namespace, &namespace, &ALONE);
     eventually("the field is named", || {
-        // No garbage collector runs here that would let go of what is deleted without its pods.
+        // No garbage collector is running to remove the orphan finalizer.
         let released = json!({"metadata": {"finalizers": null}}).to_string();
         let set = ["--namespace", &namespace, "patch", "statefulset/my-cluster-dual-role", "--type=merge"];
         let _ = server.try_run(&[&set[..], &["--patch", &released]].concat(), "");
@@ -522,7 +523,7 @@ fn a_user_is_told_that_its_cluster_manages_none_and_a_cluster_of_too_long_a_name
     assert!(!operator.log().contains("orbidden"), "{}", operator.log());
 }
 
-/// A topic of the example's cluster.
+/// Returns a KafkaTopic of the example cluster.
 fn topic(namespace: &str, name: &str, more: &Value) -> Value {
     let mut topic = json!({
         "apiVersion": "kafka.strimzi.io/v1",
@@ -535,7 +536,7 @@ fn topic(namespace: &str, name: &str, more: &Value) -> Value {
     topic
 }
 
-/// Waits until a topic says why it is not ready, in these words.
+/// Waits until a topic is not ready, with a message that contains `words`.
 fn await_reason(server: &Kubectl, namespace: &str, name: &str, words: &str) {
     eventually(words, || {
         let condition = server.get(namespace, "kafkatopic", name)["status"]["conditions"][0].clone();
@@ -547,7 +548,7 @@ fn await_reason(server: &Kubectl, namespace: &str, name: &str, words: &str) {
 fn a_topic_that_cannot_be_served_says_why_and_what_cannot_be_read_stops_no_other() {
     let server = api_server();
     let namespace = server.namespace("unserved");
-    // Deeper than a parser follows, and yet nothing that the definition forbids.
+    // Too deep for the parser, but allowed by the CRD.
     let deep = (0..300).fold(json!(1), |deep, _| json!({"a": deep}));
     let mut unreadable = topic(&namespace, "unreadable", &Value::Null);
     unreadable["spec"]["config"] = json!({"deep": deep});
@@ -609,7 +610,7 @@ fn a_new_operator_serves_topics_of_a_paused_and_of_a_refused_cluster() {
         server.run(&["--namespace", &namespace, "patch", "kafka/my-cluster", "--type=merge", "--patch", &patch]);
         let _operator = start(&kubeconfig, &namespace, &namespace, &ALONE);
         server.apply(&topic(&namespace, "late", &Value::Null));
-        // Nobody listens there, as no pod ever runs; that it was tried is what is asked about.
+        // No broker is listening, since no pod runs. The failed connection shows that the topic is served.
         await_reason(server, &namespace, "late", "my-cluster-kafka-bootstrap");
     }
 }

@@ -1,6 +1,6 @@
-//! How much the operator asks of the API server: the cost of a pass follows what changed.
+//! The operator's load on the API server: the cost of a pass depends on what changed.
 //!
-//! Its log tells every request that it makes, and within which reconciliation.
+//! The operator's log shows every request, and the reconciliation that made it.
 
 mod access;
 mod permissions;
@@ -9,14 +9,14 @@ use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
 use ottla_test_kubernetes::{api_server, checkout, documents};
 use serde_json::json;
 
-/// The number of reconciliations of Kafka resources so far.
+/// Returns the number of reconciliations of Kafka resources so far.
 fn passes(operator: &Operator) -> usize {
     let metrics = operator.get("/metrics");
     let mut lines = metrics.lines().filter(|line| line.starts_with("strimzi_reconciliations_total{kind=\"Kafka\","));
     lines.next().and_then(|line| line.rsplit(' ').next()?.parse().ok()).unwrap_or(0)
 }
 
-/// The requests made by reconciliations so far, watches not included.
+/// Returns the requests that reconciliations have made so far, excluding watches.
 fn requests(operator: &Operator) -> Vec<String> {
     let log = operator.log();
     let of_passes = |line: &&str| line.contains("reconciling object") && line.ends_with("requesting");
@@ -42,7 +42,7 @@ fn a_pass_in_which_nothing_is_to_be_done_asks_nothing() {
     eventually("the service is there", || server.try_run(&["--namespace", &namespace, "get", service], "").is_ok());
     assert!(!requests(&operator).is_empty(), "its log tells requests:\n{}", operator.log());
 
-    // Somebody else's annotation wakes the operator, and is nothing to it.
+    // A foreign annotation triggers a reconciliation that has nothing to do.
     let mut number = 0;
     let mut asked_by_next_pass = || {
         let (done, before) = (passes(&operator), requests(&operator).len());

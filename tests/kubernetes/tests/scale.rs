@@ -13,11 +13,12 @@ use serde_json::{Value, json};
 
 /// The goal for settling new resources, and for a full pass.
 const DURATION_MAX: Duration = Duration::from_secs(60);
-/// When to give up. A measurement that misses the goals should still have a result, and the keys of 200 authorities take minutes.
+/// The timeout. A measurement that misses the goals should still produce a result, and the keys of 200 authorities take
+/// minutes.
 const PATIENCE: Duration = Duration::from_secs(1200);
 /// The number of objects that one call of kubectl creates.
 const LIST: usize = 500;
-/// The log has every request and every batch.
+/// Logs every request and every batch.
 const ENVIRONMENT: [(&str, &str); 2] = [
     ("STRIMZI_LEADER_ELECTION_ENABLED", "false"),
     ("STRIMZI_LOG_LEVEL", "info,kube_client=debug,ottla_operator::passes=debug"),
@@ -40,7 +41,7 @@ fn create(server: &Kubectl, namespace: &str, resources: impl Iterator<Item = Val
     }
 }
 
-/// Half of the users have a certificate and half a password, each with two access rules.
+/// Returns a user's spec. Half of the users have a certificate and half a password, each with two ACLs.
 fn user(number: usize) -> Value {
     let rule =
         json!({"resource": {"type": "topic", "name": format!("resource-{number}")}, "operations": ["Read", "Write"]});
@@ -61,7 +62,7 @@ fn wait(mut is_so: impl FnMut() -> bool) -> Instant {
     }
 }
 
-/// The number of topics and users that the operator has worked on while it knew their cluster.
+/// Returns the number of topics and users that the operator has reconciled while it knew their cluster.
 fn served(operator: &Operator) -> usize {
     operator.log().lines().filter_map(|line| line.rsplit_once(" served=")?.1.parse::<usize>().ok()).sum()
 }
@@ -116,10 +117,10 @@ fn measure(name: &str, clusters: usize, topics: usize, users: usize) -> Figures 
     figures
 }
 
-/// Other tests serve all namespaces, and would have to serve these resources too.
+/// Deletes the resources, which the operators of other tests would otherwise have to serve.
 fn remove_resources(server: &Kubectl, namespace: &str) {
     for kind in ["kafkas", "kafkatopics", "kafkausers"] {
-        // All at once would take longer than an API server allows for a request.
+        // Deleting all at once would exceed the API server's request timeout.
         let path = format!("/apis/kafka.strimzi.io/v1/namespaces/{namespace}/{kind}?limit={LIST}");
         while !server.run(&["delete", "--raw", &path]).contains("\"items\":[]") {}
     }

@@ -1,7 +1,7 @@
-//! The order of a plan's steps against the real controller of StatefulSets and the real garbage collector. There is no node, so
-//! the pods are placeholders that this test declares ready.
+//! Tests the order of a plan's steps against the real StatefulSet controller and garbage collector. There is no node,
+//! so the test marks the pods as ready itself.
 //!
-//! A file, and so a process, of its own: the controllers act on every namespace.
+//! This is a separate test binary, because the controllers act on every namespace.
 
 use std::collections::BTreeMap;
 use std::process::{Child, Stdio};
@@ -18,10 +18,10 @@ use serde_json::{Value, json};
 const KINDS: &str = "serviceaccounts,configmaps,secrets,services,networkpolicies,poddisruptionbudgets,persistentvolumeclaims,\
                      statefulsets,pods";
 
-/// Any time will do, as long as it stays.
+/// An arbitrary fixed time.
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
-/// The controllers, ended with the test.
+/// The controllers' process. Dropping this stops it.
 struct Controllers(Child);
 
 impl Controllers {
@@ -38,13 +38,13 @@ impl Controllers {
 
 impl Drop for Controllers {
     fn drop(&mut self) {
-        // They may have ended by themselves.
+        // It may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-/// A cluster of several nodes and the namespace that it is in.
+/// A multi-node cluster in its own namespace.
 struct Cluster<'a> {
     server: &'a Kubectl,
     namespace: String,
@@ -65,7 +65,7 @@ impl Cluster<'_> {
         world
     }
 
-    /// Does what a kubelet would: every pod becomes ready.
+    /// Marks every pod as ready, as a kubelet would.
     fn run_pods(&self) {
         let ready = json!({"status": {
             "phase": "Running",
@@ -75,14 +75,14 @@ impl Cluster<'_> {
             if !ottla_plan::world::is_ready(pod) {
                 let arguments =
                     ["patch", "pod", name, "--subresource=status", "--type=merge", "--patch", &ready.to_string()];
-                // It may have gone since.
+                // The pod may have been deleted in the meantime.
                 let arguments = [&["--namespace", self.namespace.as_str()], &arguments[..]].concat();
                 let _ = self.server.try_run(&arguments, "");
             }
         }
     }
 
-    /// One reconciliation, as the operator does it.
+    /// Runs one reconciliation, as the operator would.
     fn reconcile(&self) -> Plan {
         let read = |kind: &str, name: &str| self.server.get(&self.namespace, kind, name);
         let kafka: Kafka = serde_json::from_value(read("kafka", "my-cluster")).expect("any can be read");
@@ -124,7 +124,7 @@ impl Cluster<'_> {
         }
     }
 
-    /// How many volumes with claims each pod has, and its uid.
+    /// Returns each pod's number of claims and its uid.
     fn pods(&self) -> BTreeMap<String, (usize, String)> {
         let claims = |pod: &Value| {
             let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
@@ -136,7 +136,7 @@ impl Cluster<'_> {
     }
 }
 
-/// Four controllers that agree.
+/// Returns a quorum of four caught-up voters.
 fn members() -> Members {
     let voter = ObservedVoter { directory: Uuid::ONE, is_caught_up: true };
     Members { voters: (0..4).map(|id| (NodeId(id), voter)).collect(), ..Members::default() }
@@ -170,7 +170,8 @@ fn a_pod_that_is_evicted_while_a_volume_is_added_comes_back() {
     }));
     server.apply(&pool(&cluster.namespace, &[0]));
     let _controllers = Controllers::start(server);
-    // One step of the controllers at a time: each has its own patience, since a busy machine takes long for all of them.
+    // Wait for one step of the controllers at a time, each with its own timeout, since all of them together take long
+    // on a busy machine.
     let reconcile_until = |what: &str, is_so: &dyn Fn() -> bool| {
         eventually(what, || {
             cluster.reconcile();

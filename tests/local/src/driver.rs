@@ -1,4 +1,4 @@
-//! This machine as the ground of scripts.
+//! Runs scenario scripts with local processes.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::Local;
 use crate::local::{signal, wait};
 
-/// The file in which scripts have all of their resources: what is applied together is there at once.
+/// The file that holds all resources of a script, so that resources applied together appear atomically.
 const FILE: &str = "resources.yaml";
 
 impl Driver for Local {
@@ -86,10 +86,10 @@ impl Driver for Local {
 }
 
 impl Local {
-    /// Waits until a resource has a condition, with these words in its reason or message, and gives it.
+    /// Waits until a resource has a condition with `words` in its reason or message, and returns the resource.
     ///
     /// # Errors
-    /// When it does not come to that; with what may tell why.
+    /// On timeout. The error includes diagnostics.
     pub fn await_condition(&self, resource: &str, condition: &str, words: &str) -> Result<Value> {
         let look = || Ok(Some(self.get(resource)?).filter(|found| has(found, condition, words)));
         wait(&format!("{resource} is {condition} {words}"), look).with_context(|| self.diagnosis())
@@ -111,7 +111,7 @@ impl Local {
     }
 }
 
-/// Whether a node says of itself that it is ready.
+/// Returns whether a node's readiness probe succeeds.
 fn is_ready(health: &str) -> bool {
     let ask = || {
         let mut stream = TcpStream::connect(health)?;

@@ -1,6 +1,6 @@
 //! The smallest cluster with a topic, whose records are numbers.
 
-// These are parts of tests: what goes wrong is a failure.
+// This is test code, so it may panic.
 #![allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 
 use std::collections::BTreeSet;
@@ -17,12 +17,12 @@ pub const KAFKA: &str = "kafka/my-cluster";
 /// Its topic.
 pub const TOPIC: &str = "kafkatopic/my-topic";
 
-/// A manifest that scripts use, too.
+/// Reads a manifest of the scenario scripts.
 pub fn manifest(name: &str) -> String {
     std::fs::read_to_string(checkout().join("tests/scenarios/manifests").join(name)).unwrap()
 }
 
-/// A folder with a cluster of one node and its topic.
+/// Returns a folder with the manifests of a single-node cluster and its topic.
 pub fn cluster() -> Local {
     let local = Local::new();
     write_cluster(&local);
@@ -38,7 +38,7 @@ pub fn write_cluster(local: &Local) {
 /// Runs the cluster, and returns once it is ready.
 pub fn start(local: &Local) {
     local.up().unwrap();
-    // Until it has looked at everything, `ottla get` shows what was there before.
+    // Until the first pass has finished, `ottla get` shows the previous run's statuses.
     let are_ready = || {
         let nodes = Driver::nodes(local)?;
         Ok((!nodes.is_empty() && nodes.values().all(|node| node.is_ready)).then_some(()))
@@ -47,7 +47,7 @@ pub fn start(local: &Local) {
     await_ready(local);
 }
 
-/// Waits until cluster and topic say that they are ready.
+/// Waits until the cluster and the topic are ready.
 pub fn await_ready(local: &Local) {
     local.await_condition(KAFKA, "Ready", "").unwrap();
     local.await_condition(TOPIC, "Ready", "").unwrap();
@@ -63,7 +63,7 @@ pub fn produce(local: &Local, arguments: &[&str], numbers: std::ops::Range<u32>)
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// The numbers in the topic, each of which must be there once.
+/// Reads the numbers in the topic, and checks that there are no duplicates.
 pub fn consume(local: &Local, arguments: &[&str]) -> BTreeSet<u32> {
     let text = local.said(&[&["consume", "my-topic", "--end"], arguments].concat());
     let text = text.unwrap_or_else(|error| panic!("{error:#}\n{}", local.diagnosis()));

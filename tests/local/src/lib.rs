@@ -1,7 +1,7 @@
-//! Clusters from manifests as processes of this machine, by the program `ottla` as a user starts it: [`Local`]. Each has a folder and an
-//! address of its own, so tests run side by side, and no process outlives its test.
+//! Runs clusters as local processes through the `ottla` program, as a user would: see [`Local`]. Each test has its own
+//! folder and address, so tests run in parallel, and no process outlives its test.
 //!
-//! What users do with clusters is in the scripts of `tests/scenarios`, which run here and on a real Kubernetes.
+//! User workflows are scripts in `tests/scenarios`, which run both here and on a real Kubernetes.
 
 pub mod driver;
 pub mod example;
@@ -12,7 +12,7 @@ pub use local::Local;
 /// Plays a script of `tests/scenarios` on this machine.
 ///
 /// # Panics
-/// When it does not come out as written.
+/// When a step or the final comparison fails.
 pub fn play(name: &str) {
     let local = Local::new();
     let played = ottla_test_scenarios::play(&local, name).and_then(|()| local.end());

@@ -11,12 +11,12 @@ use anyhow::{Context, Result, ensure};
 use ottla_harness::process::{self, Process};
 use tempfile::TempDir;
 
-/// Everything happens within a second or two on an idle machine; one that compiles meanwhile may need minutes.
+/// The timeout for waits. They take a second or two on an idle machine, but may take minutes on one that is compiling.
 pub const PATIENCE: Duration = Duration::from_secs(120);
-/// Between two looks.
+/// The polling interval.
 const GLANCE: Duration = Duration::from_millis(20);
 
-/// Clusters of a folder of their own. Dropping it ends all of its processes.
+/// A temporary folder and its clusters. Dropping it kills all of their processes.
 #[derive(Debug)]
 pub struct Local {
     place: TempDir,
@@ -31,10 +31,10 @@ impl Default for Local {
 }
 
 impl Local {
-    /// An empty folder, and a loopback address that no other test has: all have every port there.
+    /// Creates an empty folder, with a loopback address that no other test uses, so that all ports are available.
     ///
     /// # Panics
-    /// When there can be no folder.
+    /// When the folder cannot be created.
     #[must_use]
     pub fn new() -> Local {
         static COUNT: AtomicU32 = AtomicU32::new(1);
@@ -43,10 +43,10 @@ impl Local {
         Local::at(&format!("127.{}.{low}.{number}", 1 + (middle ^ high) % 250))
     }
 
-    /// The same with this address.
+    /// Creates an empty folder whose nodes use this address.
     ///
     /// # Panics
-    /// When there can be no folder.
+    /// When the folder cannot be created.
     #[must_use]
     pub fn at(host: &str) -> Local {
         let place = tempfile::tempdir().expect("make a folder for temporary files");
@@ -54,25 +54,25 @@ impl Local {
         Local { place, host: host.to_owned(), up: Mutex::default() }
     }
 
-    /// The address that its nodes listen on.
+    /// Returns the address that the nodes listen on.
     pub fn host(&self) -> &str {
         &self.host
     }
 
-    /// The folder of the manifests.
+    /// Returns the folder of the manifests.
     pub fn manifests(&self) -> PathBuf {
         self.place.path().join("manifests")
     }
 
-    /// The folder of the state and the data.
+    /// Returns the state folder.
     pub fn state(&self) -> PathBuf {
         self.place.path().join("state")
     }
 
-    /// Writes a manifest as editors do: whoever reads it meanwhile has it as it was.
+    /// Replaces a manifest atomically.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// When I/O fails.
     pub fn write(&self, file: &str, text: &str) -> Result<()> {
         let (new, path) = (self.place.path().join("new"), self.manifests().join(file));
         std::fs::write(&new, text).context("write a manifest")?;
@@ -90,12 +90,12 @@ impl Local {
         Ok(())
     }
 
-    /// Whether [`Local::up`] was started and not ended here.
+    /// Returns whether [`Local::up`] was called and the process has not been stopped since.
     pub fn is_up(&self) -> bool {
         self.up.lock().unwrap_or_else(PoisonError::into_inner).is_some()
     }
 
-    /// Kills `ottla up`, and nothing else.
+    /// Kills `ottla up`, but not its nodes.
     ///
     /// # Errors
     /// When it does not run.
@@ -104,7 +104,7 @@ impl Local {
         up.context("`ottla up` does not run")?.kill()
     }
 
-    /// Ends the clusters by `ottla down` with these arguments, and gives what it says.
+    /// Runs `ottla down` with these arguments, and returns its output.
     ///
     /// # Errors
     /// When it fails, or a process is left.
@@ -120,7 +120,7 @@ impl Local {
         Ok(said)
     }
 
-    /// Ends the clusters.
+    /// Stops the clusters.
     ///
     /// # Errors
     /// When a process is left.
@@ -128,7 +128,7 @@ impl Local {
         self.down(&[]).map(drop)
     }
 
-    /// The program with the folder of the state.
+    /// Returns an `ottla` command for this state folder.
     ///
     /// # Errors
     /// When it was not built.
@@ -138,7 +138,7 @@ impl Local {
         Ok(command)
     }
 
-    /// Runs the program to its end, however it ends.
+    /// Runs `ottla` and returns its output, even if it fails.
     ///
     /// # Errors
     /// When it cannot be started.
@@ -146,10 +146,10 @@ impl Local {
         self.command(arguments)?.output().with_context(|| format!("run ottla {arguments:?}"))
     }
 
-    /// Runs the program, which is to succeed, and gives what it says.
+    /// Runs `ottla`, which must succeed, and returns its standard output.
     ///
     /// # Errors
-    /// When it fails; with its words.
+    /// When it fails. The error includes its standard error.
     pub fn said(&self, arguments: &[&str]) -> Result<String> {
         let output = self.run(arguments)?;
         let errors = String::from_utf8_lossy(&output.stderr);
@@ -157,7 +157,7 @@ impl Local {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
-    /// What `ottla up` has said.
+    /// Returns the log of `ottla up`.
     pub fn log_of_up(&self) -> String {
         std::fs::read_to_string(self.log()).unwrap_or_default()
     }
@@ -166,7 +166,7 @@ impl Local {
         self.place.path().join("up.log")
     }
 
-    /// Every process that works with this folder: its number and its command.
+    /// Returns the command line of every process that uses this folder, by process id.
     ///
     /// # Errors
     /// When processes cannot be listed.
@@ -175,7 +175,7 @@ impl Local {
         let mut processes = BTreeMap::new();
         for entry in std::fs::read_dir("/proc").context("list processes")?.flatten() {
             let Some(id) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
-            // One that ended meanwhile has no command any more.
+            // A process that has exited in the meantime has no command line.
             let command = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
             let command = String::from_utf8_lossy(&command);
             if command.contains(&place) {
@@ -185,7 +185,7 @@ impl Local {
         Ok(processes)
     }
 
-    /// The processes of the nodes, by the nodes' names: the process's number and the address of its health.
+    /// Returns the process id and health address of each node, by name.
     ///
     /// # Errors
     /// When processes cannot be listed.
@@ -193,7 +193,7 @@ impl Local {
         let node = |(id, command): (u32, Vec<String>)| {
             let after = |option: &str| command.get(command.iter().position(|word| word == option)? + 1);
             let name = Path::new(after("--config")?).parent()?.file_name()?.to_str()?.to_owned();
-            // Disks are formatted by a process that has no metrics.
+            // This skips `format` processes, which have no `--metrics`.
             Some((name, (id, after("--metrics")?.clone())))
         };
         Ok(self.processes()?.into_iter().filter_map(node).collect())
@@ -203,7 +203,7 @@ impl Local {
 impl Drop for Local {
     fn drop(&mut self) {
         self.up.get_mut().unwrap_or_else(PoisonError::into_inner).take();
-        // Nodes end by themselves, but later than a test that has failed.
+        // Nodes would stop by themselves, but only after a failed test has ended.
         for id in self.processes().unwrap_or_default().into_keys() {
             let _ = signal("KILL", id);
         }
@@ -213,17 +213,17 @@ impl Drop for Local {
 /// Sends a signal to a process.
 ///
 /// # Errors
-/// When it is not there.
+/// When the process does not exist.
 pub fn signal(name: &str, id: u32) -> Result<()> {
     let status = Command::new("kill").args(["-s", name, &id.to_string()]).stderr(Stdio::null()).status()?;
     ensure!(status.success(), "send {name} to process {id}: kill said {status}");
     Ok(())
 }
 
-/// Waits until there is what is looked for, and gives it.
+/// Polls until `look` returns a value, and returns it.
 ///
 /// # Errors
-/// When it does not come in time, or the look fails.
+/// On timeout, or when `look` fails.
 pub fn wait<T>(what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
     let deadline = Instant::now() + PATIENCE;
     loop {

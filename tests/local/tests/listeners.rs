@@ -1,4 +1,4 @@
-//! Listeners of clusters on one machine: clients trust what the status shows, and are let in where they can say who they are.
+//! Listeners of local clusters: clients can trust the certificates in the status, and must authenticate where required.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -6,7 +6,7 @@ use ottla_client::{Admin, Settings, Tls};
 use ottla_test_local::Local;
 use ottla_test_local::example::{KAFKA, consume, manifest, produce, start};
 
-/// Asks a broker of a listener who is in the cluster.
+/// Returns the number of brokers, as reported through a listener.
 async fn ask(address: &str, tls: Option<&Tls>) -> Result<usize, String> {
     let settings = Settings { tls: tls.cloned(), ..Settings::default() };
     let admin = Admin::connect(&[address.to_owned()], settings).await;
@@ -33,7 +33,7 @@ async fn listeners_have_the_certificates_that_the_status_shows_and_ask_for_those
     assert!(ask(address(1), None).await.is_err(), "in plaintext");
     assert!(ask(address(0), Some(&trusted)).await.is_err(), "without a certificate of a user");
 
-    // Whoever runs the cluster gets in all the same.
+    // The `ottla` commands use the operator's identity, so they can always connect.
     produce(&local, &[], 0..10);
     assert_eq!(consume(&local, &[]), (0..10).collect());
     local.end().unwrap();

@@ -1,5 +1,6 @@
-//! Manifests that are judged elsewhere by the text that is made of them, here by running them: the golden cases of `operator/plan` and the
-//! examples of `deploy`. Each is started, used, changed and ended; one that is refused there is refused here in the same words.
+//! Runs the manifests that are otherwise checked only by their rendered output: the golden cases of `operator/plan` and
+//! the examples in `deploy`. Each cluster is started, used, changed and stopped. A manifest that the plan rejects must
+//! be rejected here with the same message.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -43,7 +44,7 @@ fn plays_example(name: &str) {
 fn plays_case(name: &str) {
     let tests = checkout().join("operator/plan/tests");
     let golden = std::fs::read_to_string(tests.join(format!("plan/snapshots/plan__golden__case-{name}.snap"))).unwrap();
-    // Conditions as the plan shows them, most of them in a difference from another case: `+#   Warning=True Reason A message.`
+    // The snapshot shows conditions as `+#   Warning=True Reason A message.`, usually in a diff against another case.
     let lines = golden.lines().filter_map(|line| line.trim_start_matches(['+', ' ']).strip_prefix("#   "));
     let conditions: Vec<(&str, &str)> = lines
         .filter_map(|line| {
@@ -75,7 +76,8 @@ fn refuses(file: &Path, conditions: &[(&str, &str)]) {
     local.end().unwrap();
 }
 
-/// A cluster of this file takes records, keeps them when it is restarted for a change if its disk outlives it, and warns of what is expected.
+/// Checks that the file's cluster accepts records, keeps them across a rolling restart if its storage is persistent,
+/// and has the expected warnings.
 fn serves(file: &Path, conditions: &[(&str, &str)]) {
     let local = Local::new();
     let (mut text, mut kafka) = (String::new(), String::new());
@@ -83,7 +85,7 @@ fn serves(file: &Path, conditions: &[(&str, &str)]) {
     for mut document in documents(file) {
         if document["kind"] == "Kafka" {
             kafka = name_of(&document);
-            // The topic is made by its resource, and groups wait for nobody.
+            // Enable KafkaTopics, and let groups start without a delay.
             document["spec"]["entityOperator"] = json!({"topicOperator": {}});
             document["spec"]["kafka"]["config"]["group.initial.rebalance.delay.ms"] = json!(0);
         }

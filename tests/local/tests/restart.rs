@@ -1,5 +1,5 @@
-//! A cluster that runs again without a plan has to have the very ports that it had. A file, and so a process, of its own: clusters of tests
-//! beside it could take them meanwhile.
+//! A cluster that restarts without a valid plan needs exactly its previous ports. This is a separate test binary,
+//! because the clusters of parallel tests could take these ports in between.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 

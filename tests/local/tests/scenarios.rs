@@ -1,6 +1,6 @@
-//! The scripts of `tests/scenarios` on this machine. All of them are played here; some also on a real Kubernetes, by `tests/end-to-end`.
+//! Runs all scripts of `tests/scenarios` with local processes. `tests/end-to-end` also runs some on a real Kubernetes.
 //!
-//! `OTTLA_ACCEPT=1 cargo test -p ottla-test-local --test scenarios` accepts the statuses that they end with, to be read as a diff.
+//! `OTTLA_ACCEPT=1 cargo test -p ottla-test-local --test scenarios` accepts the final statuses. Review the diff.
 
 use std::collections::BTreeSet;
 

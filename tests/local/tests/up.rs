@@ -1,5 +1,5 @@
-//! What `ottla up` promises beside what its clusters do: who has a folder, what happens to the nodes when it dies, what of the files it
-//! follows, and whose data goes.
+//! The guarantees of `ottla up` itself: locking of the folder, stopping nodes when it dies, following changes of the
+//! manifests, and which data is deleted.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -35,7 +35,7 @@ fn a_second_up_in_the_same_folder_is_refused_and_the_first_goes_on() {
 #[test]
 fn clusters_run_side_by_side_beside_a_program_that_has_their_port() {
     let first = cluster();
-    // Of this address of the first cluster one port is taken, and the second cluster finds those of the first taken.
+    // Occupy the manifest's port. The second cluster shares the address, so it also finds the first one's ports taken.
     let busy = TcpListener::bind((first.host(), 9092)).unwrap();
     let second = Local::at(first.host());
     write_cluster(&second);
@@ -48,7 +48,7 @@ fn clusters_run_side_by_side_beside_a_program_that_has_their_port() {
     assert!(addresses[0] != addresses[1] && addresses.iter().all(|address| !address.ends_with(":9092")));
     assert_eq!(consume(&first, &[]), (0..10).collect());
 
-    // What clients were told stays so, even when the port of the manifest has become free.
+    // The advertised address stays the same, even after the manifest's port has become free.
     drop(busy);
     first.end().unwrap();
     start(&first);
@@ -95,7 +95,7 @@ fn deleting_spares_the_volumes_that_are_not_to_go_with_their_cluster() {
     produce(&local, &[], 0..10);
     let said = local.down(&["--delete"]).unwrap();
     assert!(said.contains("data-my-cluster-dual-role-0"), "{said}");
-    // A later cluster of the same name has the records, and lets them go when it is told to.
+    // A later cluster of the same name has the records, and deletes them once `deleteClaim` is set.
     start(&local);
     assert_eq!(consume(&local, &[]), (0..10).collect());
     local.write("kafka.yaml", &manifest("kafka.yaml")).unwrap();
@@ -150,7 +150,7 @@ fn a_cluster_whose_document_is_deleted_ends_and_comes_back_with_its_data() {
     local.end().unwrap();
 }
 
-/// All files in a folder.
+/// Returns all files in a folder, recursively.
 fn files(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).unwrap().flatten().map(|entry| entry.path());
     entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
@@ -166,7 +166,7 @@ fn keys_and_secrets_are_for_their_owner_alone() {
     assert_eq!(for_others(&local.state()), 0, "nobody else gets into the folder");
     let is_secret = |path: &PathBuf| {
         let text = String::from_utf8_lossy(&std::fs::read(path).unwrap()).into_owned();
-        // As it stands in Secrets, too: "-----BEGIN" and "swordfish".
+        // The last two are "-----BEGIN" and "swordfish" in base64, as Secrets store them.
         ["PRIVATE KEY", "LS0tLS1CRUdJTi", "c3dvcmRmaXNo"].iter().any(|sign| text.contains(sign))
     };
     let secrets: Vec<PathBuf> = files(&local.state()).into_iter().filter(is_secret).collect();

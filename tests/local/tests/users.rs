@@ -1,4 +1,4 @@
-//! Users of a cluster on one machine: each logs in with what its KafkaUser left, and may do what that says.
+//! Users of a local cluster: each logs in with the credentials generated for its KafkaUser, and has exactly its rights.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -15,7 +15,7 @@ use ottla_test_local::example::{consume, manifest, produce, start};
 use ottla_test_local::local::wait;
 use ottla_test_scenarios::checkout;
 
-/// May read what the other one writes, and knows a password instead of a certificate.
+/// A SCRAM user that may read what `my-user` writes.
 const READER: &str = "
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaUser

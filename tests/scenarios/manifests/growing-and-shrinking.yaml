@@ -1,4 +1,4 @@
-# Three nodes, of which two have to be enough.
+# Three nodes, of which any two are enough.
 apiVersion: kafka.strimzi.io/v1
 kind: Kafka
 metadata:

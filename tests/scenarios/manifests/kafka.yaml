@@ -1,4 +1,4 @@
-# A cluster of one node. Groups begin at once: there is nobody else to wait for.
+# A cluster of one node. Groups start without the initial rebalance delay.
 apiVersion: kafka.strimzi.io/v1
 kind: Kafka
 metadata:

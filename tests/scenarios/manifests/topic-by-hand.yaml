@@ -1,4 +1,4 @@
-# A topic that was there before its resource.
+# A topic that existed before its resource.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaTopic
 metadata:

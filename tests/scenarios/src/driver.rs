@@ -1,4 +1,4 @@
-//! The ground that clusters stand on, as a script needs it.
+//! The interface between scripts and the environment that runs their clusters.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -6,13 +6,12 @@ use std::process::Command;
 use anyhow::Result;
 use serde_json::Value;
 
-/// Has resources, runs their clusters, and lets clients reach them.
+/// Stores resources, runs their clusters, and lets clients reach them.
 pub trait Driver: Sync {
-    /// Gives resources to the cluster's ground, in the place of those with the same kinds and names. Returns once they are taken up; what
-    /// comes of them is seen later.
+    /// Creates or replaces resources. Returns once they are stored, without waiting for them to be reconciled.
     ///
     /// # Errors
-    /// When they are not taken.
+    /// When they are rejected.
     fn apply(&self, documents: &[Value]) -> Result<()>;
 
     /// Deletes a resource, such as `kafkatopic/my-topic`.
@@ -21,35 +20,35 @@ pub trait Driver: Sync {
     /// When it cannot be deleted.
     fn delete(&self, resource: &str) -> Result<()>;
 
-    /// A resource with its status; null when it is not there.
+    /// Returns a resource with its status, or null if it does not exist.
     ///
     /// # Errors
-    /// When the ground does not say.
+    /// When the resource cannot be read.
     fn get(&self, resource: &str) -> Result<Value>;
 
-    /// The nodes of all clusters, by their names.
+    /// Returns the nodes of all clusters, by name.
     ///
     /// # Errors
-    /// When the ground does not say.
+    /// When the nodes cannot be listed.
     fn nodes(&self) -> Result<BTreeMap<String, Node>>;
 
-    /// Ends a node at once and without a warning.
+    /// Kills a node without a graceful shutdown.
     ///
     /// # Errors
     /// When there is no such node.
     fn kill(&self, node: &str) -> Result<()>;
 
-    /// A client's program, so that it reaches the clusters.
+    /// Wraps a client's command so that it can reach the clusters.
     fn reach(&self, client: Command) -> Command;
 
-    /// What may tell why something is not as it should be.
+    /// Returns diagnostics for a failed script.
     fn diagnosis(&self) -> String;
 }
 
-/// A node that runs.
+/// A running node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// What tells it from its successor.
+    /// A value that changes whenever the node is restarted.
     pub identity: String,
     /// Whether it is ready.
     pub is_ready: bool,

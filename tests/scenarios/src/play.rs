@@ -1,4 +1,4 @@
-//! Plays a script on a ground, and compares what the resources say in the end.
+//! Plays a script on a driver, and compares the final statuses.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -16,30 +16,30 @@ use crate::script::{Act, Restarted, Step, parse};
 use crate::status::comparable;
 use crate::{checkout, scripts};
 
-/// Everything happens within seconds on an idle machine; one that compiles meanwhile may need minutes.
+/// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
 const PATIENCE: Duration = Duration::from_secs(180);
-/// Statuses that are not as accepted by then are not going to be.
+/// How long the final statuses may take to match the accepted ones.
 const LAST_WORDS: Duration = Duration::from_secs(20);
-/// Between two looks.
+/// The polling interval.
 const GLANCE: Duration = Duration::from_millis(50);
 
-/// Kafka's own tools. They end when this process does.
+/// The JVM for Kafka's tools. It exits with this process.
 static TOOLS: Mutex<Option<Tools>> = Mutex::new(None);
 
 /// Plays the script of this name.
 ///
 /// # Errors
-/// When something does not come out as written; with the line, and what may tell why.
+/// When a step or the final comparison fails. The error includes the line and diagnostics.
 pub fn play(driver: &dyn Driver, name: &str) -> Result<()> {
     let file = scripts().join(name).with_extension("txt");
     let text = std::fs::read_to_string(&file).with_context(|| format!("read {}", file.display()))?;
     perform(driver, &text, |player| player.compare(name)).with_context(|| format!("{} fails", file.display()))
 }
 
-/// Plays steps that stand in no file, and compares no statuses.
+/// Plays steps given as text, without comparing statuses.
 ///
 /// # Errors
-/// When something does not come out as written; with the line, and what may tell why.
+/// When a step fails. The error includes the line and diagnostics.
 pub fn play_steps(driver: &dyn Driver, text: &str) -> Result<()> {
     perform(driver, text, |_| Ok(())).with_context(|| format!("these steps fail:\n{text}"))
 }
@@ -51,12 +51,12 @@ fn perform(driver: &dyn Driver, text: &str, end: impl FnOnce(&Player<'_>) -> Res
     played.map_err(|error| error.context(driver.diagnosis()))
 }
 
-/// What a player knows of the ground.
+/// The state of a running script.
 struct Player<'d> {
     driver: &'d dyn Driver,
-    /// The resources as their user has them.
+    /// The resources as the script last applied them.
     documents: BTreeMap<String, Value>,
-    /// The nodes as they were at the last look for restarts.
+    /// The nodes at the last check for restarts.
     nodes: BTreeMap<String, Node>,
     began: Instant,
 }
@@ -126,7 +126,7 @@ impl<'d> Player<'d> {
         Ok(())
     }
 
-    /// Clients use the first cluster.
+    /// Returns the clients' way into the first cluster.
     fn door(&self) -> Result<Door<'d>> {
         let kafka = self.documents.keys().find(|name| name.starts_with("kafka/")).context("there is no Kafka")?;
         Ok(Door { driver: self.driver, kafka: kafka.clone() })
@@ -138,7 +138,7 @@ impl<'d> Player<'d> {
             ["--bootstrap-server", &address].into_iter().chain(arguments.iter().map(String::as_str)).collect();
         let mut said = String::new();
         self.wait(|player| {
-            // Most of a tool's time is the start of its Java machine, so all scripts of a process share one.
+            // Starting a JVM takes most of a tool's time, so all scripts of a process share one.
             let mut tools = TOOLS.lock().unwrap_or_else(PoisonError::into_inner);
             if tools.is_none() {
                 *tools = Some(Tools::start_by(|machine| player.driver.reach(machine))?);
@@ -236,7 +236,7 @@ impl<'d> Player<'d> {
     }
 }
 
-/// A resource as scripts name it: `kafkatopic/my-topic`.
+/// Returns a resource's name as scripts write it: `kafkatopic/my-topic`.
 #[must_use]
 pub fn name_of(document: &Value) -> String {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -247,8 +247,8 @@ fn is_observed(resource: &Value) -> bool {
     resource["status"]["observedGeneration"] == resource["metadata"]["generation"]
 }
 
-/// Whether a condition holds for the latest generation, with these words in its reason or message. Topics say that they are not ready by a
-/// condition `Ready` that is false.
+/// Returns whether a condition holds for the latest generation, with `words` in its reason or message. For topics,
+/// `Ready=False` counts as `NotReady`.
 #[must_use]
 pub fn has(resource: &Value, kind: &str, words: &str) -> bool {
     let holds = |condition: &&Value| {

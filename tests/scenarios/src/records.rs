@@ -1,4 +1,4 @@
-//! Records that scripts write, what was acknowledged of them, and who has read what. Written with librdkafka, read with franz-go.
+//! Tracks the records that scripts write and each group reads. They are written with librdkafka and read with franz-go.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,10 +9,10 @@ use ottla_test_clients::{Client, Record};
 
 use crate::Driver;
 
-/// How many records are written at once without a pause.
+/// How many records each producer run writes during continuous writing.
 const BATCH: usize = 100;
 
-/// How clients come to a cluster.
+/// How clients reach a cluster.
 pub struct Door<'d> {
     /// Where the cluster runs.
     pub driver: &'d dyn Driver,
@@ -21,7 +21,7 @@ pub struct Door<'d> {
 }
 
 impl Door<'_> {
-    /// The addresses of its first listener, which are others where other nodes run.
+    /// Returns the bootstrap address of the first listener. It can change when the set of nodes does.
     ///
     /// # Errors
     /// When no listener is open.
@@ -41,7 +41,7 @@ pub struct Ledger {
     read: BTreeMap<(String, String), usize>,
 }
 
-/// The record of a number.
+/// Returns the record with a given number.
 fn record(number: usize) -> Record {
     Record {
         key: Some(format!("key-{}", number % 7)),
@@ -55,7 +55,7 @@ impl Ledger {
     /// Writes further records to a topic.
     ///
     /// # Errors
-    /// When a single one is not acknowledged.
+    /// When any record is not acknowledged.
     pub fn write(&mut self, door: &Door<'_>, topic: &str, count: usize) -> Result<()> {
         let written = self.written.entry(topic.to_owned()).or_default();
         write(door, topic, *written, count)?;
@@ -63,10 +63,10 @@ impl Ledger {
         Ok(())
     }
 
-    /// Writes to a topic without a pause while something happens.
+    /// Writes to a topic continuously while `act` runs.
     ///
     /// # Errors
-    /// When a single record is not acknowledged, or what happens fails.
+    /// When any record is not acknowledged, or `act` fails.
     pub fn write_during(
         &mut self,
         door: &Door<'_>,
@@ -92,10 +92,10 @@ impl Ledger {
         Ok(())
     }
 
-    /// Has a group read what it has not read yet.
+    /// Reads the records that a group has not read yet.
     ///
     /// # Errors
-    /// When a record is missing, another is there, or one is there twice.
+    /// When a record is missing, unexpected or duplicated.
     pub fn read(&mut self, door: &Door<'_>, topic: &str, group: &str) -> Result<()> {
         let written = self.written.get(topic).copied().unwrap_or_default();
         let read = self.read.entry((topic.to_owned(), group.to_owned())).or_default();

@@ -1,40 +1,41 @@
-//! How a script is written. One step a line:
+//! The syntax of scripts, with one step per line:
 //!
 //! ```text
 //! # A comment.
 //! apply deploy/examples/topic.yaml              a manifest, by its path from the root of the checkout
 //! set kafkatopic/my-topic spec.partitions = 5   a field, with a value as in YAML
-//! remove kafkatopic/my-topic spec.config        a field goes
+//! remove kafkatopic/my-topic spec.config        removes a field
 //! delete kafkatopic/my-topic
 //! await kafka/my-cluster Ready                  until this condition holds for the latest generation
-//! await kafka/my-cluster NotReady listeners     the same with words of its reason or message
-//! write my-topic 300                            so many records, all of which are acknowledged
-//! read my-topic readers                         a group reads each record once: those that it has not read before
-//! tool topics --describe --topic my-topic => PartitionCount: 5      one of Kafka's own, until it prints these words
-//! kill my-cluster-kafka-0                       and wait until the node is back
+//! await kafka/my-cluster NotReady listeners     likewise, with this text in its reason or message
+//! write my-topic 300                            writes records, all of which must be acknowledged
+//! read my-topic readers                         a group reads its unread records, each exactly once
+//! tool topics --describe --topic my-topic => PartitionCount: 5      runs a Kafka tool until it prints this
+//! kill my-cluster-kafka-0                       kills a node and waits until it is back
 //! nodes my-cluster-kafka-0 my-cluster-kafka-1   until these are ready, and no others are left
 //! restarted none                                since the last such line; or `all`, or the nodes by name
-//! writing my-topic                              without a pause, while the indented steps below are done
+//! writing my-topic                              writes continuously during the indented steps below
 //!   kill my-cluster-kafka-1
 //! ```
 //!
-//! A field is written as messages of the product write it: `spec.kafka.config["num.partitions"]`, `spec.kafka.listeners[0].port`.
+//! Fields are written as in the operator's messages: `spec.kafka.config["num.partitions"]`,
+//! `spec.kafka.listeners[0].port`.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Map, Value};
 
-/// What is done.
+/// One step of a script.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Step {
     /// The number of its line.
     pub line: usize,
     /// The line as it is written.
     pub text: String,
-    /// What it means.
+    /// The parsed action.
     pub act: Act,
 }
 
-/// What a line means.
+/// The action of a step.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(missing_docs)] // the module's text has an example of each
 pub enum Act {
@@ -61,7 +62,7 @@ pub enum Restarted {
     These(Vec<String>),
 }
 
-/// A place in a document.
+/// The path of a field in a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Field(Vec<Segment>);
 
@@ -71,10 +72,10 @@ enum Segment {
     Element(usize),
 }
 
-/// Reads a script.
+/// Parses a script.
 ///
 /// # Errors
-/// When a line is no step; with the line.
+/// When a line is not a valid step. The error includes the line.
 pub fn parse(text: &str) -> Result<Vec<Step>> {
     let mut steps: Vec<Step> = Vec::new();
     for (place, line) in text.lines().enumerate() {
@@ -170,10 +171,10 @@ impl Field {
         Ok(Field(segments))
     }
 
-    /// Sets the field of a document; what it lies in is made if it is missing.
+    /// Sets the field in a document, creating missing parent objects.
     ///
     /// # Errors
-    /// When there is no such place.
+    /// When the path does not fit the document.
     pub fn set(&self, document: &mut Value, value: Value) -> Result<()> {
         let mut place = document;
         for segment in &self.0 {
@@ -195,10 +196,10 @@ impl Field {
         Ok(())
     }
 
-    /// Takes the field out of a document.
+    /// Removes the field from a document.
     ///
     /// # Errors
-    /// When it is not there.
+    /// When the field does not exist.
     pub fn remove(&self, document: &mut Value) -> Result<()> {
         let (last, before) = self.0.split_last().context("a field has a name")?;
         let step = |place: Option<_>, segment: &Segment| -> Option<&mut Value> {

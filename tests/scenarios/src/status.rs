@@ -1,13 +1,13 @@
-//! Statuses as they are compared: without what differs from one cluster to the next, or from one ground to the other.
+//! Normalizes statuses for comparison, by hiding the values that differ between runs or drivers.
 
 use serde_json::{Value, json};
 
-/// Part of the one warning that only clusters of processes have: fields that Kubernetes alone honours.
+/// Part of the warning, only on local clusters, about fields that only Kubernetes honours.
 const OF_PROCESSES: &str = "without effect, because the nodes are processes";
-/// Stands for a value that differs.
+/// The placeholder for a hidden value.
 const ANY: &str = "…";
 
-/// A status without its addresses, ids and times, and without the warning of what only Kubernetes honours.
+/// Returns a status with its addresses, ids and times hidden, and without the warning that only local clusters have.
 #[must_use]
 pub fn comparable(status: &Value) -> Value {
     let mut status = status.clone();

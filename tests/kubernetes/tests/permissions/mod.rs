@@ -51,7 +51,7 @@ fn used(operator: &Operator) -> BTreeSet<String> {
     operator.requests().iter().filter_map(|(method, url)| permission(method, url)).collect()
 }
 
-/// Plays the StatefulSet controller and the scheduler: creates the claim and the pod of the only node.
+/// Acts as the StatefulSet controller and the scheduler: creates the claim and the pod of the only node.
 fn create_node(server: &Kubectl, namespace: &str) {
     let set = server.get(namespace, "statefulset", "c-a");
     let spec = &set["spec"];

@@ -1,4 +1,4 @@
-//! Both authorities of a running cluster get new keys: no node restarts, and a user gets in at every moment.
+//! Both authorities of a running cluster get new keys. No node restarts, and a user can connect at all times.
 
 use std::path::Path;
 
@@ -43,7 +43,7 @@ kind: Secret
 metadata: {name: my-cluster-clients-ca, annotations: {strimzi.io/force-replace: 'true'}}
 ";
 
-/// The authorities that the user trusts, and its own key and certificate.
+/// Returns the user's trusted CA certificates, and its own key and certificate.
 fn files(folder: &Path) -> [String; 2] {
     ["cluster-ca.crt", "user.pem"].map(|name| std::fs::read_to_string(folder.join(name)).unwrap())
 }
@@ -79,7 +79,7 @@ fn new_keys_of_both_authorities_restart_nothing_and_shut_nobody_out() {
     local.write("requests.yaml", REQUESTS).unwrap();
     let replaced = wait("the old cluster CA is gone and the user has a new certificate", || {
         let now = files(&folder);
-        // A client that was held up may have missed a whole step; one with the present files must get in.
+        // A delayed client may have missed a whole phase, but one with the current files must be able to connect.
         if let Err(error) = reach(brokers, &now) {
             assert!(files(&folder)[0] != now[0], "{error}\n{}", local.log_of_up());
         }

@@ -1,5 +1,5 @@
-//! Marked secrets in every place that can hold one. None appears in logs at their most verbose, metrics, answers, statuses, or
-//! the dump of all objects.
+//! Puts a marked secret into every place that can hold one, and checks that none appears in trace logs, metrics,
+//! responses, statuses, or the dump of all objects.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::external::{create, listener, login, resource, secret, start};
 
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-/// Marks the places in the Kafka resource itself. Whoever can read its ConfigMaps can read the resource too.
+/// The prefix of places in the Kafka resource itself. Anyone who can read its ConfigMaps can also read the resource.
 const INLINE: &str = "inline-";
 
 /// The secrets by their places.
@@ -53,7 +53,7 @@ impl Marks {
         }
     }
 
-    /// Returns the places whose secrets are in a text: as they are, as a list of bytes, or inside base64.
+    /// Returns the places whose secrets occur in a text: verbatim, as a list of bytes, or inside base64.
     fn found_in(&self, text: &str) -> Vec<&str> {
         let is_in = |secret: &str| {
             let encoded =
