@@ -1,5 +1,5 @@
-# For a person with Docker and no Rust: compiles the static binaries and gives the two build contexts
-# that `cargo xtask images --prepare` gives. How to use it is in images/README.md.
+# Compiles the static binaries with Docker alone, without a Rust toolchain, and produces the same two build contexts
+# as `cargo xtask images --prepare`. See images/README.md.
 FROM rust:1.95-bookworm AS compile
 WORKDIR /ottla
 COPY . .

@@ -1,7 +1,7 @@
-# Names are those of Strimzi's chart where it has them, so that a values file for it goes on working here;
-# what of it has no meaning for us is accepted and without effect (README.md lists it).
+# Keys have the same names as in Strimzi's chart, so its values files work unchanged.
+# Strimzi's keys that do not apply to Ottla are accepted and ignored (README.md lists them).
 
-# How many operators run. One works, the others stand by.
+# The number of operator pods. One is the leader, the others are on standby.
 replicas: 1
 
 # Namespaces whose Kafka resources are served, besides the operator's own. They must exist.
@@ -9,10 +9,10 @@ watchNamespaces: []
 # Serves all namespaces.
 watchAnyNamespace: false
 
-# Where all images are, unless their own block says otherwise.
+# The registry and repository of all images, unless an image overrides them.
 defaultImageRegistry: localhost
 defaultImageRepository: ottla
-# The chart's appVersion when empty.
+# Defaults to the chart's appVersion.
 defaultImageTag: ""
 
 # The operator's image.
@@ -21,13 +21,13 @@ image:
   repository: ""
   name: operator
   tag: ""
-  # Instead of a tag, such as sha256:...
+  # Used instead of the tag, such as sha256:...
   digest: ""
   imagePullPolicy: IfNotPresent
-  # Secrets with credentials of a registry, as names or as {name: ...}; brokers get them too.
+  # Image pull Secrets, as names or as {name: ...}. Broker pods use them too.
   imagePullSecrets: []
 
-# The image of brokers and controllers, for Kafka resources that name none.
+# The image of brokers and controllers, unless a Kafka resource sets its own.
 kafka:
   image:
     registry: ""
@@ -36,25 +36,25 @@ kafka:
     tag: ""
     digest: ""
 
-# error, warn, info, debug, trace; or a filter as tracing understands it.
+# error, warn, info, debug or trace; or a filter in the syntax of Rust's tracing crate.
 logLevel: info
-# Every resource is looked at again after this time, whether or not anything was seen to change.
+# The interval at which every resource is reconciled, even without changes.
 fullReconciliationIntervalMs: 120000
-# How long one operation, such as a pod becoming ready, may take.
+# How long one reconciliation may take.
 operationTimeoutMs: 300000
 kubernetesServiceDnsDomain: cluster.local
-# Labels of a custom resource that are not copied to the objects made for it: a regular expression over their keys.
+# A regular expression for label keys that are not copied from a custom resource to its objects.
 labelsExclusionPattern: ""
-# Whether the operator makes NetworkPolicies and PodDisruptionBudgets for clusters.
+# Whether the operator creates NetworkPolicies and PodDisruptionBudgets for clusters.
 generateNetworkPolicy: true
 generatePodDisruptionBudget: true
 
 leaderElection:
   enable: true
 
-# Whether the aggregate roles may be made, which all operators in one Kubernetes share. Each operator has its other roles to itself.
+# Whether to create the aggregate roles, which all operators in a Kubernetes cluster share. Other roles are per operator.
 createGlobalResources: true
-# Adds the rights to see and edit our resources to Kubernetes' own roles view, edit and admin.
+# Adds permissions for the custom resources to the built-in roles view, edit and admin.
 createAggregateRoles: false
 rbac:
   create: true
@@ -62,9 +62,9 @@ rbac:
   kafkaAccess: true
   # A ClusterRole to read nodes by name, for racks and for listeners of type nodeport.
   readNodes: true
-  # A ClusterRole to read four definitions. Without it, deleting the definition of KafkaTopic may delete topics.
+  # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.
   readDefinitions: true
-# Types of listeners whose routes the operator may make. A listener of another of these types is not opened, and its cluster says so.
+# The listener types whose routes the operator may create. Listeners of an omitted type stay closed, with a warning.
 listenerRoutes: [ingress, route, tlsroute]
 # Whether the operator may request certificates from cert-manager, for clusters with spec.clusterCa.type: cert-manager.
 certManager: false
@@ -86,7 +86,7 @@ readinessProbe:
   initialDelaySeconds: 0
   periodSeconds: 5
 
-# Admitted under Pod Security "restricted".
+# These defaults meet the Pod Security level "restricted".
 podSecurityContext:
   runAsNonRoot: true
   seccompProfile:
@@ -109,11 +109,11 @@ deploymentStrategy: {}
 # On the Deployment and its pods.
 annotations: {}
 labels: {}
-# On the Deployment alone.
+# On the Deployment only.
 deploymentAnnotations: {}
 deploymentLabels: {}
 
-# Further environment variables of the operator, as a container has them.
+# Additional environment variables of the operator, in the format of a container's `env`.
 extraEnvs: []
 
 podDisruptionBudget:
@@ -122,15 +122,15 @@ podDisruptionBudget:
   maxUnavailable: null
   unhealthyPodEvictionPolicy: IfHealthyBudget
 
-# Lets only those in that may ask for metrics, and nobody when `metricsFrom` is empty. Off: everybody.
+# If enabled, only the peers in `metricsFrom` can reach the operator; none if it is empty.
 operatorNetworkPolicy:
   enabled: false
   metricsFrom: []
-  # Whole rules, as a NetworkPolicy has them, in place of `metricsFrom`; and such for what the operator may connect to.
+  # Complete NetworkPolicy rules: `ingress` replaces `metricsFrom`, and `egress` limits outgoing connections.
   ingress: []
   egress: []
 
-# A Service in front of the operator's metrics, for a Prometheus that finds its targets by Services.
+# A Service in front of the operator's metrics, for a Prometheus that discovers its targets through Services.
 metricsService:
   enabled: false
   annotations: {}

@@ -1,4 +1,4 @@
-# One node in both roles; its records are gone when its pod is.
+# One node in both roles; its records are lost when its pod is deleted.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaNodePool
 metadata:

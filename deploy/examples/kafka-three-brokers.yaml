@@ -1,5 +1,5 @@
-# Three nodes in both roles, each in a zone of its own where there are three. Records that were acknowledged are on two of them at
-# least, so any one can be lost.
+# Three nodes in both roles, spread over three zones if available. Acknowledged records are on at least two nodes,
+# so any one node can be lost.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaNodePool
 metadata:

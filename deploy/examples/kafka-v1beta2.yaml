@@ -1,5 +1,5 @@
-# As written for Strimzi 0.23 to 0.45: no node pools, a zookeeper section. It is accepted, answered with a warning, and
-# served without ZooKeeper.
+# As written for Strimzi 0.23 to 0.45: no node pools, a zookeeper section. It is accepted with a warning, and
+# runs without ZooKeeper.
 apiVersion: kafka.strimzi.io/v1beta2
 kind: Kafka
 metadata:

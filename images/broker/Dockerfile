@@ -3,10 +3,10 @@ FROM scratch
 LABEL org.opencontainers.image.title="ottla-broker" \
       org.opencontainers.image.description="A Kafka-compatible broker" \
       org.opencontainers.image.licenses="Apache-2.0"
-COPY ottla-broker /ottla-broker
-# The broker would begin anew with it otherwise: few heaps for many threads.
+COPY ottla-broker sbom.cdx.json /
+# Limits the number of malloc arenas. If this is unset, the broker re-executes itself to set it.
 ENV MALLOC_ARENA_MAX=2
-# Nobody in particular: a number, since there is no /etc/passwd, so that runAsNonRoot can be checked.
+# A numeric non-root user: there is no /etc/passwd, and runAsNonRoot can only check a number.
 USER 65532:65532
 # Clients; health and metrics.
 EXPOSE 9092 9404

@@ -1,4 +1,4 @@
-# Every name that Strimzi's chart has had, with values as its users write them. Such a file works here unchanged.
+# Every key that Strimzi's chart has had, with typical values. Such a file works here unchanged.
 replicas: 1
 watchNamespaces: [orders]
 watchAnyNamespace: false

@@ -1,10 +1,10 @@
-{{/* Names, labels and images, each said once. */}}
+{{/* Shared definitions of names, labels and images. */}}
 
 {{- define "ottla.name" -}}
 ottla-cluster-operator
 {{- end }}
 
-{{/* Labels by which the operator's pods are found; they never change in the life of a Deployment. */}}
+{{/* The selector labels of the operator's pods. A Deployment's selector is immutable. */}}
 {{- define "ottla.selector" -}}
 name: {{ include "ottla.name" . }}
 strimzi.io/kind: cluster-operator
@@ -47,17 +47,17 @@ chart may name Strimzi's images: its repository stands for ours, with a tag and 
 {{- if $digest }}@{{ $digest }}{{ else }}:{{ $tag }}{{ end }}
 {{- end }}
 
-{{/* The log level. Strimzi's default is an expression of log4j with the level behind `:-`. */}}
+{{/* The log level. Strimzi's default is a log4j expression with the level after `:-`. */}}
 {{- define "ottla.logLevel" -}}
 {{- regexReplaceAll "^\\$\\{.*:-([A-Za-z]+)\\}$" .Values.logLevel "${1}" | lower }}
 {{- end }}
 
-{{/* The namespaces that are served, as the operator is told them. Not used when all are. */}}
+{{/* The watched namespaces, as passed to the operator. Unused with watchAnyNamespace. */}}
 {{- define "ottla.namespaces" -}}
 {{- append .Values.watchNamespaces .Release.Namespace | uniq | join "," }}
 {{- end }}
 
-{{/* Pull secrets as a list of names: the values have names or objects with a name. */}}
+{{/* The names of the pull secrets. The values may hold plain names or objects with a name. */}}
 {{- define "ottla.pullSecrets" -}}
 {{- $names := list }}
 {{- range .Values.image.imagePullSecrets }}
