@@ -181,9 +181,19 @@ async fn producers_and_consumers_wait_for_their_throttle_time() {
 
 #[tokio::test]
 async fn a_consumer_goes_back_to_where_a_log_was_cut() {
+    check_truncation(1, 1).await;
+}
+
+#[tokio::test]
+async fn a_consumer_skips_no_records_when_the_divergence_is_ahead_of_it() {
+    check_truncation(5, 3).await;
+}
+
+/// Reads offsets 0 to 2 from a leader that then lacks epoch 2 and whose epoch 1 ends at `end_offset`. The consumer must
+/// continue at `resumed`.
+async fn check_truncation(end_offset: i64, resumed: i64) {
     let port = Arc::new(AtomicU16::new(0));
     let known = Arc::clone(&port);
-    // Epoch 3 begins at offset 1, and the records of epoch 2 are lost.
     let leader = scripted::broker(move |asked| match asked.api {
         ApiKey::Metadata => metadata(asked, &known),
         ApiKey::Fetch => {
@@ -194,9 +204,10 @@ async fn a_consumer_goes_back_to_where_a_log_was_cut() {
             let (mut records, mut diverging_epoch) = (Vec::new(), EpochEndOffset::default());
             match (wanted.fetch_offset, wanted.last_fetched_epoch) {
                 (0, -1) => records = [batch(0, 1, "kept"), batch(1, 2, "lost"), batch(2, 2, "lost")].concat(),
-                (3, 2) => diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 1 },
-                (1, 1) => records = batch(1, 3, "new"),
-                (2, 3) => return None,
+                (3, 2) => diverging_epoch = EpochEndOffset { epoch: 1, end_offset },
+                (offset, 1) if offset == resumed => records = batch(offset, 3, "new"),
+                (_, 1) => records = batch(wanted.fetch_offset, 3, "wrong offset"),
+                (_, 3) => return None,
                 other => panic!("{other:?}"),
             }
             let records = Some(Records::Bytes(&records));

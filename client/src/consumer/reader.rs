@@ -176,7 +176,12 @@ impl Reader {
                 for name in asked {
                     match answers.remove(&name).unwrap_or_else(|| Err(unanswered("Fetch"))) {
                         Ok(Found::Batches(fetched)) => self.read(name, fetched).await,
-                        Ok(Found::Truncated(position)) => {
+                        Ok(Found::Truncated(mut position)) => {
+                            // If the leader lacks the last epoch that was read, it reports the end of an earlier one,
+                            // which can be ahead of this consumer. Jumping there would skip records.
+                            if let Start::At(current) = self.partition(&name).position {
+                                position.offset = position.offset.min(current);
+                            }
                             tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
                             self.progress(&name, position, Vec::new()).await;
                         }
