@@ -206,7 +206,10 @@ impl Admin {
     /// # Errors
     /// [`ClientError::Refused`] with a code such as `TopicAlreadyExists`.
     pub async fn create_topic(&mut self, topic: &NewTopic) -> Result<(), ClientError> {
-        self.create_topics(std::slice::from_ref(topic)).await?.remove(&topic.name).unwrap_or(Ok(()))
+        self.create_topics(std::slice::from_ref(topic))
+            .await?
+            .remove(&topic.name)
+            .ok_or_else(|| unanswered("CreateTopics"))?
     }
 
     /// Deletes a topic with all its records.
@@ -225,10 +228,8 @@ impl Admin {
         };
         let answer = self.connection.ask(&request).await?;
         let response: DeleteTopicsResponse<'_> = answer.read()?;
-        for result in &response.responses {
-            check("DeleteTopics", result.error_code, result.error_message.as_deref())?;
-        }
-        Ok(())
+        let result = response.responses.iter().next().ok_or_else(|| unanswered("DeleteTopics"))?;
+        check("DeleteTopics", result.error_code, result.error_message.as_deref())
     }
 
     /// Grows a topic to this many partitions.
@@ -236,7 +237,7 @@ impl Admin {
     /// # Errors
     /// [`ClientError::Refused`] with `InvalidPartitions` if it already has at least that many.
     pub async fn create_partitions(&mut self, name: &str, count: i32) -> Result<(), ClientError> {
-        self.create_partitions_of(&[(name, count)]).await?.remove(name).unwrap_or(Ok(()))
+        self.create_partitions_of(&[(name, count)]).await?.remove(name).ok_or_else(|| unanswered("CreatePartitions"))?
     }
 
     /// Returns a topic's configuration, including inherited values.
@@ -244,7 +245,7 @@ impl Admin {
     /// # Errors
     /// [`ClientError::Refused`] with a code such as `UnknownTopicOrPartition`.
     pub async fn topic_config(&mut self, name: &str) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
-        self.topic_configs(&[name]).await?.remove(name).unwrap_or_else(|| Ok(BTreeMap::new()))
+        self.topic_configs(&[name]).await?.remove(name).ok_or_else(|| unanswered("DescribeConfigs"))?
     }
 
     /// Changes the given keys of a topic's configuration.
@@ -256,7 +257,10 @@ impl Admin {
         name: &str,
         changes: &BTreeMap<String, ConfigChange>,
     ) -> Result<(), ClientError> {
-        self.alter_topic_configs(&[(name, changes)]).await?.remove(name).unwrap_or(Ok(()))
+        self.alter_topic_configs(&[(name, changes)])
+            .await?
+            .remove(name)
+            .ok_or_else(|| unanswered("IncrementalAlterConfigs"))?
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
-use ottla_client::{ClientError, Consumer, GroupConsumer, GroupSettings, NewRecord, Producer, Start};
+use ottla_client::{Admin, ClientError, Consumer, GroupConsumer, GroupSettings, NewRecord, NewTopic, Producer, Start};
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_wire::fetch_response::{EpochEndOffset, FetchResponse, FetchableTopicResponse, PartitionData};
@@ -231,4 +231,26 @@ async fn check_truncation(end_offset: i64, resumed: i64) {
         values.extend(records.into_iter().map(|record| String::from_utf8(record.value.unwrap()).unwrap()));
     }
     assert_eq!(values, ["kept", "lost", "lost", "new"]);
+}
+
+#[tokio::test]
+async fn a_response_that_omits_the_topic_is_not_a_success() {
+    let broker = scripted::broker(|asked| match asked.api {
+        ApiKey::CreateTopics => asked.answer(&ottla_wire::CreateTopicsResponse::default()),
+        ApiKey::CreatePartitions => asked.answer(&ottla_wire::CreatePartitionsResponse::default()),
+        ApiKey::DescribeConfigs => asked.answer(&ottla_wire::DescribeConfigsResponse::default()),
+        ApiKey::IncrementalAlterConfigs => asked.answer(&ottla_wire::IncrementalAlterConfigsResponse::default()),
+        ApiKey::DeleteTopics => asked.answer(&ottla_wire::DeleteTopicsResponse::default()),
+        api => panic!("{api:?}"),
+    });
+    let mut admin = Admin::connect(&bootstrap(broker.await), Default::default()).await.unwrap();
+    for result in [
+        admin.create_topic(&NewTopic { name: "flights".to_owned(), ..NewTopic::default() }).await,
+        admin.create_partitions("flights", 2).await,
+        admin.topic_config("flights").await.map(drop),
+        admin.alter_topic_config("flights", &BTreeMap::new()).await,
+        admin.delete_topic("flights").await,
+    ] {
+        assert_eq!(result.unwrap_err().code(), Some(ErrorCode::UnknownServerError));
+    }
 }
