@@ -6,7 +6,7 @@
 mod proxy;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ottla_client::admin::quotas::CLIENT_ID;
 use ottla_client::{
@@ -128,7 +128,9 @@ async fn batches_are_as_small_as_their_topic_wants_them() {
 }
 
 #[tokio::test]
-async fn clients_over_their_quotas_get_all_records_through() {
+async fn clients_over_their_quotas_are_throttled_and_get_all_records_through() {
+    // The first three records are 8000 bytes over the burst, so the fourth has to wait for 800 ms.
+    const DELAY_MIN: Duration = Duration::from_millis(700);
     // The burst is one second's worth, which is less than two of the records.
     let (_folder, _broker, bootstrap) = broker(&["quota.window.num=2"]);
     let everybody = BTreeMap::from([(CLIENT_ID.to_owned(), None)]);
@@ -139,9 +141,13 @@ async fn clients_over_their_quotas_get_all_records_through() {
 
     let settings = ProducerSettings { batch_bytes_max: 7000, ..ProducerSettings::default() };
     let mut producer = Producer::connect(&bootstrap, settings).await.unwrap();
-    let sent = ["a", "b", "c"].map(|letter| record(None, &letter.repeat(6000)));
+    let sent = ["a", "b", "c", "d"].map(|letter| record(None, &letter.repeat(6000)));
+    let began = Instant::now();
     producer.send("flights", &sent).await.unwrap();
+    assert!(DELAY_MIN <= began.elapsed(), "the producer took only {:?}", began.elapsed());
+    let began = Instant::now();
     let received = all(&bootstrap, "flights").await;
+    assert!(DELAY_MIN <= began.elapsed(), "the consumer took only {:?}", began.elapsed());
     assert!(received.iter().map(|record| &record.value).eq(sent.iter().map(|record| &record.value)));
 }
 
