@@ -4,6 +4,7 @@ use anyhow::{Context, Result, bail};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use ottla_client::admin::configs::{Config, Origin, ResourceType};
 use ottla_client::{Admin, ConfigChange};
+use ottla_config::catalogue;
 use serde_json::{Value, json};
 
 use crate::help::Examples;
@@ -151,10 +152,7 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
             let subject = subject(kind, &name);
             let altered = admin.alter_config((kind, &name), &operations, changes.effect()).await;
             altered.with_context(|| format!("cannot change {subject}"))?;
-            // The values of passwords are not repeated.
-            let hidden = |key: &str, value: String| {
-                if key.contains("password") || key.contains("jaas") { HIDDEN.to_owned() } else { value }
-            };
+            let hidden = |key: &str, value: String| if is_sensitive(key) { HIDDEN.to_owned() } else { value };
             let values =
                 values.into_iter().map(|(key, value)| (key.clone(), value.map(|value| hidden(&key, value)))).collect();
             output.done(
@@ -172,6 +170,12 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
 
 /// The placeholder for a sensitive value.
 const HIDDEN: &str = "(hidden)";
+
+/// Returns whether the value of a key must not be echoed. The key may have a listener prefix, or belong to a plugin.
+fn is_sensitive(key: &str) -> bool {
+    catalogue::broker_keys().any(|known| known.is_sensitive() && key.ends_with(known.name))
+        || ["password", "secret", "jaas"].iter().any(|word| key.contains(word))
+}
 
 async fn describe(admin: &mut Admin, options: &Describe, output: Output) -> Result<()> {
     let (kind, name) = options.resource.named()?;
@@ -241,5 +245,18 @@ fn subject(kind: ResourceType, name: &str) -> String {
         "all brokers".to_owned()
     } else {
         format!("{} {name}", word(kind))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn private_keys_and_other_secrets_are_not_echoed() {
+        for key in ["listener.name.tls.ssl.keystore.key", "delegation.token.secret.key", "plugin.password"] {
+            assert!(is_sensitive(key), "{key}");
+        }
+        assert!(!is_sensitive("listener.name.tls.ssl.keystore.location"));
     }
 }
