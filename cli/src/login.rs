@@ -36,7 +36,8 @@ fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
     if let Some((key, _)) = properties.iter().find(|(key, _)| !KEYS.contains(key)) {
         bail!("{key} has no effect here: only {} have one", KEYS.join(", "));
     }
-    let (is_encrypted, is_login) = match properties.get("security.protocol").unwrap_or("PLAINTEXT") {
+    let protocol = properties.get("security.protocol").unwrap_or("PLAINTEXT").trim().to_ascii_uppercase();
+    let (is_encrypted, is_login) = match protocol.as_str() {
         "PLAINTEXT" => (false, false),
         "SSL" => (true, false),
         "SASL_PLAINTEXT" => (false, true),
@@ -56,7 +57,7 @@ fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
         settings.login = Some(login(properties)?);
     }
     let brokers = properties.get("bootstrap.servers").unwrap_or_default();
-    Ok((brokers.split(',').filter(|broker| !broker.is_empty()).map(str::to_owned).collect(), settings))
+    Ok((brokers.split(',').map(str::trim).filter(|broker| !broker.is_empty()).map(str::to_owned).collect(), settings))
 }
 
 /// Reads the PEM file of a trust store or key store, if one is configured.
@@ -92,7 +93,7 @@ mod tests {
     #[test]
     fn a_login_is_read_as_java_reads_it() {
         let (brokers, settings) = settings_of(
-            "bootstrap.servers=a:1,b:2\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n\
+            "bootstrap.servers=a:1, b:2\nsecurity.protocol=sasl_plaintext\nsasl.mechanism=SCRAM-SHA-512\n\
              sasl.jaas.config=org.example.Module required username=\"alice\" password=\"a \\\\\"b\\\\\" \\\\\\\\c\";\n",
         )
         .unwrap();
