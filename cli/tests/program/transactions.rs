@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use ottla_client::socket::{Bounds, Socket};
 use ottla_records::{BatchBuilder, BatchOptions};
-use ottla_test_cluster::PATIENCE;
+use ottla_test_cluster::{Cluster, PATIENCE, Shape};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use ottla_wire::{ProduceResponse, Records};
@@ -35,6 +35,33 @@ fn an_open_transaction_is_shown_and_terminated() {
     shell.run("echo last | ottla produce a");
     assert_eq!(shell.run(&format!("{COMMITTED} -n 4")), "1\n2\n3\nlast\n");
     shell.fails("ottla transactions describe other", "there is no transactional id other");
+}
+
+#[test]
+fn a_transaction_is_not_aborted_while_its_coordinator_is_down() {
+    let one_replica = ["num.partitions", "replication.factor", "min.isr"];
+    let properties = |_| one_replica.map(|key| format!("transaction.state.log.{key}=1")).to_vec();
+    let mut cluster = Cluster::start_with(Shape::Separate { controllers: 1, brokers: 2 }, properties).unwrap();
+    cluster.create("a", 1, 2, 1).unwrap();
+    let shell = Shell::new(&cluster.brokers()[&2]);
+    let mut open = shell.command("exec ottla produce a --transactional-id t --transaction-timeout 10m");
+    let mut open = open.stdin(Stdio::piped()).spawn().unwrap();
+    open.stdin.as_mut().unwrap().write_all(b"open\n").unwrap();
+    assert_eq!(shell.run("ottla consume a -n 1"), "open\n");
+    open.kill().unwrap();
+    open.wait().unwrap();
+
+    let coordinator: i32 = shell.cells("ottla transactions list", "coordinator").parse().unwrap();
+    let survivor = if coordinator == 2 { 3 } else { 2 };
+    let shell = Shell::new(&cluster.brokers()[&survivor]);
+    cluster.end_node(coordinator).unwrap();
+    shell.await_cells("ottla topics describe __transaction_state", "leader", "null");
+    shell.await_cells("ottla topics describe a", "leader", &survivor.to_string());
+
+    let refusal = "__transaction_state-0 has no leader";
+    shell.fails("ottla transactions abort a --partition 0 --start-offset 0", refusal);
+    shell.fails("ottla transactions find-hanging --topic a --max-transaction-timeout 0", refusal);
+    assert_eq!(shell.cells("ottla transactions producers a", "transactionStartOffset"), "0");
 }
 
 /// Writes a record in a transaction that no coordinator knows.
