@@ -75,12 +75,13 @@ fn a_batch_in_the_log_is_acknowledged_even_if_the_log_cannot_be_written_back_yet
     assert_eq!(produced(&world.produce("flights", &batch(0, &value))), ErrorCode::None);
     // The first flush of a log syncs this file, too.
     world.disk.set_unopenable(Some("leader-epoch-checkpoint"));
-    for sequence in 1..20 {
+    for sequence in 1..70 {
         assert_eq!(produced(&world.produce("flights", &batch(sequence, &value))), ErrorCode::None, "{sequence}");
     }
+    assert_ne!(world.disk.refusal_count(), 0, "too few bytes were written to start a write-back");
     world.disk.set_unopenable(None);
     world.pass(61_000);
     let disk = world.disk.after_power_loss(1);
     drop(world);
-    assert_eq!(World::open(disk).log_end("flights"), 20, "the next checkpoint syncs it");
+    assert_eq!(World::open(disk).log_end("flights"), 70, "the next checkpoint syncs it");
 }
