@@ -5,18 +5,20 @@
 //! disk take the segment's [`Place`]. The log decides which segment holds an offset, and when segments are rolled or
 //! removed.
 
+mod indexes;
+mod lookup;
+
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use ottla_vocabulary::{Offset, Timestamp};
 
+use self::indexes::Indexes;
 use crate::files::{FileError, FileFault, Files, LogFile};
 use crate::layout::{LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, segment_path};
-use crate::offset_index::{OffsetIndex, OffsetPosition};
 use crate::settings::LogSettings;
-use crate::time_index::{TimeIndex, TimestampOffset};
+use crate::time_index::TimestampOffset;
 use crate::transaction_index::{self, AbortedTransaction, Extent};
-use crate::walk::{FoundBatch, LOOKUP_BYTES, SCAN_BYTES, Walk, WalkError};
 
 /// The suffixes of a segment's indexes.
 pub(crate) const INDEXES: [&str; 3] = [OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
@@ -64,20 +66,6 @@ pub(crate) struct Segment<F: Files> {
     cuts: u32,
     /// How many of these truncations are synced.
     synced_cuts: u32,
-}
-
-/// The loaded indexes of a segment.
-#[derive(Debug)]
-struct Indexes<L> {
-    offset: OffsetIndex,
-    offset_file: L,
-    offset_file_exists: bool,
-    time: TimeIndex,
-    time_file: L,
-    time_file_exists: bool,
-    has_torn_entry: bool,
-    /// Bytes since the last batch that has an entry.
-    bytes_since_entry: u32,
 }
 
 /// The properties of a batch that the indexes need.
@@ -192,207 +180,6 @@ impl<F: Files> Segment<F> {
         Ok(too_large || too_old || full)
     }
 
-    /// Finds the first batch that contains this or a later offset.
-    pub(crate) fn find(&mut self, place: Place<'_, F>, offset: Offset) -> Result<Option<FoundBatch>, WalkError> {
-        let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
-        match self.find_from(place, entry, offset) {
-            // The index may be corrupt. The batches are authoritative, so rebuild it from them.
-            Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) if entry.is_some() && !self.was_rebuilt => {
-                self.was_rebuilt = self.rebuild_indexes(place).is_ok();
-                let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
-                self.find_from(place, entry, offset)
-            }
-            found => found,
-        }
-    }
-
-    /// Looks up an entry in the indexes. Returns `None` on any error, for example if they need a rebuild on a read-only
-    /// disk; the caller then scans from the segment's start.
-    fn indexed(
-        &mut self,
-        place: Place<'_, F>,
-        look: impl FnOnce(&mut Indexes<F::File>) -> Result<Option<OffsetPosition>, FileError>,
-    ) -> Option<OffsetPosition> {
-        self.load_indexes(place).and_then(look).unwrap_or_default()
-    }
-
-    /// Returns the batch that starts at this position, or `None` at the end.
-    pub(crate) fn batch_at(&mut self, place: Place<'_, F>, position: u32) -> Result<Option<FoundBatch>, WalkError> {
-        Walk::new(self.log(place), position.into(), self.size.into(), LOOKUP_BYTES).next()
-    }
-
-    fn find_from(
-        &mut self,
-        place: Place<'_, F>,
-        entry: Option<OffsetPosition>,
-        offset: Offset,
-    ) -> Result<Option<FoundBatch>, WalkError> {
-        let (from, end) = (entry.map_or(0, |entry| entry.position), self.size);
-        let log = self.log(place);
-        let mut walk = Walk::new(log, from.into(), end.into(), LOOKUP_BYTES);
-        let mut is_first = true;
-        while let Some(batch) = walk.next()? {
-            if is_first && entry.is_some_and(|entry| entry.offset != batch.header.last_offset()) {
-                return Err(WalkError::Misdirected { position: from });
-            }
-            is_first = false;
-            if batch.header.last_offset() >= offset {
-                return Ok(Some(batch));
-            }
-        }
-        if entry.is_some() && is_first { Err(WalkError::Misdirected { position: from }) } else { Ok(None) }
-    }
-
-    /// Returns the last batch boundary at or before `limit`. `from` must be a batch boundary at or before `limit`.
-    pub(crate) fn boundary(&mut self, place: Place<'_, F>, from: u32, limit: u32) -> Result<u32, WalkError> {
-        if limit >= self.size {
-            return Ok(self.size);
-        }
-        let entry = self.indexed(place, |indexes| indexes.offset.at_or_before_position(limit, &indexes.offset_file));
-        let start = entry.map_or(from, |entry| entry.position.max(from));
-        let size = self.size;
-        let log = self.log(place);
-        let mut walk = Walk::new(log, start.into(), size.into(), LOOKUP_BYTES);
-        let mut end = start;
-        while let Some(batch) = walk.next()? {
-            if batch.end() > u64::from(limit) {
-                break;
-            }
-            end = batch.end() as u32;
-        }
-        Ok(end)
-    }
-
-    /// Returns a walk over the batches from a position on, with a buffer sized for long scans.
-    pub(crate) fn walk(&mut self, place: Place<'_, F>, from: u32) -> Walk<F::File> {
-        Walk::new(self.log(place), from.into(), self.size.into(), SCAN_BYTES)
-    }
-
-    /// Returns the offset after the last batch.
-    pub(crate) fn next_offset(&mut self, place: Place<'_, F>) -> Result<Offset, WalkError> {
-        let indexes = self.load_indexes(place)?;
-        let last = indexes.offset.last(&indexes.offset_file)?;
-        let from = last.map_or(0, |entry| entry.position);
-        let mut next = self.base;
-        let mut walk = self.walk(place, from);
-        while let Some(batch) = walk.next()? {
-            next = batch.header.next_offset();
-        }
-        Ok(next)
-    }
-
-    /// Returns the maximum timestamp of the first batch, or `NONE` for an empty segment.
-    pub(crate) fn first_timestamp(&mut self, place: Place<'_, F>) -> Result<Timestamp, FileError> {
-        if let Some(first) = self.first_timestamp {
-            return Ok(first);
-        }
-        let batch = self.walk(place, 0).next_sound()?;
-        let first = batch.map_or(Timestamp::NONE, |batch| batch.header.max_timestamp);
-        self.first_timestamp = Some(first);
-        Ok(first)
-    }
-
-    /// Returns the maximum timestamp, or `NONE`, with the last offset of the first batch that has it.
-    pub(crate) fn largest(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
-        if let Some(largest) = self.largest {
-            return Ok(largest);
-        }
-        let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
-        // It is the last index entry, both after a clean close and after a rebuild of the indexes.
-        let indexed = self.load_indexes(place)?.time.last();
-        Ok(*self.largest.get_or_insert(indexed.unwrap_or(none)))
-    }
-
-    /// Like [`Segment::largest`], when batches after the last time index entry may have a greater timestamp.
-    fn largest_by_walking(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
-        let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
-        let indexes = self.load_indexes(place)?;
-        let mut largest = indexes.time.last().unwrap_or(none);
-        let from = indexes.offset.at_or_before(largest.offset, &indexes.offset_file)?;
-        let mut walk = self.walk(place, from.map_or(0, |entry| entry.position));
-        while let Some(batch) = walk.next_sound()? {
-            if batch.header.max_timestamp > largest.timestamp {
-                let offset = batch.header.last_offset();
-                largest = TimestampOffset { timestamp: batch.header.max_timestamp, offset };
-            }
-        }
-        Ok(largest)
-    }
-
-    /// Returns the maximum timestamp, or the file's modification time if no record has a timestamp.
-    pub(crate) fn latest_time(&mut self, place: Place<'_, F>) -> Result<Timestamp, FileError> {
-        let largest = self.largest(place)?.timestamp;
-        Ok(if largest > Timestamp::NONE { largest } else { self.touched })
-    }
-
-    /// Returns a position before which no batch has this or a later timestamp.
-    pub(crate) fn position_for_time(&mut self, place: Place<'_, F>, timestamp: Timestamp) -> u32 {
-        let base = self.base;
-        let entry = self.indexed(place, |indexes| {
-            let before = indexes.time.before(timestamp, &indexes.time_file)?.map_or(base, |entry| entry.offset);
-            indexes.offset.at_or_before(before, &indexes.offset_file)
-        });
-        entry.map_or(0, |entry| entry.position)
-    }
-
-    /// Rebuilds the indexes from the batch headers, without verifying checksums.
-    pub(crate) fn rebuild_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
-        let size = self.size;
-        let rebuilt = self.try_rebuild_indexes(place, size);
-        // Restore the size even if the rebuild failed, so that appends go after the existing batches.
-        self.size = size;
-        self.is_half_indexed = rebuilt.is_err();
-        if self.is_half_indexed {
-            (self.indexes, self.largest, self.first_timestamp) = (None, None, None);
-        }
-        rebuilt
-    }
-
-    fn try_rebuild_indexes(&mut self, place: Place<'_, F>, size: u32) -> Result<(), FileError> {
-        let mut walk = self.walk(place, 0);
-        self.begin_rebuild(place)?;
-        while let Some(batch) = walk.next_sound()? {
-            self.note_found(place, &batch)?;
-        }
-        self.size = size; // garbage at the end stays unreachable: no index entry or scan leads there
-        self.finish_indexes(place)?;
-        // The recovery point may already be past this segment, so recovery would not rebuild the indexes.
-        let indexes = self.load_indexes(place)?;
-        indexes.offset_file.sync()?;
-        indexes.time_file.sync()
-    }
-
-    /// Empties the indexes. The caller then passes every batch, in order, to [`Segment::note_found`].
-    pub(crate) fn begin_rebuild(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
-        let mut indexes = self.open_indexes(place)?;
-        indexes.offset = OffsetIndex::of_length(self.base, 0);
-        indexes.time = TimeIndex::of_length(self.base, 0, &indexes.time_file)?;
-        if indexes.offset_file_exists {
-            indexes.offset_file.truncate(0)?;
-        }
-        if indexes.time_file_exists {
-            indexes.time_file.truncate(0)?;
-        }
-        self.indexes = Some(indexes);
-        self.first_timestamp = None;
-        self.largest = Some(TimestampOffset { timestamp: Timestamp::NONE, offset: self.base });
-        self.size = 0;
-        Ok(())
-    }
-
-    /// Indexes the next batch that is already in the file.
-    pub(crate) fn note_found(&mut self, place: Place<'_, F>, batch: &FoundBatch) -> Result<(), FileError> {
-        debug_assert_eq!(batch.position, self.size, "batches are indexed in order");
-        self.make_index_room(place)?;
-        let facts = BatchFacts {
-            bytes: batch.header.batch_bytes() as u32,
-            last_offset: batch.header.last_offset(),
-            max_timestamp: batch.header.max_timestamp,
-        };
-        self.note(&facts, place.index_interval_bytes);
-        Ok(())
-    }
-
     /// Truncates the segment at a batch boundary. `offset` is the first offset that is removed.
     pub(crate) fn cut(
         &mut self,
@@ -464,16 +251,6 @@ impl<F: Files> Segment<F> {
         extent.collect(&place.files.file(&path()), offsets, found)
     }
 
-    /// Writes the indexes as Kafka expects them for a sealed segment: present, trimmed, and with the maximum timestamp
-    /// as the last entry.
-    pub(crate) fn finish_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
-        let largest = self.largest(place)?;
-        self.make_index_room(place)?;
-        let indexes = self.load_indexes(place)?;
-        indexes.time.push(largest);
-        self.write_indexes(place)
-    }
-
     /// Assumes that the previous process truncated the file without syncing it.
     pub(crate) fn suppose_unsynced_cut(&mut self) {
         self.cuts += 1;
@@ -498,38 +275,6 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// Opens the index files with these suffixes for syncing. Skips files that do not exist.
-    pub(crate) fn index_descriptors(
-        &mut self,
-        place: Place<'_, F>,
-        suffixes: &[&str],
-    ) -> Result<Vec<<F::File as LogFile>::Descriptor>, FileError> {
-        let mut descriptors = Vec::new();
-        for suffix in suffixes {
-            match place.files.file(&segment_path(place.folder, self.base, suffix)).descriptor() {
-                Ok(descriptor) => descriptors.push(descriptor),
-                Err(error) if error.is_not_found() => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(descriptors)
-    }
-
-    fn write_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
-        let base = self.base;
-        let indexes = self.load_indexes(place)?;
-        if !indexes.offset_file_exists {
-            indexes.offset_file = place.files.create(&segment_path(place.folder, base, OFFSET_INDEX))?;
-            indexes.offset_file_exists = true;
-        }
-        if !indexes.time_file_exists {
-            indexes.time_file = place.files.create(&segment_path(place.folder, base, TIME_INDEX))?;
-            indexes.time_file_exists = true;
-        }
-        indexes.offset.write_out(&indexes.offset_file)?;
-        indexes.time.write_out(&indexes.time_file)
-    }
-
     /// Closes the files if the segment was not used since the last call. Indexes with buffered entries stay loaded.
     pub(crate) fn rest(&mut self) {
         if self.used {
@@ -545,80 +290,6 @@ impl<F: Files> Segment<F> {
     /// Returns the paths of the `.log` file and of the offset, time and transaction indexes.
     pub(crate) fn paths(&self, folder: &Path) -> [PathBuf; 4] {
         [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX].map(|suffix| segment_path(folder, self.base, suffix))
-    }
-
-    fn note(&mut self, batch: &BatchFacts, index_interval_bytes: u32) {
-        if self.size == 0 {
-            self.first_timestamp = Some(batch.max_timestamp);
-        }
-        let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
-        let largest = self.largest.get_or_insert(none);
-        if batch.max_timestamp > largest.timestamp {
-            *largest = TimestampOffset { timestamp: batch.max_timestamp, offset: batch.last_offset };
-        }
-        let largest = *largest;
-        let position = self.size;
-        let indexes = self.indexes.as_mut().expect("the caller loads the indexes first");
-        if indexes.bytes_since_entry > index_interval_bytes {
-            indexes.offset.push(OffsetPosition { offset: batch.last_offset, position });
-            indexes.time.push(largest);
-            indexes.bytes_since_entry = 0;
-        }
-        indexes.bytes_since_entry = indexes.bytes_since_entry.saturating_add(batch.bytes);
-        self.size += batch.bytes;
-    }
-
-    fn make_index_room(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
-        let indexes = self.load_indexes(place)?;
-        if indexes.offset.is_crowded() || indexes.time.is_crowded() { self.write_indexes(place) } else { Ok(()) }
-    }
-
-    /// Loads the indexes, and rebuilds them if they are missing or their first or last entries are implausible.
-    fn load_indexes(&mut self, place: Place<'_, F>) -> Result<&mut Indexes<F::File>, FileError> {
-        self.used = true;
-        if self.indexes.is_none() {
-            let indexes = self.open_indexes(place)?;
-            let is_sound = self.size == 0 || (!self.is_half_indexed && self.is_plausible(&indexes)?);
-            self.indexes = Some(indexes);
-            if !is_sound {
-                self.rebuild_indexes(place)?;
-            }
-        }
-        Ok(self.indexes.as_mut().expect("the indexes were just loaded"))
-    }
-
-    fn is_plausible(&self, indexes: &Indexes<F::File>) -> Result<bool, FileError> {
-        if !indexes.offset_file_exists || !indexes.time_file_exists || indexes.has_torn_entry {
-            return Ok(false);
-        }
-        let last = indexes.offset.last(&indexes.offset_file)?;
-        let first_time = indexes.time.first(&indexes.time_file)?;
-        // An index that Kafka had preallocated and did not trim ends with zeroes.
-        let offsets_are = last.is_none_or(|last| last.offset > self.base && last.position < self.size);
-        let times_are = first_time.is_none_or(|first| {
-            indexes.time.last().is_some_and(|last| first.timestamp <= last.timestamp && first.offset <= last.offset)
-        });
-        Ok(offsets_are && times_are)
-    }
-
-    fn open_indexes(&self, place: Place<'_, F>) -> Result<Box<Indexes<F::File>>, FileError> {
-        let offset_path = segment_path(place.folder, self.base, OFFSET_INDEX);
-        let time_path = segment_path(place.folder, self.base, TIME_INDEX);
-        let offset_facts = place.files.facts(&offset_path)?;
-        let time_facts = place.files.facts(&time_path)?;
-        let (offset_file, time_file) = (place.files.file(&offset_path), place.files.file(&time_path));
-        let offset_length = offset_facts.map_or(0, |facts| facts.length);
-        let time_length = time_facts.map_or(0, |facts| facts.length);
-        Ok(Box::new(Indexes {
-            offset: OffsetIndex::of_length(self.base, offset_length),
-            offset_file,
-            offset_file_exists: offset_facts.is_some(),
-            time: TimeIndex::of_length(self.base, time_length, &time_file)?,
-            time_file,
-            time_file_exists: time_facts.is_some(),
-            has_torn_entry: offset_length % 8 != 0 || time_length % 12 != 0,
-            bytes_since_entry: 0,
-        }))
     }
 }
 

@@ -1,0 +1,200 @@
+//! Maintains the offset and time indexes of a segment: loading, extending, writing and rebuilding them.
+
+use ottla_vocabulary::Timestamp;
+
+use super::{BatchFacts, Place, Segment};
+use crate::files::{FileError, Files, LogFile};
+use crate::layout::{OFFSET_INDEX, TIME_INDEX, segment_path};
+use crate::offset_index::{OffsetIndex, OffsetPosition};
+use crate::time_index::{TimeIndex, TimestampOffset};
+use crate::walk::FoundBatch;
+
+/// The loaded indexes of a segment.
+#[derive(Debug)]
+pub(super) struct Indexes<L> {
+    pub(super) offset: OffsetIndex,
+    pub(super) offset_file: L,
+    offset_file_exists: bool,
+    pub(super) time: TimeIndex,
+    pub(super) time_file: L,
+    time_file_exists: bool,
+    has_torn_entry: bool,
+    /// Bytes since the last batch that has an entry.
+    pub(super) bytes_since_entry: u32,
+}
+
+impl<F: Files> Segment<F> {
+    /// Loads the indexes, and rebuilds them if they are missing or their first or last entries are implausible.
+    pub(super) fn load_indexes(&mut self, place: Place<'_, F>) -> Result<&mut Indexes<F::File>, FileError> {
+        self.used = true;
+        if self.indexes.is_none() {
+            let indexes = self.open_indexes(place)?;
+            let is_sound = self.size == 0 || (!self.is_half_indexed && self.is_plausible(&indexes)?);
+            self.indexes = Some(indexes);
+            if !is_sound {
+                self.rebuild_indexes(place)?;
+            }
+        }
+        Ok(self.indexes.as_mut().expect("the indexes were just loaded"))
+    }
+
+    fn is_plausible(&self, indexes: &Indexes<F::File>) -> Result<bool, FileError> {
+        if !indexes.offset_file_exists || !indexes.time_file_exists || indexes.has_torn_entry {
+            return Ok(false);
+        }
+        let last = indexes.offset.last(&indexes.offset_file)?;
+        let first_time = indexes.time.first(&indexes.time_file)?;
+        // An index that Kafka had preallocated and did not trim ends with zeroes.
+        let offsets_are = last.is_none_or(|last| last.offset > self.base && last.position < self.size);
+        let times_are = first_time.is_none_or(|first| {
+            indexes.time.last().is_some_and(|last| first.timestamp <= last.timestamp && first.offset <= last.offset)
+        });
+        Ok(offsets_are && times_are)
+    }
+
+    fn open_indexes(&self, place: Place<'_, F>) -> Result<Box<Indexes<F::File>>, FileError> {
+        let offset_path = segment_path(place.folder, self.base, OFFSET_INDEX);
+        let time_path = segment_path(place.folder, self.base, TIME_INDEX);
+        let offset_facts = place.files.facts(&offset_path)?;
+        let time_facts = place.files.facts(&time_path)?;
+        let (offset_file, time_file) = (place.files.file(&offset_path), place.files.file(&time_path));
+        let offset_length = offset_facts.map_or(0, |facts| facts.length);
+        let time_length = time_facts.map_or(0, |facts| facts.length);
+        Ok(Box::new(Indexes {
+            offset: OffsetIndex::of_length(self.base, offset_length),
+            offset_file,
+            offset_file_exists: offset_facts.is_some(),
+            time: TimeIndex::of_length(self.base, time_length, &time_file)?,
+            time_file,
+            time_file_exists: time_facts.is_some(),
+            has_torn_entry: offset_length % 8 != 0 || time_length % 12 != 0,
+            bytes_since_entry: 0,
+        }))
+    }
+
+    pub(super) fn note(&mut self, batch: &BatchFacts, index_interval_bytes: u32) {
+        if self.size == 0 {
+            self.first_timestamp = Some(batch.max_timestamp);
+        }
+        let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
+        let largest = self.largest.get_or_insert(none);
+        if batch.max_timestamp > largest.timestamp {
+            *largest = TimestampOffset { timestamp: batch.max_timestamp, offset: batch.last_offset };
+        }
+        let largest = *largest;
+        let position = self.size;
+        let indexes = self.indexes.as_mut().expect("the caller loads the indexes first");
+        if indexes.bytes_since_entry > index_interval_bytes {
+            indexes.offset.push(OffsetPosition { offset: batch.last_offset, position });
+            indexes.time.push(largest);
+            indexes.bytes_since_entry = 0;
+        }
+        indexes.bytes_since_entry = indexes.bytes_since_entry.saturating_add(batch.bytes);
+        self.size += batch.bytes;
+    }
+
+    pub(super) fn make_index_room(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+        let indexes = self.load_indexes(place)?;
+        if indexes.offset.is_crowded() || indexes.time.is_crowded() { self.write_indexes(place) } else { Ok(()) }
+    }
+
+    /// Writes the indexes as Kafka expects them for a sealed segment: present, trimmed, and with the maximum timestamp
+    /// as the last entry.
+    pub(crate) fn finish_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+        let largest = self.largest(place)?;
+        self.make_index_room(place)?;
+        let indexes = self.load_indexes(place)?;
+        indexes.time.push(largest);
+        self.write_indexes(place)
+    }
+
+    fn write_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+        let base = self.base;
+        let indexes = self.load_indexes(place)?;
+        if !indexes.offset_file_exists {
+            indexes.offset_file = place.files.create(&segment_path(place.folder, base, OFFSET_INDEX))?;
+            indexes.offset_file_exists = true;
+        }
+        if !indexes.time_file_exists {
+            indexes.time_file = place.files.create(&segment_path(place.folder, base, TIME_INDEX))?;
+            indexes.time_file_exists = true;
+        }
+        indexes.offset.write_out(&indexes.offset_file)?;
+        indexes.time.write_out(&indexes.time_file)
+    }
+
+    /// Rebuilds the indexes from the batch headers, without verifying checksums.
+    pub(crate) fn rebuild_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+        let size = self.size;
+        let rebuilt = self.try_rebuild_indexes(place, size);
+        // Restore the size even if the rebuild failed, so that appends go after the existing batches.
+        self.size = size;
+        self.is_half_indexed = rebuilt.is_err();
+        if self.is_half_indexed {
+            (self.indexes, self.largest, self.first_timestamp) = (None, None, None);
+        }
+        rebuilt
+    }
+
+    fn try_rebuild_indexes(&mut self, place: Place<'_, F>, size: u32) -> Result<(), FileError> {
+        let mut walk = self.walk(place, 0);
+        self.begin_rebuild(place)?;
+        while let Some(batch) = walk.next_sound()? {
+            self.note_found(place, &batch)?;
+        }
+        self.size = size; // garbage at the end stays unreachable: no index entry or scan leads there
+        self.finish_indexes(place)?;
+        // The recovery point may already be past this segment, so recovery would not rebuild the indexes.
+        let indexes = self.load_indexes(place)?;
+        indexes.offset_file.sync()?;
+        indexes.time_file.sync()
+    }
+
+    /// Empties the indexes. The caller then passes every batch, in order, to [`Segment::note_found`].
+    pub(crate) fn begin_rebuild(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+        let mut indexes = self.open_indexes(place)?;
+        indexes.offset = OffsetIndex::of_length(self.base, 0);
+        indexes.time = TimeIndex::of_length(self.base, 0, &indexes.time_file)?;
+        if indexes.offset_file_exists {
+            indexes.offset_file.truncate(0)?;
+        }
+        if indexes.time_file_exists {
+            indexes.time_file.truncate(0)?;
+        }
+        self.indexes = Some(indexes);
+        self.first_timestamp = None;
+        self.largest = Some(TimestampOffset { timestamp: Timestamp::NONE, offset: self.base });
+        self.size = 0;
+        Ok(())
+    }
+
+    /// Indexes the next batch that is already in the file.
+    pub(crate) fn note_found(&mut self, place: Place<'_, F>, batch: &FoundBatch) -> Result<(), FileError> {
+        debug_assert_eq!(batch.position, self.size, "batches are indexed in order");
+        self.make_index_room(place)?;
+        let facts = BatchFacts {
+            bytes: batch.header.batch_bytes() as u32,
+            last_offset: batch.header.last_offset(),
+            max_timestamp: batch.header.max_timestamp,
+        };
+        self.note(&facts, place.index_interval_bytes);
+        Ok(())
+    }
+
+    /// Opens the index files with these suffixes for syncing. Skips files that do not exist.
+    pub(crate) fn index_descriptors(
+        &mut self,
+        place: Place<'_, F>,
+        suffixes: &[&str],
+    ) -> Result<Vec<<F::File as LogFile>::Descriptor>, FileError> {
+        let mut descriptors = Vec::new();
+        for suffix in suffixes {
+            match place.files.file(&segment_path(place.folder, self.base, suffix)).descriptor() {
+                Ok(descriptor) => descriptors.push(descriptor),
+                Err(error) if error.is_not_found() => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(descriptors)
+    }
+}

@@ -1,0 +1,156 @@
+//! Lookups in a segment by offset, position and time. The indexes give a starting point, and the headers are scanned
+//! from there.
+
+use ottla_vocabulary::{Offset, Timestamp};
+
+use super::indexes::Indexes;
+use super::{Place, Segment};
+use crate::files::{FileError, Files};
+use crate::offset_index::OffsetPosition;
+use crate::time_index::TimestampOffset;
+use crate::walk::{FoundBatch, LOOKUP_BYTES, SCAN_BYTES, Walk, WalkError};
+
+impl<F: Files> Segment<F> {
+    /// Finds the first batch that contains this or a later offset.
+    pub(crate) fn find(&mut self, place: Place<'_, F>, offset: Offset) -> Result<Option<FoundBatch>, WalkError> {
+        let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
+        match self.find_from(place, entry, offset) {
+            // The index may be corrupt. The batches are authoritative, so rebuild it from them.
+            Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) if entry.is_some() && !self.was_rebuilt => {
+                self.was_rebuilt = self.rebuild_indexes(place).is_ok();
+                let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
+                self.find_from(place, entry, offset)
+            }
+            found => found,
+        }
+    }
+
+    /// Looks up an entry in the indexes. Returns `None` on any error, for example if they need a rebuild on a read-only
+    /// disk; the caller then scans from the segment's start.
+    fn indexed(
+        &mut self,
+        place: Place<'_, F>,
+        look: impl FnOnce(&mut Indexes<F::File>) -> Result<Option<OffsetPosition>, FileError>,
+    ) -> Option<OffsetPosition> {
+        self.load_indexes(place).and_then(look).unwrap_or_default()
+    }
+
+    /// Returns the batch that starts at this position, or `None` at the end.
+    pub(crate) fn batch_at(&mut self, place: Place<'_, F>, position: u32) -> Result<Option<FoundBatch>, WalkError> {
+        Walk::new(self.log(place), position.into(), self.size.into(), LOOKUP_BYTES).next()
+    }
+
+    fn find_from(
+        &mut self,
+        place: Place<'_, F>,
+        entry: Option<OffsetPosition>,
+        offset: Offset,
+    ) -> Result<Option<FoundBatch>, WalkError> {
+        let (from, end) = (entry.map_or(0, |entry| entry.position), self.size);
+        let log = self.log(place);
+        let mut walk = Walk::new(log, from.into(), end.into(), LOOKUP_BYTES);
+        let mut is_first = true;
+        while let Some(batch) = walk.next()? {
+            if is_first && entry.is_some_and(|entry| entry.offset != batch.header.last_offset()) {
+                return Err(WalkError::Misdirected { position: from });
+            }
+            is_first = false;
+            if batch.header.last_offset() >= offset {
+                return Ok(Some(batch));
+            }
+        }
+        if entry.is_some() && is_first { Err(WalkError::Misdirected { position: from }) } else { Ok(None) }
+    }
+
+    /// Returns the last batch boundary at or before `limit`. `from` must be a batch boundary at or before `limit`.
+    pub(crate) fn boundary(&mut self, place: Place<'_, F>, from: u32, limit: u32) -> Result<u32, WalkError> {
+        if limit >= self.size {
+            return Ok(self.size);
+        }
+        let entry = self.indexed(place, |indexes| indexes.offset.at_or_before_position(limit, &indexes.offset_file));
+        let start = entry.map_or(from, |entry| entry.position.max(from));
+        let size = self.size;
+        let log = self.log(place);
+        let mut walk = Walk::new(log, start.into(), size.into(), LOOKUP_BYTES);
+        let mut end = start;
+        while let Some(batch) = walk.next()? {
+            if batch.end() > u64::from(limit) {
+                break;
+            }
+            end = batch.end() as u32;
+        }
+        Ok(end)
+    }
+
+    /// Returns a walk over the batches from a position on, with a buffer sized for long scans.
+    pub(crate) fn walk(&mut self, place: Place<'_, F>, from: u32) -> Walk<F::File> {
+        Walk::new(self.log(place), from.into(), self.size.into(), SCAN_BYTES)
+    }
+
+    /// Returns the offset after the last batch.
+    pub(crate) fn next_offset(&mut self, place: Place<'_, F>) -> Result<Offset, WalkError> {
+        let indexes = self.load_indexes(place)?;
+        let last = indexes.offset.last(&indexes.offset_file)?;
+        let from = last.map_or(0, |entry| entry.position);
+        let mut next = self.base;
+        let mut walk = self.walk(place, from);
+        while let Some(batch) = walk.next()? {
+            next = batch.header.next_offset();
+        }
+        Ok(next)
+    }
+
+    /// Returns the maximum timestamp of the first batch, or `NONE` for an empty segment.
+    pub(crate) fn first_timestamp(&mut self, place: Place<'_, F>) -> Result<Timestamp, FileError> {
+        if let Some(first) = self.first_timestamp {
+            return Ok(first);
+        }
+        let batch = self.walk(place, 0).next_sound()?;
+        let first = batch.map_or(Timestamp::NONE, |batch| batch.header.max_timestamp);
+        self.first_timestamp = Some(first);
+        Ok(first)
+    }
+
+    /// Returns the maximum timestamp, or `NONE`, with the last offset of the first batch that has it.
+    pub(crate) fn largest(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
+        if let Some(largest) = self.largest {
+            return Ok(largest);
+        }
+        let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
+        // It is the last index entry, both after a clean close and after a rebuild of the indexes.
+        let indexed = self.load_indexes(place)?.time.last();
+        Ok(*self.largest.get_or_insert(indexed.unwrap_or(none)))
+    }
+
+    /// Like [`Segment::largest`], when batches after the last time index entry may have a greater timestamp.
+    pub(super) fn largest_by_walking(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
+        let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
+        let indexes = self.load_indexes(place)?;
+        let mut largest = indexes.time.last().unwrap_or(none);
+        let from = indexes.offset.at_or_before(largest.offset, &indexes.offset_file)?;
+        let mut walk = self.walk(place, from.map_or(0, |entry| entry.position));
+        while let Some(batch) = walk.next_sound()? {
+            if batch.header.max_timestamp > largest.timestamp {
+                let offset = batch.header.last_offset();
+                largest = TimestampOffset { timestamp: batch.header.max_timestamp, offset };
+            }
+        }
+        Ok(largest)
+    }
+
+    /// Returns the maximum timestamp, or the file's modification time if no record has a timestamp.
+    pub(crate) fn latest_time(&mut self, place: Place<'_, F>) -> Result<Timestamp, FileError> {
+        let largest = self.largest(place)?.timestamp;
+        Ok(if largest > Timestamp::NONE { largest } else { self.touched })
+    }
+
+    /// Returns a position before which no batch has this or a later timestamp.
+    pub(crate) fn position_for_time(&mut self, place: Place<'_, F>, timestamp: Timestamp) -> u32 {
+        let base = self.base;
+        let entry = self.indexed(place, |indexes| {
+            let before = indexes.time.before(timestamp, &indexes.time_file)?.map_or(base, |entry| entry.offset);
+            indexes.offset.at_or_before(before, &indexes.offset_file)
+        });
+        entry.map_or(0, |entry| entry.position)
+    }
+}
