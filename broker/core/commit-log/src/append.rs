@@ -163,7 +163,7 @@ impl<F: Files> Log<F> {
         slices: &[IoSlice<'_>],
         now: Now,
     ) -> Result<bool, AppendError> {
-        let facts: Vec<BatchFacts> = found.iter().map(|(header, _)| facts_of(header)).collect();
+        let facts: Vec<BatchFacts> = found.iter().map(|(header, _)| BatchFacts::of(header)).collect();
         let bytes: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
         let (first, last) = (&found[0].0, &found[found.len() - 1].0);
         let whole = BatchFacts {
@@ -244,14 +244,6 @@ impl<F: Files> Log<F> {
         if let Some(former) = former {
             (self.epochs, self.are_epochs_unwritten) = (former, true);
         }
-    }
-}
-
-fn facts_of(header: &BatchHeader) -> BatchFacts {
-    BatchFacts {
-        bytes: header.batch_bytes() as u32,
-        last_offset: header.last_offset(),
-        max_timestamp: header.max_timestamp,
     }
 }
 

@@ -11,6 +11,7 @@ mod lookup;
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
+use ottla_records::BatchHeader;
 use ottla_vocabulary::{Offset, Timestamp};
 
 use self::indexes::Indexes;
@@ -74,6 +75,16 @@ pub(crate) struct BatchFacts {
     pub(crate) bytes: u32,
     pub(crate) last_offset: Offset,
     pub(crate) max_timestamp: Timestamp,
+}
+
+impl BatchFacts {
+    pub(crate) fn of(header: &BatchHeader) -> BatchFacts {
+        BatchFacts {
+            bytes: header.batch_bytes() as u32,
+            last_offset: header.last_offset(),
+            max_timestamp: header.max_timestamp,
+        }
+    }
 }
 
 impl<F: Files> Segment<F> {
@@ -220,7 +231,7 @@ impl<F: Files> Segment<F> {
     /// Adds a transaction that a marker in this segment aborted to the transaction index.
     pub(crate) fn note_aborted(&mut self, place: Place<'_, F>, aborted: &AbortedTransaction) -> Result<(), FileError> {
         let (file, length) = self.open_transaction_index(place)?;
-        transaction_index::append(&file, length, aborted)
+        transaction_index::append_all(&file, length, &[*aborted])
     }
 
     /// Returns the transaction index for writing, with its length. Creates it if needed.

@@ -30,18 +30,10 @@ pub struct AbortedTransaction {
     pub last_stable_offset: Offset,
 }
 
-/// Appends an entry to a file that has this length.
+/// Appends entries, in one write, to a file that has this length.
 ///
 /// # Errors
 /// On an I/O error. The file may then end with a torn entry, which the next append overwrites.
-pub fn append(file: &impl LogFile, length: u64, aborted: &AbortedTransaction) -> Result<(), FileError> {
-    file.write_at(whole(length), &[IoSlice::new(&render(aborted))])
-}
-
-/// Appends several entries in one write.
-///
-/// # Errors
-/// As [`append`].
 pub fn append_all(file: &impl LogFile, length: u64, aborted: &[AbortedTransaction]) -> Result<(), FileError> {
     let bytes: Vec<u8> = aborted.iter().flat_map(render).collect();
     file.write_at(whole(length), &[IoSlice::new(&bytes)])

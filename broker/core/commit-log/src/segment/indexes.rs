@@ -172,12 +172,7 @@ impl<F: Files> Segment<F> {
     pub(crate) fn note_found(&mut self, place: Place<'_, F>, batch: &FoundBatch) -> Result<(), FileError> {
         debug_assert_eq!(batch.position, self.size, "batches are indexed in order");
         self.make_index_room(place)?;
-        let facts = BatchFacts {
-            bytes: batch.header.batch_bytes() as u32,
-            last_offset: batch.header.last_offset(),
-            max_timestamp: batch.header.max_timestamp,
-        };
-        self.note(&facts, place.index_interval_bytes);
+        self.note(&BatchFacts::of(&batch.header), place.index_interval_bytes);
         Ok(())
     }
 
