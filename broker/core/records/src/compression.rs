@@ -104,10 +104,6 @@ impl Compression {
 
     /// Compresses `bytes` and appends the result to `out`.
     pub fn compress(&self, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), CompressError> {
-        if self.codec == Codec::Zstd {
-            // In one call the library needs no buffers of its own.
-            return zstd::compress(bytes, self.level, out).map_err(|error| encoder::failed(self.codec, &error));
-        }
         let mut encoder = Encoder::new(*self, bytes.len() as u64, out)?;
         encoder.write(bytes)?;
         encoder.finish()

@@ -11,11 +11,6 @@ pub fn place(header: &mut [u8; HEADER_BYTES], base_offset: Offset, epoch: Leader
     header[PARTITION_LEADER_EPOCH..PARTITION_LEADER_EPOCH + 4].copy_from_slice(&epoch.0.to_be_bytes());
 }
 
-/// Stamps the batch with the broker's time. The sum covers this and is made again, over `records` where they lie.
-pub fn stamp_append_time(header: &mut BatchHeader, records: &[u8], now: Timestamp) {
-    stamp(header, records, TimestampType::LogAppendTime, now);
-}
-
 /// Sets the timestamp type and the max timestamp. Recomputes the checksum if either changes.
 pub fn stamp(header: &mut BatchHeader, records: &[u8], timestamp_type: TimestampType, max_timestamp: Timestamp) {
     let attributes = header.attributes.with_timestamp_type(timestamp_type);

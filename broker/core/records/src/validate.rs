@@ -111,7 +111,7 @@ pub fn validate_produce<'a>(
     check_header(batch.header())?;
     let survey = survey(&batch, codec, rules, now, decompressor)?;
 
-    let target = rules.compression.unwrap_or(Compression::with_level(codec, Compression::new(codec).level));
+    let target = rules.compression.unwrap_or(Compression::new(codec));
     let mut valid = if target.codec == codec {
         ValidBatch {
             header: *batch.header(),

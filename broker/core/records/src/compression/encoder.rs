@@ -68,6 +68,6 @@ impl<'o> Encoder<'o> {
     }
 }
 
-pub(super) fn failed(codec: Codec, error: &io::Error) -> CompressError {
+fn failed(codec: Codec, error: &io::Error) -> CompressError {
     CompressError { codec, what: error.to_string() }
 }

@@ -28,15 +28,6 @@ const WINDOW_TOO_LARGE: &str = "Frame requires too much memory for decoding";
 /// slow disk.
 static LARGE_WINDOW: Mutex<()> = Mutex::new(());
 
-/// Appends `bytes` as one frame.
-pub(super) fn compress(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Result<()> {
-    let start = out.len();
-    out.resize(start + zstd_safe::compress_bound(bytes.len()), 0);
-    let written = zstd::bulk::compress_to_buffer(bytes, &mut out[start..], level.clamp(LEVEL_MIN, LEVEL_MAX))?;
-    out.truncate(start + written);
-    Ok(())
-}
-
 pub(super) type Writer<'o> = zstd::stream::write::Encoder<'static, &'o mut Vec<u8>>;
 
 /// Returns a writer that appends one frame for exactly `plain_bytes` of input. The known size lets the library use a
