@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_that_is_not_known_is_persisted_apart_from_what_is_broken() {
+    fn an_unknown_type_is_distinguished_from_a_corrupt_record() {
         let (key, value) = (vec![0, 99, 1], Some(vec![0, 0]));
         let unknown = Record::Unserved { group: None, is_known: false, key: key.clone(), value: value.clone() };
         assert_eq!(Record::from_bytes(&key, value.as_deref()), Ok(unknown.clone()));

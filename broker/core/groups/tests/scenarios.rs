@@ -7,21 +7,21 @@
 // In a test, malformed input should panic.
 #![allow(clippy::unwrap_used)]
 
+mod command;
 mod consumer;
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use ottla_groups::record::Generation;
-use ottla_groups::request::{Commit, Identity, Join, Leaving, OffsetCommit, Partition, Protocol, Sync};
+use ottla_groups::request::Partition;
 use ottla_groups::{Action, Record, Reply, Request, Settings, Shard};
 use ottla_metadata::Metadata;
 use ottla_replicated::Machine;
-use ottla_vocabulary::{
-    Duration, GroupId, Instant, LeaderEpoch, MemberId, Now, Offset, PartitionIndex, ProducerId, Timestamp, TopicId,
-    TopicName,
-};
+use ottla_vocabulary::{Duration, GroupId, Instant, Now, Offset, ProducerId, Timestamp, TopicName};
 use ottla_wire::ErrorCode;
+
+use crate::consumer::Words;
 
 #[test]
 fn scenarios_come_out_as_written() {
@@ -111,116 +111,48 @@ impl World {
 
     fn obey(&mut self, command: &str) {
         let words: Vec<&str> = command.split(' ').collect();
-        let more = consumer::Words(&words);
-        if self.obey_consumer(&more) {
+        let words = Words(&words);
+        if self.obey_consumer(&words) || self.obey_event(&words) {
             return;
         }
-        let value =
-            |name: &str| words.iter().find_map(|word| word.strip_prefix(name)?.strip_prefix('=')).map(str::to_owned);
-        let number = |name: &str, default: i32| value(name).map_or(default, |text| text.parse().unwrap());
-        let group = GroupId::new(&value("group").unwrap_or("g".to_owned()));
-        let member = MemberId::new(&value("member").unwrap_or_default());
-        let identity = || Identity {
-            group: group.clone(),
-            member: member.clone(),
-            instance: value("instance"),
-            generation: number("generation", -1),
-        };
-        let request = match words[0] {
-            "join" => {
-                self.uniques += 1;
-                Request::Join(Join {
-                    group: group.clone(),
-                    member: member.clone(),
-                    instance: value("instance"),
-                    client_id: value("client").unwrap_or("c".to_owned()),
-                    client_host: "/127.0.0.1".to_owned(),
-                    protocol_type: value("type").unwrap_or("consumer".to_owned()),
-                    protocols: protocols(
-                        &value("protocols").unwrap_or("range:s".to_owned()),
-                        more.subscription().as_deref(),
-                    ),
-                    session_timeout: Duration::from_millis(number("session", 10_000) as u64),
-                    rebalance_timeout: Duration::from_millis(number("rebalance", 60_000) as u64),
-                    asks_for_id_first: value("version").is_none_or(|version| version != "3"),
-                    can_skip_assignment: value("version").is_some_and(|version| version == "9"),
-                    unique: format!("u{}", self.uniques),
-                })
-            }
-            "sync" => Request::Sync(Sync {
-                who: identity(),
-                protocol_type: value("type"),
-                protocol_name: value("protocol"),
-                assignments: pairs(&value("assign").unwrap_or_default())
-                    .map(|(member, assignment)| (MemberId::new(member), more.assignment(assignment)))
-                    .collect(),
-            }),
-            "beat" => Request::Heartbeat(identity()),
-            "leave" => Request::Leave {
-                group: group.clone(),
-                members: vec![Leaving { member: member.clone(), instance: value("instance") }],
-            },
-            "commit" => Request::OffsetCommit(OffsetCommit {
-                who: identity(),
-                retention: value("retention").map(|millis| Duration::from_millis(millis.parse().unwrap())),
-                knows_group_not_found: value("version").is_some_and(|version| version == "9"),
-                is_transactional: value("producer").is_some(),
-                offsets: pairs(&value("offsets").unwrap())
-                    .map(|(place, offset)| {
-                        let commit = Commit {
-                            offset: Offset(offset.parse().unwrap()),
-                            leader_epoch: LeaderEpoch(0),
-                            metadata: value("metadata").map(repeated).unwrap_or_default(),
-                        };
-                        let mut partition = partition(place);
-                        if words.contains(&"by-id") {
-                            partition.topic_id = consumer::id_of(partition.topic.as_str());
-                        }
-                        (partition, commit)
-                    })
-                    .collect(),
-            }),
-            "fetch" => {
-                let partitions = value("partitions").map(|places| places.split(',').map(partition).collect());
-                let (member, epoch) = (value("member").map(|_| member.clone()), number("generation", -1));
-                Request::OffsetFetch {
-                    group: group.clone(),
-                    partitions,
-                    require_stable: words.contains(&"stable"),
-                    member,
-                    epoch,
+        self.uniques += usize::from(words.0[0] == "join");
+        self.requests += 1;
+        let to = format!("{}#{}", words.0[0], self.requests);
+        match command::request(&words, self.uniques) {
+            Request::OffsetCommit(commit) if commit.is_transactional => {
+                let decision = self.shard.decide_commit(self.now, commit).map(Reply::OffsetCommit);
+                for record in decision.records {
+                    self.write(Transactional::Record(command::producer(&words), record));
                 }
+                self.happened.push(format!("{to}: {}", show(&decision.reply)));
             }
-            "forget" => {
-                let partitions = value("partitions").unwrap().split(',').map(partition).collect();
-                Request::OffsetDelete { group: group.clone(), partitions }
+            request => {
+                let actions = self.shard.on_request(self.now, request, to);
+                self.act(actions);
             }
-            "delete" => Request::Delete { group: group.clone() },
-            "describe" => Request::Describe { group: group.clone() },
-            "list" => Request::List,
-            "wait" => return self.wait(words[1].parse().unwrap()),
+        }
+    }
+
+    /// Runs a command that is not a request. Returns false for any other command.
+    fn obey_event(&mut self, words: &Words<'_>) -> bool {
+        match words.0[0] {
+            "wait" => self.wait(words.0[1].parse().unwrap()),
             "topic-deleted" => {
-                let actions = self.shard.on_topics_deleted(&[TopicName::new(words[1]).unwrap()]);
-                return self.act(actions);
+                let actions = self.shard.on_topics_deleted(&[TopicName::new(words.0[1]).unwrap()]);
+                self.act(actions);
             }
-            "marker" => {
-                return self
-                    .write(Transactional::Marker(ProducerId(number("producer", 0).into()), words[1] == "commit"));
-            }
-            "next-append-fails" => {
-                self.append_fails = Some(ErrorCode::KafkaStorageError);
-                return;
-            }
+            "marker" => self.write(Transactional::Marker(command::producer(words), words.0[1] == "commit")),
+            "next-append-fails" => self.append_fails = Some(ErrorCode::KafkaStorageError),
             "restart" => {
-                if let Some(size) = value("size-max") {
+                if let Some(size) = words.get("size-max") {
                     self.settings.size_max = size.parse().unwrap();
                 }
-                if let Some(millis) = value("retention") {
+                if let Some(millis) = words.get("retention") {
                     let retention = Duration::from_millis(millis.parse().unwrap());
-                    (self.settings.offsets_retention, self.settings.offsets_retention_check_interval) =
-                        (retention, retention);
+                    self.settings.offsets_retention = retention;
+                    self.settings.offsets_retention_check_interval = retention;
                 }
-                return self.restart();
+                self.restart();
             }
             // Kafka writes a group's record when its first member joins, before there is a generation.
             "kafka-wrote-empty" => {
@@ -232,26 +164,12 @@ impl World {
                     since: Some(self.now.wall),
                     members: Vec::new(),
                 };
-                self.log.push(Record::Group { group, generation: Some(generation) });
-                return self.restart();
+                self.log.push(Record::Group { group: GroupId::new(&words.group()), generation: Some(generation) });
+                self.restart();
             }
-            other => panic!("no command {other}"),
-        };
-        self.requests += 1;
-        let to = format!("{}#{}", words[0], self.requests);
-        match request {
-            Request::OffsetCommit(commit) if commit.is_transactional => {
-                let decision = self.shard.decide_commit(self.now, commit).map(Reply::OffsetCommit);
-                for record in decision.records {
-                    self.write(Transactional::Record(ProducerId(number("producer", 0).into()), record));
-                }
-                self.happened.push(format!("{to}: {}", show(&decision.reply)));
-            }
-            request => {
-                let actions = self.shard.on_request(self.now, request, to);
-                self.act(actions);
-            }
+            _ => return false,
         }
+        true
     }
 
     fn write(&mut self, entry: Transactional) {
@@ -335,33 +253,6 @@ impl World {
         let live: Vec<Record> = self.shard.live_records().collect();
         assert_eq!(live, replayed.live_records().collect::<Vec<_>>(), "replaying the log gives what the shard keeps");
     }
-}
-
-fn protocols(text: &str, subscription: Option<&[u8]>) -> Vec<Protocol> {
-    pairs(text)
-        .map(|(name, metadata)| Protocol {
-            name: name.to_owned(),
-            metadata: subscription.unwrap_or(metadata.as_bytes()).to_vec(),
-        })
-        .collect()
-}
-
-fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    text.split(',').filter(|pair| !pair.is_empty()).map(|pair| pair.rsplit_once(':').unwrap())
-}
-
-/// `e*3` stands for `eee`.
-fn repeated(text: String) -> String {
-    match text.split_once('*') {
-        Some((unit, count)) => unit.repeat(count.parse().unwrap()),
-        None => text,
-    }
-}
-
-fn partition(text: &str) -> Partition {
-    let (topic, partition) = text.rsplit_once('-').unwrap();
-    let topic = TopicName::new(topic).unwrap();
-    Partition { topic, topic_id: TopicId::default(), partition: PartitionIndex(partition.parse().unwrap()) }
 }
 
 fn show(reply: &Reply) -> String {

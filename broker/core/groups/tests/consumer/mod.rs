@@ -26,11 +26,11 @@ use crate::{World, list};
 pub(crate) struct Words<'a>(pub(crate) &'a [&'a str]);
 
 impl Words<'_> {
-    fn get(&self, name: &str) -> Option<String> {
+    pub(crate) fn get(&self, name: &str) -> Option<String> {
         self.0.iter().find_map(|word| word.strip_prefix(name)?.strip_prefix('=')).map(str::to_owned)
     }
 
-    fn number(&self, name: &str) -> Option<i32> {
+    pub(crate) fn number(&self, name: &str) -> Option<i32> {
         self.get(name).map(|text| text.parse().unwrap())
     }
 
@@ -38,7 +38,7 @@ impl Words<'_> {
         self.get(name).map(|text| text.split(',').filter(|one| !one.is_empty()).map(str::to_owned).collect())
     }
 
-    fn group(&self) -> String {
+    pub(crate) fn group(&self) -> String {
         self.get("group").unwrap_or("g".to_owned())
     }
 
