@@ -148,7 +148,7 @@ impl<F: Files> Apis<F> {
     pub fn on_closed(&self, peer: &Peer) {
         if peer.listener.role == ListenerRole::Controller {
             let way = peer.address;
-            drop(self.node.controller.ask(move |controller, _, now| controller.on_way_closed(way, now)));
+            drop(self.node.controller.ask(move |controller, _, now| controller.on_connection_closed(way, now)));
         }
     }
 

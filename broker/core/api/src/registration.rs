@@ -48,7 +48,7 @@ pub(crate) fn heartbeat<F: Files>(
     reply(controller, context, NodeId(request.broker_id), heard, |controller| {
         let heard = controller.heartbeat(context.view.config, request, context.now);
         if heard.0.is_ok() {
-            controller.on_way(context.peer.address, NodeId(request.broker_id));
+            controller.on_heartbeat_connection(context.peer.address, NodeId(request.broker_id));
         }
         heard
     })

@@ -4,10 +4,9 @@
 //! It is computed by comparing images, not collected during replay. So an aborted transaction leaves no trace, several
 //! commits that are published together give one delta, and an unchanged part costs one pointer comparison.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_vocabulary::{NodeId, PartitionIndex, TopicId};
+use ottla_vocabulary::{NodeId, PartitionIndex};
 
 use crate::image::{Image, Partition, Resource, Topic};
 
@@ -111,11 +110,6 @@ impl Delta {
         self.partitions.sort_by(|a, b| by_name(&a.topic, &b.topic).then(a.index.cmp(&b.index)));
         self.configs.sort();
         self.brokers.sort();
-    }
-
-    /// The topic ids of what is gone, for whoever keeps things by id.
-    pub fn deleted_ids(&self) -> BTreeMap<TopicId, Arc<Topic>> {
-        self.deleted.iter().map(|topic| (topic.id, topic.clone())).collect()
     }
 }
 

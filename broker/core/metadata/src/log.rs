@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn control_records_are_told_when_all_of_their_batch_can_be_read() {
+    fn control_records_are_reported_only_if_their_whole_batch_is_valid() {
         let mut builder = BatchBuilder::new(options(Offset(0), LeaderEpoch(1), true));
         let version = KRaftVersionRecord { version: 0, k_raft_version: 1 };
         push_control(&mut builder, Timestamp(0), ControlRecordType::KraftVersion, &version);

@@ -218,7 +218,7 @@ fn remove_topic(image: &mut Image, id: Uuid) -> Result<(), String> {
 
 fn set_partition(image: &mut Image, record: &PartitionRecord<'_>) -> Result<(), String> {
     let index = PartitionIndex(record.partition_id);
-    let wrong = || format!("partition {index} of topic id {} has numbers that cannot be", record.topic_id);
+    let wrong = || format!("partition {index} of topic id {} has invalid values", record.topic_id);
     let partition = Partition::from_record(record).filter(|_| 0 <= index.0).ok_or_else(wrong)?;
     match image.topics.set_partition(TopicId(record.topic_id), index, partition) {
         true => Ok(()),
@@ -230,7 +230,7 @@ fn change_partition(image: &mut Image, record: &PartitionChangeRecord<'_>) -> Re
     let (id, index) = (TopicId(record.topic_id), PartitionIndex(record.partition_id));
     let what = || format!("change of partition {index} of topic id {id}");
     let partition = image.topics.partition(id, index).ok_or_else(|| format!("{}: it is not known", what()))?;
-    let changed = partition.changed(record).ok_or_else(|| format!("{} has numbers that cannot be", what()))?;
+    let changed = partition.changed(record).ok_or_else(|| format!("{} has invalid values", what()))?;
     image.topics.set_partition(id, index, changed);
     Ok(())
 }
@@ -251,7 +251,7 @@ fn clear_elr(image: &mut Image, record: &ClearElrRecord<'_>) -> Result<(), Strin
                 last_known_elr: Some(vec![].into()),
                 ..PartitionChangeRecord::default()
             };
-            let cleared = partition.changed(&cleared).ok_or("a partition epoch is used up")?;
+            let cleared = partition.changed(&cleared).ok_or("a partition epoch would overflow")?;
             image.topics.set_partition(topic.id, *index, cleared);
         }
     }
@@ -269,7 +269,7 @@ fn set_feature(image: &mut Image, record: &FeatureLevelRecord<'_>) -> Result<(),
             })?;
             features.metadata_version = Some(version);
         }
-        KRAFT_VERSION => {} // the control records of the quorum say it
+        KRAFT_VERSION => {} // the quorum's control records hold this level
         name if record.feature_level == 0 => drop(features.levels.remove(name)),
         name => drop(features.levels.insert(name.to_owned(), record.feature_level)),
     }
@@ -282,7 +282,8 @@ fn change_registration(
     record: &BrokerRegistrationChangeRecord<'_>,
 ) -> Result<(), String> {
     let id = NodeId(record.broker_id);
-    let unknown = |field: &str, value: i8| format!("registration of broker {id}: {value} is no value of {field}");
+    let unknown =
+        |field: &str, value: i8| format!("registration of broker {id}: {value} is not a valid value of {field}");
     let broker = registered(image, id, record.broker_epoch)?;
     match record.fenced {
         0 => {}

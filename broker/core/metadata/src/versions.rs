@@ -10,7 +10,7 @@ pub fn record_version(record: &MetadataRecord<'_>, finalized: MetadataVersion) -
         MetadataRecord::RegisterBroker(_) => match finalized {
             _ if finalized.has_cordoned_directories() => 4,
             _ if finalized.has_directories() => 3,
-            _ if MetadataVersion(8) <= finalized => 2, // where brokers could come from ZooKeeper
+            _ if MetadataVersion(8) <= finalized => 2, // adds the flag for ZooKeeper migration
             _ => 1,
         },
         MetadataRecord::Partition(_) | MetadataRecord::PartitionChange(_) => match finalized {

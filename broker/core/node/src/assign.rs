@@ -91,7 +91,7 @@ impl<F: Files> Broker<F> {
                     waiting.retain(|key, id| places.get(key) != Some(id));
                 }),
                 Err(code) => {
-                    tracing::debug!(replicas = places.len(), "tell where replicas lie: {}", code.name());
+                    tracing::debug!(replicas = places.len(), "cannot report replica directories: {}", code.name());
                     self.disks.sleep(BACKOFF).await;
                 }
             }

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_waits_for_a_disk_is_bounded_and_freed() {
+    fn queued_bytes_are_bounded_and_released() {
         let backlog = Arc::new(Backlog::default());
         let batch = vec![0; 100 << 20];
         let waiting: Vec<_> = (0..3).filter_map(|_| backlog.hold(&batch)).collect();

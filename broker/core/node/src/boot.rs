@@ -62,14 +62,14 @@ pub enum BootError {
     #[error("{} is damaged: {}", .0.display(), .1)]
     Damaged(PathBuf, String),
     /// Committed records of the metadata log cannot be read.
-    #[error("what is committed in {} cannot be read", .0.display())]
+    #[error("cannot read the committed records in {}", .0.display())]
     Unreadable(PathBuf),
     /// The metadata log cannot be written, so nothing can be decided.
     #[error("the metadata log cannot be written: {0}")]
     MetadataLog(String),
     /// The broker was not registered and unfenced in time.
     #[error(
-        "no active controller took the broker into service within initial.broker.registration.timeout.ms: check that most \
+        "the broker was not registered and unfenced within initial.broker.registration.timeout.ms: check that most \
          controllers run, and that one of them is found at controller.quorum.bootstrap.servers"
     )]
     NotTakenIn,
@@ -123,7 +123,7 @@ impl<F: Files> Node<F> {
             disks.runtime().spawn(Box::pin(Arc::clone(broker).keep_voting()));
         }
         for place in 0..node.replicas.directories.len() {
-            disks.runtime().spawn(Box::pin(Arc::clone(broker).heed_failure(place)));
+            disks.runtime().spawn(Box::pin(Arc::clone(broker).report_failure(place)));
         }
         for place in node.replicas.opened_directories() {
             disks.runtime().spawn(Box::pin(Arc::clone(broker).watch_disk(place)));
@@ -151,7 +151,7 @@ impl<F: Files> Node<F> {
     /// When the broker is not unfenced in time, or the metadata log fails.
     pub async fn enter_service(self: &Arc<Self>) -> Result<(), BootError> {
         let fails = self.controller.term.until(Offset::ZERO, |term, _| term.failure.is_some().then_some(()));
-        match before(fails, self.be_taken_in()).await {
+        match before(fails, self.join_cluster()).await {
             Some(entered) => entered,
             None => {
                 let failure = self.controller.term.look(|term| term.failure.clone());
@@ -160,7 +160,7 @@ impl<F: Files> Node<F> {
         }
     }
 
-    async fn be_taken_in(self: &Arc<Self>) -> Result<(), BootError> {
+    async fn join_cluster(self: &Arc<Self>) -> Result<(), BootError> {
         let (broker, config) = (&self.broker, self.config());
         if config.roles.controller {
             self.runtime().spawn(Box::pin(Arc::clone(broker).keep_controller_registered()));
@@ -179,7 +179,7 @@ impl<F: Files> Node<F> {
         // timeout: an aborted start would repeat the same recovery and never finish.
         self.replicas.opened().await;
         // This must happen before new topics can reuse the names of folders on disk.
-        self.replicas.sort_out_strays();
+        self.replicas.set_strays_aside();
         broker.resume_relocations();
         if config.roles.controller {
             let registering = Arc::clone(broker).register_controller();
@@ -220,7 +220,7 @@ impl<F: Files> Node<F> {
             let hopeless = self.controller.term.until(Offset::ZERO, is_hopeless);
             let deadline = async { before(self.replicas.disks.sleep(leave_max), hopeless).await.unwrap_or_default() };
             if before(deadline, leave).await.is_none() {
-                tracing::warn!("the controller gave no leave; stopping without it");
+                tracing::warn!("the controlled shutdown did not complete; stopping anyway");
             }
         }
         let epoch = self.broker.life.look(|life| life.epoch).unwrap_or(BrokerEpoch(-1));
@@ -258,7 +258,7 @@ fn assemble<F: Files>(
     let begin_life = |directory: &FoundDirectory<F>| {
         let opened = directory.opened.as_ref().ok()?;
         if let Err(error) = opened.begin_life(incarnation) {
-            tracing::warn!("if this broker is killed, that will count as a loss of power: {error}");
+            tracing::warn!("cannot record this process; a kill will be treated as a power failure: {error}");
         }
         Some(opened.past_lives().clone())
     };

@@ -176,7 +176,7 @@ impl<F: Files> Broker<F> {
 
     /// Registers and sends heartbeats until the broker stops.
     pub(crate) async fn live(self: Arc<Self>) {
-        let mut told = None; // a refusal is repeated until it passes, and said once
+        let mut told = None; // a repeated error is logged only once
         while self.stage() != Stage::ShuttingDown {
             self.controller.is_led().await;
             match self.register().await {
@@ -223,7 +223,7 @@ impl<F: Files> Broker<F> {
                     self.ask_active_over(&self.lifeline, request, Controller::heartbeat, read_heartbeat).await?;
                 // The broker must know its leaderships before it reports itself as running.
                 if self.stage() == Stage::Starting && !heard.is_fenced {
-                    before(self.disks.sleep(OWN_TIMEOUT), self.knows_it_is_unfenced()).await;
+                    before(self.disks.sleep(OWN_TIMEOUT), self.wait_until_unfenced()).await;
                 }
                 Ok(heard)
             };
@@ -231,7 +231,7 @@ impl<F: Files> Broker<F> {
                 None => continue,
                 Some(Ok(heard)) => {
                     told = None;
-                    self.on_heard(&heard, &offline);
+                    self.on_heartbeat_reply(&heard, &offline);
                     if self.registered_without_directories() {
                         return;
                     }
@@ -239,7 +239,7 @@ impl<F: Files> Broker<F> {
                 Some(Err(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered)) => return,
                 Some(Err(_)) if self.stage() == Stage::ShuttingDown => return,
                 Some(Err(code)) if told.replace(code) != Some(code) => {
-                    tracing::warn!("the controller took no heartbeat: {}", code.name());
+                    tracing::warn!("a heartbeat failed: {}", code.name());
                 }
                 Some(Err(_)) => {}
             }
@@ -271,7 +271,7 @@ impl<F: Files> Broker<F> {
     }
 
     /// Waits until the image shows this broker as unfenced, which implies that it shows its leaderships too.
-    async fn knows_it_is_unfenced(&self) {
+    async fn wait_until_unfenced(&self) {
         let is_unfenced = |_: &mut Life, _| {
             let image = self.image.load();
             image.cluster.broker(self.identity.node_id).is_some_and(|own| !own.fenced).then_some(())
@@ -367,7 +367,7 @@ impl<F: Files> Broker<F> {
     }
 
     /// Handles the response to a heartbeat that reported the `offline` directories.
-    fn on_heard(&self, heard: &HeartbeatReply, offline: &[Uuid]) {
+    fn on_heartbeat_reply(&self, heard: &HeartbeatReply, offline: &[Uuid]) {
         let is_news = |life: &Life| {
             (heard.should_shut_down && !life.may_stop)
                 || (life.stage == Stage::Starting && !heard.is_fenced)

@@ -49,7 +49,7 @@ struct Session {
 
 impl<F: Files> Broker<F> {
     /// Starts a task for each broker that leads a partition with a replica here, unless one is already running.
-    pub(crate) fn copy_what_others_lead(self: &Arc<Self>) {
+    pub(crate) fn start_fetchers(self: &Arc<Self>) {
         let own = self.identity.node_id;
         let partitions = self.replicas.all();
         let leaders: BTreeSet<NodeId> = partitions.iter().filter_map(|one| one.standing().role.leader).collect();
@@ -195,7 +195,7 @@ impl<F: Files> Broker<F> {
         let is_out_of_range = told.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= told.log_start_offset;
         if told.error_code != 0 && !is_out_of_range {
             let code = ErrorCode::from_code(told.error_code);
-            tracing::debug!(partition = %partition.name, "its leader does not give it: {}", code.name());
+            tracing::debug!(partition = %partition.name, "the leader returned an error: {}", code.name());
             return Soon::Now(false);
         }
         let records: &[u8] = match &told.records {

@@ -55,7 +55,7 @@ impl DirectoryHealth {
 
     /// Records an I/O error, which fails the directory if it is permanent.
     pub(crate) fn on_refusal(&self, error: &FileError) {
-        if is_for_good(error) {
+        if is_permanent(error) {
             let is_news = self.failure.set(error.to_string()).is_ok();
             if is_news {
                 let directory = self.path.display();
@@ -68,7 +68,7 @@ impl DirectoryHealth {
 
 /// Returns whether an error is permanent. A full disk and too many open files are transient, and a failed read does not
 /// endanger other writes. A failed sync is always permanent, because the data that it lost does not come back.
-fn is_for_good(error: &FileError) -> bool {
+fn is_permanent(error: &FileError) -> bool {
     match error.act {
         Act::Sync => true,
         Act::Create | Act::Write | Act::Truncate | Act::Rename | Act::Remove => !error.may_pass(),
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_passes_and_a_broken_one_does_not() {
+    fn a_full_disk_is_transient_and_a_failed_sync_is_permanent() {
         let health = DirectoryHealth::new(Path::new("/data"));
         let error = |act, fault| FileError { act, path: PathBuf::from("/data/a-0/0.log"), fault };
         health.on_refusal(&error(Act::Write, FileFault::Full));

@@ -239,7 +239,7 @@ impl<F: Files> Session<F> {
         }
         for key in self.inbox.take().into_iter().chain(self.quiet.take()) {
             if let Some(position) = self.positions.get_mut(&key) {
-                position.unwatch(); // only one of two registrations has ended by itself
+                position.unwatch(); // only one of the two watches has fired
                 if !std::mem::replace(&mut position.is_queued, true) {
                     self.to_read.push_back(key);
                 }
@@ -388,7 +388,7 @@ impl<F: Files> Position<F> {
         let at_least_one = progress.bytes == 0 && !must_wait;
         let Some(fetched) = self.fetch(disks, &partition, limits.scope, left, at_least_one, (inbox, key)) else {
             progress.is_reading = true;
-            return true; // the inbox tells when there is a result
+            return true; // the inbox signals the result
         };
         let Fetched { mut read, span, seen } = fetched;
         if read.code != ErrorCode::None {
@@ -407,7 +407,7 @@ impl<F: Files> Position<F> {
         let length = u64::from(read.length);
         if 0 < progress.bytes && u64::from(limits.bytes_max) < progress.bytes + length {
             progress.is_urgent = true;
-            return true; // it was read before it was known how much the others have
+            return true; // it was read before the other partitions used up the limit
         }
         let has_records = self.asked.offset < partition.upper_bound(&read, limits.scope.isolation);
         // A span consists of whole batches of one segment, so a full response may be below the reader's minimum size.

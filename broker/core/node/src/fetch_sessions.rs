@@ -137,7 +137,7 @@ impl<F: Files> Drop for BorrowedSession<F> {
             Some(slot) => slot.session.replace(session),
             None => Some(session),
         });
-        drop(unplaced); // which ends its registrations, and so takes other locks
+        drop(unplaced); // outside the table's lock, because removing its watches takes others
     }
 }
 
@@ -300,7 +300,7 @@ impl<F: Files> Table<F> {
             return (evicted, 0);
         }
         while self.slots_max <= self.slots.len() || self.places_max < self.places + places {
-            let Some(id) = self.who_gives_way(now, kind.is_follower, places) else { return (evicted, 0) };
+            let Some(id) = self.choose_eviction(now, kind.is_follower, places) else { return (evicted, 0) };
             evicted.extend(self.end(id));
             self.evicted += 1;
         }
@@ -326,7 +326,7 @@ impl<F: Files> Table<F> {
     /// Chooses a session to evict, by Kafka's rules. One that has been idle for the eviction time yields to any
     /// session, and one that is that old yields to a larger one. A consumer's session always yields to a follower's,
     /// and an active follower's never to a consumer's.
-    fn who_gives_way(&self, now: Instant, is_follower: bool, places: usize) -> Option<i32> {
+    fn choose_eviction(&self, now: Instant, is_follower: bool, places: usize) -> Option<i32> {
         let unused = self.slots.iter().min_by_key(|(id, slot)| (slot.used, **id));
         let unused = unused.filter(|(_, slot)| EVICTION < now.since(slot.used));
         let rank = |slot: &Slot<F>| (slot.kind.is_follower, slot.places);

@@ -135,10 +135,10 @@ impl<F: Files> Broker<F> {
             self.coordinate_all(&image);
         }
         self.check_all_assigned(before, &image);
-        self.copy_what_others_lead();
+        self.start_fetchers();
         for resource in delta.configs.iter().filter(|resource| resource.kind == ResourceType::TOPIC) {
             if let Some(topic) = image.topics.by_text(&resource.name) {
-                self.replicas.resettle(&config, &image, topic);
+                self.replicas.reconfigure_topic(&config, &image, topic);
             }
         }
         let end = image.end;
@@ -159,7 +159,7 @@ impl<F: Files> Broker<F> {
         match in_force(&self.config.load(), dynamic.clone()) {
             Ok(InForce { config, warnings, left_out }) => {
                 for (name, why) in left_out {
-                    tracing::error!("the dynamic value of {name} is passed over: {why}");
+                    tracing::error!("ignoring the dynamic value of {name}: {why}");
                 }
                 // Warnings about the configuration file were logged at startup.
                 for warning in warnings.iter().filter(|warning| dynamic.contains(&warning.key)) {
@@ -169,11 +169,11 @@ impl<F: Files> Broker<F> {
                 let config = self.config.load_full();
                 self.replicas.throttles.configure(&config);
                 for topic in image.topics.iter() {
-                    self.replicas.resettle(&config, image, topic);
+                    self.replicas.reconfigure_topic(&config, image, topic);
                 }
             }
             Err(errors) => {
-                tracing::error!("the dynamic configuration contradicts itself, the former one stays: {errors}");
+                tracing::error!("the dynamic configuration is inconsistent; keeping the previous one: {errors}");
             }
         }
     }

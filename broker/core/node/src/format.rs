@@ -84,7 +84,7 @@ pub fn format<F: Files>(
             // A container formats before each start. One bad disk must not keep down a broker that could serve its
             // other disks.
             Err(error) if format.ignore_formatted && path != metadata && is_fault_of_disk(&error) => {
-                tracing::error!(directory = %path.display(), "left a log directory out that cannot be opened: {error}");
+                tracing::error!(directory = %path.display(), "skipped a log directory that cannot be opened: {error}");
                 continue;
             }
             opened => opened?,

@@ -62,11 +62,7 @@ impl<F: Files> Broker<F> {
         let altered = self.ask_active(request, decide, |answer| read(answer, &asked)).await;
         let altered = altered.unwrap_or_else(|code| vec![Err(code); partitions.len()]);
         let changed = altered.iter().filter(|altered| altered.is_ok()).count();
-        tracing::info!(
-            partitions = changed,
-            refused = altered.len() - changed,
-            "other replicas are in sync than before"
-        );
+        tracing::info!(partitions = changed, refused = altered.len() - changed, "sent ISR changes to the controller");
         for ((partition, asked), altered) in partitions.iter().zip(&asked).zip(altered) {
             let members: Vec<i32> = asked.isr.iter().map(|(node, _)| node.0).collect();
             tracing::debug!(partition = %partition.name, ?members, answer = ?altered.as_ref().map(|_| ()), "in sync");

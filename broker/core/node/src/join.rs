@@ -43,7 +43,7 @@ impl<F: Files> Broker<F> {
                 Err(code) if told.replace(code) != Some(code) => {
                     let why =
                         if code == ErrorCode::NotController { "no active controller is found" } else { code.name() };
-                    tracing::info!("the leader did not change this controller's place among the voters yet: {why}");
+                    tracing::info!("the leader has not yet updated this controller's entry in the voter set: {why}");
                 }
                 Err(_) => {}
             }

@@ -49,7 +49,7 @@ pub struct Alone;
 
 impl Network for Alone {
     fn connect(&self, to: &Address) -> BoxFuture<Result<Box<dyn Link>, Lost>> {
-        let lost = Lost(format!("there is no way to {to}"));
+        let lost = Lost(format!("cannot reach {to}"));
         Box::pin(async { Err(lost) })
     }
 }

@@ -22,11 +22,11 @@ impl<F: Files> Broker<F> {
     ///
     /// As in Kafka, the broker terminates if it cannot do so in time. It would otherwise remain the leader of
     /// partitions that it cannot write.
-    pub(crate) async fn heed_failure(self: Arc<Self>, place: usize) {
+    pub(crate) async fn report_failure(self: Arc<Self>, place: usize) {
         let directory = &self.replicas.directories[place];
         directory.health.fails().await;
         self.replicas.forget_lives();
-        if let Some(why) = self.cannot_go_on() {
+        if let Some(why) = self.fatal_failure() {
             return self.end(why);
         }
         // A directory that did not open at startup is not registered.
@@ -63,7 +63,7 @@ impl<F: Files> Broker<F> {
             if !hangs {
                 continue;
             }
-            tracing::error!(directory = %directory.path.display(), "the disk hangs: others lead its partitions where they can");
+            tracing::error!(directory = %directory.path.display(), "the disk hangs; handing over its leaderships where possible");
             self.change(|life| {
                 life.hanging.insert(place);
             });
@@ -91,7 +91,7 @@ impl<F: Files> Broker<F> {
     }
 
     /// Returns why the broker cannot continue with its remaining directories, if it cannot.
-    fn cannot_go_on(&self) -> Option<String> {
+    fn fatal_failure(&self) -> Option<String> {
         let (directories, metadata) = (&self.replicas.directories, metadata_directory(&self.config.load()));
         let of_metadata = directories.iter().find(|directory| directory.path == metadata);
         if let Some(why) = of_metadata.and_then(|directory| directory.health.failure()) {
@@ -103,7 +103,7 @@ impl<F: Files> Broker<F> {
     }
 
     fn end(&self, why: String) {
-        tracing::error!("the broker has to end: {why}");
+        tracing::error!("the broker must terminate: {why}");
         self.change(|life| {
             life.ending.get_or_insert(why);
         });

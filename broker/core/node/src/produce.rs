@@ -103,7 +103,7 @@ impl<F: Files> Replicas<F> {
             Some(appended) => Ok(appended),
             None => match partition.directory().health.backlog.hold(batch) {
                 Some(waiting) => Err(waiting),
-                None => return Soon::Now(Err(ErrorCode::RequestTimedOut.into())), // as it would be if it waited, too
+                None => return Soon::Now(Err(ErrorCode::RequestTimedOut.into())), // waiting would end in the same error
             },
         };
         let (this, options) = (Arc::clone(self), options.clone());

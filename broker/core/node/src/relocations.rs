@@ -246,7 +246,7 @@ impl<F: Files> Broker<F> {
                 }
                 Err(error) => {
                     let directory = self.replicas.directories[to].path.display();
-                    tracing::error!(partition = %partition.name, "the replica does not move to {directory}: {error}");
+                    tracing::error!(partition = %partition.name, "cannot move the replica to {directory}: {error}");
                     if let Some(refusal) = error.refusal() {
                         self.replicas.on_refusal(refusal);
                     }

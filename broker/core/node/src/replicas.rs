@@ -241,7 +241,7 @@ impl<F: Files> Replicas<F> {
         let known = self.get(topic.id, index);
         if !described.replicas.contains(&self.own) {
             if let Ok(partition) = known {
-                tracing::info!(partition = %partition.name, "delete this replica: the partition was reassigned to others");
+                tracing::info!(partition = %partition.name, "deleting a replica that was reassigned to another broker");
                 // Requests that wait are told that another broker leads.
                 partition.describe(&self.disks, described);
                 self.delete(topic.id, index);
@@ -301,7 +301,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Applies the current settings to all partitions of a topic.
-    pub(crate) fn resettle(&self, config: &BrokerConfig, image: &Image, topic: &Topic) {
+    pub(crate) fn reconfigure_topic(&self, config: &BrokerConfig, image: &Image, topic: &Topic) {
         let settings = settings::of_topic(config, image, &topic.name);
         for index in topic.partitions.keys() {
             if let Ok(partition) = self.get(topic.id, *index) {
@@ -394,7 +394,7 @@ impl<F: Files> Replicas<F> {
             }
             if 0 < recovery.bytes_cut {
                 let bytes = recovery.bytes_cut;
-                tracing::warn!(partition = %name, bytes, "cut off what was not whole after an unclean stop");
+                tracing::warn!(partition = %name, bytes, "truncated incomplete batches after an unclean stop");
             }
             return Ok(log);
         }
@@ -410,7 +410,7 @@ impl<F: Files> Replicas<F> {
 
     /// Records a loss of data, so that the registration does not claim a clean shutdown.
     fn note_loss(&self, partition: &TopicPartition) {
-        tracing::error!(%partition, "records are missing that were on disk: others that have them should lead");
+        tracing::error!(%partition, "synced records are missing; this broker will register as stopped uncleanly");
         self.has_lost.store(true, Ordering::Release);
     }
 
@@ -424,7 +424,7 @@ impl<F: Files> Replicas<F> {
     fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<(), FileError> {
         let folder = directory.join(partition.to_string());
         let stray = directory.join(stray_folder(partition, self.entropy.uuid()));
-        tracing::warn!(folder = %folder.display(), stray = %stray.display(), "set a partition aside that the cluster does not know");
+        tracing::warn!(folder = %folder.display(), stray = %stray.display(), "renaming the folder of a partition that is not in the metadata");
         self.files.rename(&folder, &stray)
     }
 
@@ -458,15 +458,15 @@ impl<F: Files> Replicas<F> {
 
     /// Sets aside the folders of unknown partitions, and removes those already marked for deletion. Partitions that
     /// appear after this are new.
-    pub(crate) fn sort_out_strays(self: &Arc<Self>) {
+    pub(crate) fn set_strays_aside(self: &Arc<Self>) {
         self.found.with(|found| *found = None);
         for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
             let this = Arc::clone(self);
-            self.disks.queue(self.directories[place].disk, Work::Arrange, move || this.sort_out(place));
+            self.disks.queue(self.directories[place].disk, Work::Arrange, move || this.set_strays_aside_in(place));
         }
     }
 
-    fn sort_out(self: &Arc<Self>, place: usize) {
+    fn set_strays_aside_in(self: &Arc<Self>, place: usize) {
         let ours = self.of_directory(place);
         let ours: BTreeSet<&TopicPartition> = ours.iter().map(|one| &one.name).collect();
         let directory = &self.directories[place];
@@ -566,7 +566,7 @@ impl<F: Files> Replicas<F> {
             None if !is_clean => files.begin_checkpoint(Checkpoint::All).run(positions),
             // The marker claims that no log needs recovery, which is unknown for this one.
             Some(unopened) => {
-                tracing::warn!(partition = %unopened, "its log was never opened: the directory gets no mark of a clean stop");
+                tracing::warn!(partition = %unopened, "the log was never opened, so its directory is not marked as cleanly stopped");
                 files.begin_checkpoint(Checkpoint::All).run(positions)
             }
             None => files.close(positions, epoch),

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_copied_is_paid_back_with_time() {
+    fn copied_bytes_are_paid_off_over_time() {
         let (throttle, at) = (Throttle::default(), Instant::from_millis);
         throttle.on_copied(u64::MAX, at(0));
         assert!(!throttle.is_exceeded(at(0)), "without a rate there is no debt");

@@ -154,7 +154,7 @@ impl<F: Files> Replicas<F> {
         for (_, error) in refused.unwrap_or_default() {
             tracing::error!("remove a deleted partition: {error}");
             if error.act == Act::Sync {
-                directory.health.on_refusal(&error); // what is not removed harms nobody, what is not synced does
+                directory.health.on_refusal(&error); // a failed removal is harmless, a failed sync is not
             }
         }
     }

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_that_leaps_is_doubted_for_an_hour() {
+    fn a_clock_that_jumps_is_distrusted_for_an_hour() {
         const HOUR: u64 = 60 * 60 * 1000;
         let clock = WallClock::new();
         let trusts = |millis: u64, ahead: i64| {

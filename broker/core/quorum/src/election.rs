@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_file_is_read_and_a_strange_one_is_refused() {
+    fn an_old_file_is_read_and_a_malformed_one_is_refused() {
         let zero = r#"{"clusterId":"","leaderId":2,"leaderEpoch":5,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":2}],"data_version":0}"#;
         let read = ElectionState::from_file(zero).unwrap();
         assert_eq!(read, ElectionState { epoch: LeaderEpoch(5), leader: Some(NodeId(2)), voted: None });

@@ -144,7 +144,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_is_gone_from_the_log_is_had_from_the_snapshot() {
+    fn records_before_the_log_start_come_from_the_snapshot() {
         let log = Cut { log: Epochs(vec![1, 1, 3, 3, 3]), start: 2, snapshots: [end(1, 2), end(3, 4)] };
         let ask = |offset, epoch| continuity(&log, Offset(offset), LeaderEpoch(epoch));
         assert_eq!(ask(0, 0), Continuity::NeedsSnapshot(end(3, 4)));

@@ -77,11 +77,6 @@ impl Voters {
         self.by_id.is_empty()
     }
 
-    /// Returns the size of a majority.
-    pub fn majority(&self) -> usize {
-        self.len() / 2 + 1
-    }
-
     /// Iterates over the voters, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &Voter> {
         self.by_id.values()
@@ -145,9 +140,8 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_that_moved_is_updated_and_a_stranger_is_not() {
+    fn a_voter_that_moved_is_updated_and_a_non_voter_is_not() {
         let voters = Voters::new([voter(1, 7, 9093), voter(2, 7, 9093), voter(3, 7, 9093)], Offset(3));
-        assert_eq!(voters.majority(), 2);
         assert_eq!(voters.with_updated(&voter(1, 7, 9093)), None);
         assert_eq!(voters.with_updated(&voter(1, 9, 1)), None);
         assert_eq!(voters.with_updated(&voter(1, 7, 1)).unwrap().get(NodeId(1)), Some(&voter(1, 7, 1)));

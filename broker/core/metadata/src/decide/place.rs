@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_placed_is_refused_in_kafkas_words() {
+    fn impossible_placements_are_refused_with_kafkas_messages() {
         let message = |brokers: &[UsableBroker], factor| {
             place(brokers, 1, factor, &mut dice(0)).unwrap_err().message.unwrap().into_owned()
         };

@@ -102,7 +102,7 @@ fn cancel(
     let replicas = partition.original_replicas();
     let first = replicas.first().copied();
     let first = first.ok_or_else(|| {
-        refuse("Invalid replica assignment: addingReplicas contains all replicas.".to_owned()) // a broken log
+        refuse("Invalid replica assignment: addingReplicas contains all replicas.".to_owned()) // only in a corrupt log
     })?;
     let mut change = PartitionChange::new(context, topic, index, partition);
     change.isr.retain(|replica| replicas.contains(replica));

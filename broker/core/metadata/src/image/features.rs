@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_log_finalized_is_supported_and_nothing_more() {
+    fn levels_finalized_by_apache_kafka_are_supported_and_no_higher_ones() {
         let mut features = Features { metadata_version: Some(MetadataVersion(33)), ..Features::default() };
         assert!(!features.supported().contains_key("share.version"));
         features.levels.insert("share.version".into(), 1);

@@ -226,7 +226,7 @@ mod tests {
     use crate::image::features::ELIGIBLE_LEADER_REPLICAS;
 
     #[test]
-    fn a_change_keeps_what_it_does_not_say() {
+    fn a_change_keeps_the_fields_that_it_omits() {
         let partition = Partition {
             replicas: vec![NodeId(1), NodeId(2)],
             directories: vec![Uuid([1; 16]), Uuid([2; 16])],

@@ -114,7 +114,7 @@ impl<F: Files> Controller<F> {
             Ok(()) => {}
             // The log counts as failed if a partial batch could not be truncated.
             Err(BootError::File(error)) if error.may_pass() && !self.log.has_failed() => {
-                tracing::error!("the metadata log takes no records now: {error}");
+                tracing::error!("cannot append to the metadata log for now: {error}");
                 self.refusal = Some(ErrorCode::KafkaStorageError);
                 return false;
             }
@@ -145,7 +145,7 @@ impl<F: Files> Controller<F> {
             }
             Ok(None) => None,
             Err(error) => {
-                self.not_flushed(&error, now);
+                self.on_flush_failed(&error, now);
                 None
             }
         }
@@ -155,18 +155,18 @@ impl<F: Files> Controller<F> {
     pub(crate) fn finish_flush(&mut self, config: &BrokerConfig, outcome: FlushOutcome, now: Now) {
         self.flushing = false;
         if let Err(error) = self.log.finish_flush(outcome) {
-            return self.not_flushed(&error, now.instant);
+            return self.on_flush_failed(&error, now.instant);
         }
         self.on_event(config, Event::Synced { end: self.log.synced_end() }, now);
     }
 
     /// Handles a failed flush. Running out of space or file descriptors is transient unless the log has failed: nothing
     /// is lost, and the next flush covers the same records.
-    fn not_flushed(&mut self, error: &FileError, now: Instant) {
+    fn on_flush_failed(&mut self, error: &FileError, now: Instant) {
         if !error.may_pass() || self.log.has_failed() {
             return self.fail(&error.to_string());
         }
-        tracing::error!("the metadata log is synced later: {error}");
+        tracing::error!("cannot sync the metadata log, will retry: {error}");
         self.unflushed = true;
         self.flushing_rests_until = Some(now + FLUSH_BACKOFF);
     }

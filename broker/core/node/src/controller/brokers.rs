@@ -47,7 +47,7 @@ impl<F: Files> Controller<F> {
         if let Some(leading) = &mut self.leading {
             leading.sessions.forget(NodeId(request.broker_id));
         }
-        let decided = self.take_in(config, request, true, now);
+        let decided = self.register_broker(config, request, true, now);
         if self.refusal.is_some()
             && let (Some(leading), Some(before)) = (&mut self.leading, before)
         {
@@ -72,7 +72,7 @@ impl<F: Files> Controller<F> {
             // Live brokers contact a new controller immediately, so the previous process is probably gone.
             leading.sessions.hasten(broker, GRACE, now.instant);
         }
-        let decided = self.take_in(config, request, says_previous_epoch, now);
+        let decided = self.register_broker(config, request, says_previous_epoch, now);
         (decided, self.saw())
     }
 
@@ -83,21 +83,21 @@ impl<F: Files> Controller<F> {
         request: &BrokerHeartbeatRequest<'_>,
         now: Now,
     ) -> Replied<HeartbeatReply> {
-        let decided = self.hear(config, request, now);
+        let decided = self.handle_heartbeat(config, request, now);
         (decided, self.saw())
     }
 
     /// Records the connection that a broker's heartbeats now arrive on.
-    pub fn on_way(&mut self, way: SocketAddr, broker: NodeId) {
-        if self.is_active() && self.ways.get(&way) != Some(&broker) {
-            self.ways.retain(|_, other| *other != broker);
-            self.ways.insert(way, broker);
+    pub fn on_heartbeat_connection(&mut self, connection: SocketAddr, broker: NodeId) {
+        if self.is_active() && self.connections.get(&connection) != Some(&broker) {
+            self.connections.retain(|_, other| *other != broker);
+            self.connections.insert(connection, broker);
         }
     }
 
     /// Shortens the session of the broker whose heartbeat connection was closed, if there is one.
-    pub fn on_way_closed(&mut self, way: SocketAddr, now: Now) {
-        if let Some(broker) = self.ways.remove(&way)
+    pub fn on_connection_closed(&mut self, connection: SocketAddr, now: Now) {
+        if let Some(broker) = self.connections.remove(&connection)
             && let Some(leading) = &mut self.leading
         {
             leading.sessions.hasten(broker, GRACE, now.instant);
@@ -167,7 +167,7 @@ impl<F: Files> Controller<F> {
         (decision.reply, self.saw())
     }
 
-    fn take_in(
+    fn register_broker(
         &mut self,
         config: &BrokerConfig,
         request: &BrokerRegistrationRequest<'_>,
@@ -186,7 +186,7 @@ impl<F: Files> Controller<F> {
         decision.reply
     }
 
-    fn hear(
+    fn handle_heartbeat(
         &mut self,
         config: &BrokerConfig,
         request: &BrokerHeartbeatRequest<'_>,
@@ -216,7 +216,7 @@ impl<F: Files> Controller<F> {
     }
 
     /// Fences the brokers whose sessions have expired.
-    pub(super) fn fence_silent(&mut self, config: &BrokerConfig, now: Now) {
+    pub(super) fn fence_expired(&mut self, config: &BrokerConfig, now: Now) {
         while self.fencing_rests_until <= now.instant
             && let Some(leading) = &self.leading
         {
@@ -227,7 +227,7 @@ impl<F: Files> Controller<F> {
                 self.fencing_rests_until = now.instant + FENCING_BACKOFF;
                 break;
             }
-            tracing::warn!(broker = broker.0, "fenced a broker that was silent for longer than its session");
+            tracing::warn!(broker = broker.0, "fenced a broker whose session expired");
             self.forget(broker);
             self.timed_out_heartbeats += 1;
         }

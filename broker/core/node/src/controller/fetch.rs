@@ -14,7 +14,7 @@ use ottla_waiting::{Work, before};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
-use super::letters::standing_of;
+use super::outbox::standing_of;
 use super::thread::TURNS_ONLY;
 use super::{Controller, ControllerThread, METADATA_DISK, VoterHistory, voters_of};
 use crate::boot::BootError;
@@ -74,7 +74,7 @@ impl<F: Files> ControllerThread<F> {
                     self.disks.sleep(self.config.load().quorum.retry_backoff).await;
                     continue;
                 }
-                None => return, // it has stopped
+                None => return, // the controller has stopped
             };
             // A fetch from a hanging leader is abandoned as soon as another leader is known.
             let Some(next) = before(changed, self.fetch(*fetch)).await else { continue };
@@ -134,7 +134,7 @@ impl<F: Files> Controller<F> {
             _ if votes => return Wanted::Nothing,
             _ => None,
         };
-        let Some(to) = leader.or_else(|| self.anybody(config, failures)) else { return Wanted::Nothing };
+        let Some(to) = leader.or_else(|| self.discovery_target(config, failures)) else { return Wanted::Nothing };
         let (end, epoch, own) = (self.log.end(), self.quorum.epoch(), self.quorum.own_key());
         let partition = FetchPartition {
             partition: 0,
@@ -163,7 +163,7 @@ impl<F: Files> Controller<F> {
     }
 
     /// Returns a node that may know the leader, a different one for each attempt.
-    fn anybody(&self, config: &BrokerConfig, attempt: usize) -> Option<Address> {
+    fn discovery_target(&self, config: &BrokerConfig, attempt: usize) -> Option<Address> {
         let own = self.quorum.own_key().id;
         let voters = self.quorum.voters().iter().filter(|voter| voter.key.id != own);
         let voters = voters.filter_map(|voter| self.address_of(voter.key.id));
@@ -185,7 +185,7 @@ impl<F: Files> Controller<F> {
         let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
         let Some(told) = told else {
             let code = ErrorCode::from_code(response.error_code);
-            tracing::warn!(from = %fetch.to, "the metadata log is refused: {}", code.name());
+            tracing::warn!(from = %fetch.to, "the fetch of the metadata log was refused: {}", code.name());
             return Next::Rest(REST);
         };
         let standing = standing_of(told.current_leader.leader_id, told.current_leader.leader_epoch);
@@ -279,7 +279,10 @@ impl<F: Files> Controller<F> {
         now: Now,
     ) -> Result<(), BootError> {
         if id.end < self.log.high_watermark() {
-            return Err(BootError::Damaged(self.log.folder().to_owned(), "its leader forgot what is committed".into()));
+            return Err(BootError::Damaged(
+                self.log.folder().to_owned(),
+                "the leader's snapshot ends before the high watermark".into(),
+            ));
         }
         let bytes = self.log.read_snapshot(id)?.unwrap_or_default();
         let read = ottla_metadata::snapshot::read_quorum(&bytes);

@@ -10,7 +10,7 @@ use ottla_waiting::Work;
 use ottla_wire::fetch_snapshot_request::{PartitionSnapshot, SnapshotId as AskedId, TopicSnapshot};
 use ottla_wire::{ErrorCode, FetchSnapshotRequest, FetchSnapshotResponse, Records};
 
-use super::letters::standing_of;
+use super::outbox::standing_of;
 use super::{ControllerThread, METADATA_DISK};
 use crate::boot::BootError;
 use crate::metadata_log::METADATA_TOPIC;
@@ -26,9 +26,9 @@ pub(super) enum SnapshotNotFetched {
     File(#[from] FileError),
     #[error(transparent)]
     Log(#[from] BootError),
-    #[error("the leader sent another piece than the next")]
+    #[error("the leader sent an unexpected chunk")]
     Disorder,
-    #[error("another controller leads meanwhile")]
+    #[error("the leader has changed")]
     Outdated,
     #[error("this controller has stopped")]
     Stopped,

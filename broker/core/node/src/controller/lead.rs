@@ -23,7 +23,7 @@ impl<F: Files> Controller<F> {
             self.on_event(config, Event::Time, now);
         }
         self.flushing_rests_until = self.flushing_rests_until.filter(|until| now.instant < *until);
-        self.fence_silent(config, now);
+        self.fence_expired(config, now);
         self.balance_leaders(config, now);
         self.elect_unclean(config, now);
         self.sweep_tokens(config, now);
@@ -57,7 +57,7 @@ impl<F: Files> Controller<F> {
         }
         let Some(decision) = self.decide(config, |context, _| decide_balance_leaders(context)) else { return };
         if !decision.records.is_empty() {
-            tracing::info!(partitions = decision.records.len(), "leaderships go back to the preferred replicas");
+            tracing::info!(partitions = decision.records.len(), "moving leaderships back to the preferred replicas");
         }
         self.append_in_parts(&decision.records, now);
         let is_written = self.refusal.take().is_none();
@@ -90,7 +90,7 @@ impl<F: Files> Controller<F> {
     /// first cannot be written.
     pub fn on_event(&mut self, config: &BrokerConfig, event: Event, now: Now) -> Option<Answer> {
         if self.failure.is_some() {
-            return None; // it must not promise anything any more
+            return None; // a failed controller must not vote or acknowledge
         }
         let draw = self.entropy.draw() as u32;
         let actions = self.quorum.step(now, draw, &self.log, event);
@@ -125,7 +125,7 @@ impl<F: Files> Controller<F> {
                     }
                 }
                 Action::LeaderChanged(standing) => {
-                    self.round = round; // what was asked before is no longer the question
+                    self.round = round; // earlier requests to other voters are obsolete
                     tracing::info!(epoch = standing.epoch.0, leader = ?standing.leader.map(|leader| leader.0), "the metadata quorum changed");
                     if !self.quorum.is_leader() {
                         self.last_leader = standing.leader.or(self.last_leader);
@@ -136,7 +136,7 @@ impl<F: Files> Controller<F> {
                 Action::Answer(made) => answer = Some(made),
                 Action::SendVote { .. } | Action::SendBeginEpoch { .. } | Action::SendEndEpoch { .. } => {
                     self.round = round;
-                    self.write_letter(action);
+                    self.queue_request(action);
                 }
             }
         }
@@ -145,11 +145,11 @@ impl<F: Files> Controller<F> {
 
     /// Truncates records that the leader does not have. They were never committed, so no client has seen them.
     fn truncate(&mut self, config: &BrokerConfig, end: Offset, now: Now) -> Result<(), BootError> {
-        tracing::info!(end = end.0, "cut the metadata log back to what its leader has");
+        tracing::info!(end = end.0, "truncating the metadata log to match the leader");
         self.log.truncate(end, now)?;
         if self.voters.truncate(end) {
             self.on_voters(config, now);
-            self.removed_at = None; // the record that made it a voter was never committed
+            self.removed_at = None; // a truncated addition is not a removal
         }
         Ok(())
     }
@@ -174,7 +174,7 @@ impl<F: Files> Controller<F> {
         self.log.append(&batch, start.epoch, now)?;
         if let Some(voters) = voters {
             if self.voters.latest().kraft_version < 1 {
-                tracing::info!("the metadata log names its voters from now on: kraft.version is 1, and was 0");
+                tracing::info!("upgraded kraft.version from 0 to 1: the voter set is now stored in the metadata log");
             }
             // These records follow the LeaderChange record.
             self.voters.note(Offset(base.0 + 1), &Control::KRaftVersion(1));

@@ -77,7 +77,7 @@ impl<F: Files> Controller<F> {
             return refuse(ErrorCode::UnsupportedVersion, why.to_owned());
         }
         if described.high_watermark <= electorate.since {
-            let why = "the change of voters before this one is not committed yet: try again soon";
+            let why = "the previous voter change is not committed yet: try again soon";
             return refuse(ErrorCode::RequestTimedOut, why.to_owned());
         }
         let voters = &electorate.voters;
@@ -85,7 +85,10 @@ impl<F: Files> Controller<F> {
             VoterChange::Leave(key) => {
                 check_key(*key)?;
                 if !voters.contains(key) {
-                    return refuse(ErrorCode::VoterNotFound, format!("{} does not vote with this directory", key.id));
+                    return refuse(
+                        ErrorCode::VoterNotFound,
+                        format!("{} is not a voter with this directory id", key.id),
+                    );
                 }
                 if voters.len() == 1 {
                     // Not Kafka's VOTER_NOT_FOUND, which a caller takes to mean that the voter is gone.
@@ -97,7 +100,7 @@ impl<F: Files> Controller<F> {
                 check_key(*key)?;
                 self.check_listeners(*key, endpoints)?;
                 if voters.get(key.id).is_some() {
-                    return refuse(ErrorCode::DuplicateVoter, format!("{} votes already", key.id));
+                    return refuse(ErrorCode::DuplicateVoter, format!("{} is already a voter", key.id));
                 }
                 let registered = leading.state.image().cluster.controllers.get(&key.id);
                 let Some(registered) = registered else {
@@ -131,7 +134,10 @@ impl<F: Files> Controller<F> {
                 let levels = (voter.kraft_version_min, voter.kraft_version_max);
                 check_levels(key, levels, electorate.kraft_version)?;
                 if !voters.contains(&key) {
-                    return refuse(ErrorCode::VoterNotFound, format!("{} does not vote with this directory", key.id));
+                    return refuse(
+                        ErrorCode::VoterNotFound,
+                        format!("{} is not a voter with this directory id", key.id),
+                    );
                 }
                 (Some(voter.clone()), Some(key.id))
             }
@@ -144,7 +150,7 @@ impl<F: Files> Controller<F> {
         if endpoints.iter().any(|endpoint| endpoint.listener == self.listener) {
             return Ok(());
         }
-        let why = format!("the listeners of {} lack {}, by which controllers are reached", key.id, self.listener);
+        let why = format!("the listeners of {} lack {}, the controller listener", key.id, self.listener);
         Err(Refusal::new(ErrorCode::InvalidRequest, why))
     }
 
@@ -157,7 +163,7 @@ impl<F: Files> Controller<F> {
         };
         if self.append_bytes(&batch, now) {
             let named: Vec<i32> = voters.iter().map(|voter| voter.key.id.0).collect();
-            tracing::info!(voters = ?named, "others vote from now on");
+            tracing::info!(voters = ?named, "changed the voter set");
             self.voters.note(base, &Control::Voters(record));
             if let Some(leading) = &mut self.leading {
                 leading.state.advance(self.log.end_offset(), epoch);

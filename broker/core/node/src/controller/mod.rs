@@ -18,9 +18,9 @@ mod brokers;
 mod fetch;
 mod fetch_snapshot;
 mod lead;
-mod letters;
 mod membership;
-mod questions;
+mod outbox;
+mod queries;
 mod thread;
 mod voters;
 
@@ -41,9 +41,9 @@ use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
 use ottla_wire::ErrorCode;
 
 pub use self::brokers::Replied;
-use self::letters::Letter;
 pub use self::membership::VoterChange;
-pub use self::questions::SnapshotPiece;
+use self::outbox::VoterRequest;
+pub use self::queries::SnapshotPiece;
 pub use self::thread::{ActiveController, ControllerThread};
 pub(crate) use self::thread::{METADATA_DISK, Term};
 use self::voters::{VoterHistory, static_voters, voters_of};
@@ -86,14 +86,14 @@ pub struct Controller<F: Files> {
     /// The name of the controller listener, which determines how connections to controllers are secured.
     listener: String,
     /// Queued requests to other voters. Those of an earlier `round` are obsolete.
-    letters: Vec<Letter>,
+    outbox: Vec<VoterRequest>,
     round: u64,
     /// The leader's address from a fetch response. An observer may not know the voter set.
     told_leader: Option<(NodeId, Address)>,
     /// The last known leader.
     last_leader: Option<NodeId>,
     /// The connection of each broker's latest heartbeat.
-    ways: BTreeMap<SocketAddr, NodeId>,
+    connections: BTreeMap<SocketAddr, NodeId>,
     /// A flush is in progress.
     flushing: bool,
     /// Records were appended since the last flush began.
@@ -172,10 +172,10 @@ impl<F: Files> Controller<F> {
             resigned_at: Offset::ZERO,
             entropy,
             listener: config.listeners.controller_names.first().cloned().unwrap_or_default(),
-            letters: Vec::new(),
+            outbox: Vec::new(),
             round: 0,
             told_leader: None,
-            ways: BTreeMap::new(),
+            connections: BTreeMap::new(),
             flushing: false,
             unflushed: false,
             flushing_rests_until: None,
@@ -278,7 +278,7 @@ impl<F: Files> Controller<F> {
     pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) {
         self.voters.forget_before(id.end);
         if let Err(error) = self.log.on_snapshot(id, now) {
-            tracing::error!("remove what a snapshot of the metadata has taken up: {error}");
+            tracing::error!("cannot delete the files that a metadata snapshot replaces: {error}");
         }
     }
 

@@ -156,14 +156,14 @@ impl<F: Files> ControllerThread<F> {
     /// Runs a function on the controller from the current thread, which must be allowed to block on the disk.
     pub(crate) fn act<T>(self: &Arc<Self>, act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T) -> Option<T> {
         let (config, now) = (self.config.load_full(), self.disks.runtime().now());
-        let (done, wants_flush, letters, woken) = self.controller.with(|controller| {
+        let (done, wants_flush, outbox, woken) = self.controller.with(|controller| {
             let controller = controller.as_mut()?;
             let done = act(controller, &config, now);
-            Some((done, controller.wants_flush(), controller.take_letters(), self.show(controller)))
+            Some((done, controller.wants_flush(), controller.take_outbox(), self.show(controller)))
         })?;
         drop(woken);
-        for letter in letters {
-            self.disks.runtime().spawn(Box::pin(Arc::clone(self).send(letter)));
+        for request in outbox {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).send(request)));
         }
         if wants_flush {
             let this = Arc::clone(self);
@@ -232,7 +232,7 @@ impl<F: Files> ControllerThread<F> {
         loop {
             let is_due = self.due.has_come(&self.disks).await;
             if is_due && self.ask(|controller, config, now| controller.tick(config, now)).await.is_none() {
-                return; // it has stopped
+                return; // the controller has stopped
             }
         }
     }

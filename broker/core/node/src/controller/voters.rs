@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_says_who_voted_at_its_end_and_a_cut_brings_the_former_voters_back() {
+    fn snapshots_and_truncation_restore_earlier_voter_sets() {
         let mut history = VoterHistory::beginning_with(Offset::NONE, 0, Voters::default());
         for (offset, control) in [(1, said(1)), (2, named(&[1])), (9, named(&[1, 2])), (20, named(&[1, 2, 3]))] {
             history.note(Offset(offset), &control);

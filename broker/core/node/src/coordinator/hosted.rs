@@ -20,11 +20,11 @@ use crate::partition::{Partition, Phase};
 use crate::ranks;
 
 /// The delay before a failed load is retried. Clients look for another coordinator meanwhile.
-const READ_AGAIN: Duration = Duration::from_secs(10);
+const LOAD_RETRY: Duration = Duration::from_secs(10);
 
 /// How long a request waits for the shard to be loaded, before its client is told to retry. A client retries after 100 ms, so
 /// most are served sooner by waiting.
-const READ_WAIT: Duration = Duration::from_secs(1);
+const LOAD_WAIT: Duration = Duration::from_secs(1);
 
 /// The interface through which a coordinator drives its shard.
 pub(crate) trait Hosted<F: Files>: Debug + Send + Sized + 'static {
@@ -69,7 +69,7 @@ pub(crate) struct Coordinator<F: Files, S: Hosted<F>> {
     pub(crate) context: Arc<S::Context>,
     limits: Limits,
     slot: Lock<Slot<S>>,
-    knowledge: Watched<Knowledge>,
+    load_state: Watched<LoadState>,
     /// The shard's next deadline.
     due: Due,
 }
@@ -84,7 +84,7 @@ struct Slot<S> {
 
 /// The loading state of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Knowledge {
+enum LoadState {
     Reading,
     Complete,
     /// The partition could not be read.
@@ -108,7 +108,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
             context,
             limits,
             slot: Lock::new(ranks::COORDINATOR, Slot { shard: None, deleted: BTreeSet::new() }),
-            knowledge: Watched::new(ranks::STANDING, Knowledge::Reading, Offset::ZERO),
+            load_state: Watched::new(ranks::STANDING, LoadState::Reading, Offset::ZERO),
             due: Due::new(None),
         }
     }
@@ -123,50 +123,50 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
             self.partition.opened().await;
             let this = Arc::clone(&self);
             self.disks.later(self.partition.disk(), Work::Serve, move || this.read()).await;
-            match self.knowledge() {
-                Knowledge::Complete => break,
-                Knowledge::Resigned => return,
-                Knowledge::Reading | Knowledge::Failed => self.disks.sleep(READ_AGAIN).await,
+            match self.load_state() {
+                LoadState::Complete => break,
+                LoadState::Resigned => return,
+                LoadState::Reading | LoadState::Failed => self.disks.sleep(LOAD_RETRY).await,
             }
         }
-        while self.knowledge() == Knowledge::Complete {
+        while self.load_state() == LoadState::Complete {
             if self.due.has_come(&self.disks).await {
                 self.step_soon(S::tick).get().await;
             }
         }
     }
 
-    fn knowledge(&self) -> Knowledge {
-        self.knowledge.look(|knowledge| *knowledge)
+    fn load_state(&self) -> LoadState {
+        self.load_state.look(|load_state| *load_state)
     }
 
     pub(crate) fn has_resigned(&self) -> bool {
-        self.knowledge() == Knowledge::Resigned
+        self.load_state() == LoadState::Resigned
     }
 
     /// Loads the partition. May block on the disk, but holds no lock meanwhile.
     fn read(self: &Arc<Self>) {
         let mut shard = S::empty(&self.context);
         let name = &self.partition.name;
-        let knowledge = match load(&self.partition, self.limits.load_bytes, |entry| shard.load(entry)) {
+        let load_state = match load(&self.partition, self.limits.load_bytes, |entry| shard.load(entry)) {
             Ok(loaded) => {
                 tracing::debug!(partition = %name, records = loaded.records, "loaded the coordinator");
                 if 0 < loaded.unknown {
                     tracing::warn!(partition = %name, records = loaded.unknown, "skipped records of unknown kinds");
                 }
                 self.install(shard);
-                Knowledge::Complete
+                LoadState::Complete
             }
             // Only a closed log is final. One that failed to open is opened later, and then loaded.
-            Err(LoadError::NotOpen) if self.partition.standing().phase == Phase::Closed => Knowledge::Resigned,
+            Err(LoadError::NotOpen) if self.partition.standing().phase == Phase::Closed => LoadState::Resigned,
             Err(error) => {
                 tracing::error!(partition = %name, "load the coordinator: {error}");
-                Knowledge::Failed
+                LoadState::Failed
             }
         };
-        let ((), woken) = self.knowledge.turn(|known| {
-            if *known != Knowledge::Resigned {
-                *known = knowledge;
+        let ((), woken) = self.load_state.turn(|known| {
+            if *known != LoadState::Resigned {
+                *known = load_state;
             }
         });
         drop(woken);
@@ -194,7 +194,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         self: Arc<Self>,
         handle: impl FnOnce(&mut S, &Journal<'_, F, S>, To<T>) + Send + 'static,
     ) -> Result<T, ErrorCode> {
-        self.knows().await?;
+        self.wait_until_loaded().await?;
         let (to, answer) = oneshot::channel();
         self.step_soon(move |shard, journal| handle(shard, journal, to)).get().await;
         // A shard that is dropped drops the requests that it has not answered.
@@ -209,16 +209,16 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
     }
 
     /// Waits briefly for the shard to be loaded.
-    async fn knows(&self) -> Result<(), ErrorCode> {
-        if self.knowledge() == Knowledge::Complete {
+    async fn wait_until_loaded(&self) -> Result<(), ErrorCode> {
+        if self.load_state() == LoadState::Complete {
             return Ok(());
         }
-        let is_decided = |knowledge: &mut Knowledge, _| match knowledge {
-            Knowledge::Complete => Some(Ok(())),
-            Knowledge::Failed | Knowledge::Resigned => Some(Err(ErrorCode::NotCoordinator)),
-            Knowledge::Reading => None,
+        let is_decided = |load_state: &mut LoadState, _| match load_state {
+            LoadState::Complete => Some(Ok(())),
+            LoadState::Failed | LoadState::Resigned => Some(Err(ErrorCode::NotCoordinator)),
+            LoadState::Reading => None,
         };
-        let known = before(self.disks.sleep(READ_WAIT), self.knowledge.until(Offset::ZERO, is_decided)).await;
+        let known = before(self.disks.sleep(LOAD_WAIT), self.load_state.until(Offset::ZERO, is_decided)).await;
         known.unwrap_or(Err(ErrorCode::CoordinatorLoadInProgress))
     }
 
@@ -227,7 +227,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         self.disks.queue(self.partition.disk(), Work::Serve, move || {
             let is_known = this.slot.with(|slot| {
                 if slot.shard.is_none() {
-                    slot.deleted.extend(topics.iter().cloned()); // a topic's deletion is told once
+                    slot.deleted.extend(topics.iter().cloned()); // a deletion is announced only once
                 }
                 slot.shard.is_some()
             });
@@ -239,7 +239,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
 
     /// Drops the shard, and with it the requests that wait in it.
     pub(super) fn resign(self: &Arc<Self>) {
-        let ((), woken) = self.knowledge.turn(|knowledge| *knowledge = Knowledge::Resigned);
+        let ((), woken) = self.load_state.turn(|load_state| *load_state = LoadState::Resigned);
         drop(woken);
         drop(self.due.set(None));
         let this = Arc::clone(self);

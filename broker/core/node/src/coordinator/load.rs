@@ -53,7 +53,7 @@ pub(crate) enum LoadError {
     #[error("at offset {0}: a record without a key")]
     NoKey(Offset),
     /// The file ends before the log end offset.
-    #[error("at offset {0}: there should be more")]
+    #[error("at offset {0}: the file ends before the log does")]
     Short(Offset),
 }
 

@@ -64,7 +64,7 @@ fn wrong_sessions_and_epochs_are_refused() {
 }
 
 #[test]
-fn a_session_is_with_one_request_at_a_time_and_comes_back_whatever_becomes_of_that() {
+fn a_session_serves_one_request_at_a_time_and_is_always_returned() {
     let sessions = sessions(10);
     open(&sessions, at(0), 2);
     let given_up = sessions.begin(at(0), &owner(), SessionFields { id: 7, epoch: 1 }, BY_ID, vec![], &[]).unwrap();
@@ -74,7 +74,7 @@ fn a_session_is_with_one_request_at_a_time_and_comes_back_whatever_becomes_of_th
 }
 
 #[test]
-fn a_session_that_grows_past_what_all_may_hold_ends() {
+fn a_session_that_exceeds_the_total_limit_ends() {
     let sessions = sessions(10);
     sessions.table.with(|table| table.places_max = 5);
     assert_eq!((open(&sessions, at(0), 2), open(&sessions, at(0), 2)), (7, 8));
@@ -86,7 +86,7 @@ fn a_session_that_grows_past_what_all_may_hold_ends() {
 }
 
 #[test]
-fn sessions_that_nobody_uses_give_way_to_new_ones() {
+fn idle_sessions_are_evicted_for_new_ones() {
     let sessions = sessions(10);
     sessions.table.with(|table| table.places_max = 5);
     assert_eq!((open(&sessions, at(0), 3), open(&sessions, at(0), 2)), (7, 8));
@@ -119,7 +119,7 @@ fn a_full_cache_gives_way_only_by_the_rules() {
 }
 
 #[test]
-fn consumers_give_way_to_followers_and_not_the_reverse() {
+fn followers_evict_consumers_and_not_the_reverse() {
     let sessions = sessions(1);
     let follow = |now, partitions| {
         let (kind, asked) = (SessionKind { is_follower: true, ..BY_ID }, (0..partitions).map(asked).collect());
@@ -135,7 +135,7 @@ fn consumers_give_way_to_followers_and_not_the_reverse() {
 }
 
 #[test]
-fn names_that_no_topic_can_have_count_for_what_they_take() {
+fn overlong_topic_names_are_charged_by_their_size() {
     let sessions = sessions(10);
     let long = |partition| {
         let topic = TopicKey::Name("x".repeat(32_767).into());

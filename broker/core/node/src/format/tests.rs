@@ -38,7 +38,7 @@ fn check(listeners: &str, advertised: Option<&str>, quorum: &str, forms: bool) {
 }
 
 #[test]
-fn a_node_whose_controller_alone_is_named_makes_a_cluster() {
+fn a_node_that_is_the_only_configured_controller_formats_itself() {
     let here = "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093";
     let open = "PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093";
     let any = "PLAINTEXT://:9092,CONTROLLER://:9093";
@@ -66,7 +66,7 @@ fn a_node_whose_controller_alone_is_named_makes_a_cluster() {
 }
 
 #[test]
-fn a_node_for_which_another_controller_is_named_does_not() {
+fn a_node_with_another_configured_controller_does_not_format_itself() {
     let here = "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093";
     let open = "PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093";
     let any = "PLAINTEXT://:9092,CONTROLLER://:9093";

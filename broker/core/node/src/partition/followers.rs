@@ -74,7 +74,7 @@ impl Followers {
     /// Applies a new partition record. A new leader epoch resets the progress of all followers.
     pub(crate) fn describe(&mut self, described: &Described, now: Instant) {
         if described.partition_epoch < self.described.partition_epoch {
-            return; // an answer of the controller told more already
+            return; // an AlterPartition response was newer
         }
         if described.leader_epoch != self.described.leader_epoch {
             (self.progress, self.since) = (BTreeMap::new(), now);
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_all_that_is_committed_joins_and_counts_from_then_on() {
+    fn a_caught_up_replica_joins_and_counts_towards_the_high_watermark() {
         let mut followers = leading();
         fetch(&mut followers, node(2, 1), 20, 20, 1);
         assert_eq!(followers.committed(Offset(20), 2), Some(Offset(20)));
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_comes_back_with_less_does_not_join() {
+    fn a_replica_that_restarts_with_fewer_records_does_not_join() {
         let mut followers = leading();
         fetch(&mut followers, node(2, 1), 20, 20, 1);
         fetch(&mut followers, node(3, 1), 20, 20, 1);
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_died_while_it_joined_holds_nothing_back() {
+    fn a_replica_that_died_while_it_joined_holds_nothing_back() {
         let mut followers = leading();
         fetch(&mut followers, node(2, 1), 20, 20, 1);
         fetch(&mut followers, node(3, 1), 20, 20, 1);

@@ -163,7 +163,7 @@ impl<F: Files> Partition<F> {
     /// Serves a fetch that is already at the end of the log, without touching the disk. This is the most common case.
     pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched<F>> {
         let isolation = scope.isolation;
-        let appended = self.appended.seen(); // first: what comes after it is news
+        let appended = self.appended.seen(); // taken first, so that no later append is missed
         let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
         let (end, last_epoch) = match isolation {
             Isolation::Replicate => (standing.log_end, standing.last_epoch),

@@ -8,7 +8,7 @@ use ottla_commit_log::{
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Uuid};
 
 use super::read::end_of_epoch;
-use super::replicate::end_of_common_past;
+use super::replicate::divergence_point;
 use super::{Partition, Phase};
 use crate::directory::Directory;
 
@@ -82,7 +82,7 @@ pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>
         Lacking::Nothing => {}
         Lacking::Records(records) => copy.append(records, now)?,
         Lacking::Cut(epoch, end) => {
-            let end = end_of_common_past(&copy.log, (*epoch, *end));
+            let end = divergence_point(&copy.log, (*epoch, *end));
             copy.log.truncate_unchecked(end, now)?;
         }
         Lacking::Start(start) => copy.log.start_anew_unchecked(*start, now)?,

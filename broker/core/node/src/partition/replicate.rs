@@ -83,17 +83,17 @@ impl<F: Files> Partition<F> {
             let Some(kept) = slot.as_mut().filter(|kept| {
                 !role.is_leader && role.epoch == asked.leader_epoch && kept.log.log_end() == asked.offset
             }) else {
-                return Ok(None); // it is led by another meanwhile
+                return Ok(None); // the leader or the log has changed since the fetch
             };
             let log = &mut kept.log;
             let is_cut = copied.diverging.is_some() || copied.is_out_of_range;
             if let Some(diverging) = copied.diverging {
-                let end = end_of_common_past(log, diverging);
-                tracing::info!(partition = %self.name, end = end.0, from = asked.offset.0, "cut the log back to what its leader has");
+                let end = divergence_point(log, diverging);
+                tracing::info!(partition = %self.name, end = end.0, from = asked.offset.0, "truncating the log to match the leader");
                 recovery_points.truncate(&self.name, log, end, now)?;
                 kept.found_end = kept.found_end.min(kept.log.log_end());
             } else if copied.is_out_of_range {
-                tracing::info!(partition = %self.name, start = copied.log_start.0, "begin the log anew where its leader's begins");
+                tracing::info!(partition = %self.name, start = copied.log_start.0, "restarting the log at the leader's log start offset");
                 recovery_points.start_anew(&self.name, log, copied.log_start, now)?;
                 kept.found_end = Offset::ZERO;
             } else {
@@ -202,7 +202,7 @@ impl<F: Files> Partition<F> {
 }
 
 /// Returns where the log diverges from the leader's, given the end of an epoch in the leader's log.
-pub(super) fn end_of_common_past<F: Files>(log: &Log<F>, (epoch, end): (LeaderEpoch, Offset)) -> Offset {
+pub(super) fn divergence_point<F: Files>(log: &Log<F>, (epoch, end): (LeaderEpoch, Offset)) -> Offset {
     match log.epoch_end_offset(epoch) {
         Some((ours, our_end)) if ours != epoch => our_end,
         Some((_, our_end)) => our_end.min(end),

@@ -153,7 +153,7 @@ impl<F: Files> Partition<F> {
             let appended = match kept.log.append(batch, role.epoch, origin, now) {
                 Ok(appended) => appended,
                 Err(error) => {
-                    drop(self.show(kept)); // the log may have failed by it
+                    drop(self.show(kept)); // the error may have failed the log
                     return Err(self.not_appended(&error, log_start));
                 }
             };

@@ -78,7 +78,11 @@ impl<F: Files> Transactions<F> {
                 && warn_at.take_if(|at| *at <= now()).is_some()
             {
                 let (transactional_id, partitions) = (id.as_str(), left.len());
-                tracing::warn!(?transactional_id, partitions, "a transaction cannot end: {partition} takes no marker");
+                tracing::warn!(
+                    ?transactional_id,
+                    partitions,
+                    "a transaction cannot end: its marker cannot be written to {partition}"
+                );
             }
             let known = image.end;
             let has_news = self.broker.life.until(known, |_, end| (known < end).then_some(()));

@@ -64,7 +64,7 @@ impl Run {
         }
     }
 
-    fn trouble(&mut self) {
+    fn inject_fault(&mut self) {
         let (now, draw) = (self.now(), self.dice.next() as u32);
         let id = self.dice.below(NODES as u64) as i32;
         match self.dice.below(40) {
@@ -79,12 +79,12 @@ impl Run {
 }
 
 #[test]
-fn three_voters_stay_safe_in_trouble_and_agree_after_it() {
+fn three_voters_stay_safe_under_faults_and_agree_afterwards() {
     for seed in 0..150 {
         let mut run = Run::new(seed);
         for _ in 0..400 {
             run.tick();
-            run.trouble();
+            run.inject_fault();
         }
         (run.cut, run.loses) = (None, false);
         let settled = |world: &World| {

@@ -122,7 +122,7 @@ fn granted(epoch: i32) -> VoteAnswer {
 }
 
 #[test]
-fn what_older_leaders_wrote_is_committed_only_with_a_record_of_ones_own() {
+fn records_of_older_epochs_are_committed_only_with_one_of_the_current_epoch() {
     // Raft, figure 8: even if a majority has a record of an older epoch, a later leader may lack it.
     let mut log = Epochs(vec![1, 1]);
     let mut quorum = open_of_three(None, &log);
@@ -209,7 +209,7 @@ fn fetch_in(epoch: i32, id: i32, end: i64) -> Event {
 }
 
 #[test]
-fn a_leader_that_is_no_longer_alone_presents_itself_and_resigns_when_nobody_comes() {
+fn a_leader_announces_itself_to_new_voters_and_resigns_if_none_fetches() {
     let mut log = Epochs::default();
     let mut quorum = open(None, &log, -1).0;
     log.0.extend([1, 1]);
@@ -262,7 +262,7 @@ fn a_follower_that_becomes_the_only_voter_lets_its_leader_commit_that() {
 }
 
 #[test]
-fn an_observer_follows_whom_it_hears_of_and_never_stands() {
+fn an_observer_follows_a_learned_leader_and_never_stands_for_election() {
     let log = Epochs::default();
     let others = Voters::new([voter(2), voter(3)], Offset(0));
     let mut quorum = Quorum::open(voter(1), Timeouts::default(), others, None, now(0), 0, &log).0;
@@ -277,7 +277,7 @@ fn an_observer_follows_whom_it_hears_of_and_never_stands() {
 }
 
 #[test]
-fn the_first_successor_of_a_leader_that_goes_stands_at_once() {
+fn the_first_successor_of_a_resigning_leader_stands_immediately() {
     let log = Epochs(vec![1]);
     let mut quorum = open_of_three(None, &log);
     let begin = Event::BeginEpochRequest { leader: NodeId(3), epoch: LeaderEpoch(2), voter: Some(voter(1).key) };
@@ -354,7 +354,7 @@ fn requests_of_other_epochs_and_for_other_replicas_are_refused_with_kafkas_codes
 }
 
 #[test]
-fn an_observer_that_forgot_who_votes_follows_the_leader_that_it_knew_once_it_answers() {
+fn an_observer_without_a_voter_set_follows_its_stored_leader_once_it_responds() {
     let stored = ElectionState { epoch: LeaderEpoch(3), leader: Some(NodeId(2)), voted: None };
     let log = Epochs::default();
     let (mut quorum, _) = Quorum::open(voter(1), Timeouts::default(), Voters::default(), Some(stored), now(0), 0, &log);
@@ -370,7 +370,7 @@ fn an_observer_that_forgot_who_votes_follows_the_leader_that_it_knew_once_it_ans
 }
 
 #[test]
-fn a_lie_about_the_epoch_is_not_the_last_election() {
+fn a_forged_epoch_does_not_prevent_later_elections() {
     let log = Epochs::default();
     let (mut quorum, _) = open(None, &log, -1);
     let leads = |epoch: i32| Event::BeginEpochRequest { leader: NodeId(9), epoch: LeaderEpoch(epoch), voter: None };

@@ -180,7 +180,7 @@ impl Leader {
         ends.sort_by_key(|end| core::cmp::Reverse(*end));
         let reached = ends.get(self.voters.len() / 2).copied().flatten().filter(|end| self.epoch_start < *end)?;
         if self.high_watermark.is_some_and(|known| reached <= known) {
-            return None; // it may compute lower after voters changed; what was committed stays so
+            return None; // a new voter set may give a lower offset, but commits are final
         }
         self.high_watermark = Some(reached);
         Some(reached)

@@ -137,7 +137,7 @@ fn group(name: &str) -> (Vec<u8>, Option<Vec<u8>>) {
 }
 
 #[test]
-fn a_coordinator_that_has_resigned_answers_nobody_who_came_too_late() {
+fn a_resigned_coordinator_refuses_late_requests() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
     world.lead();
@@ -151,7 +151,7 @@ fn a_coordinator_that_has_resigned_answers_nobody_who_came_too_late() {
 }
 
 #[test]
-fn a_coordinator_goes_on_in_another_epoch_of_the_same_leader() {
+fn a_coordinator_survives_a_new_epoch_of_the_same_leader() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
     world.lead();
@@ -178,7 +178,7 @@ fn a_coordinator_goes_on_in_another_epoch_of_the_same_leader() {
 }
 
 #[test]
-fn a_coordinator_without_its_log_says_so() {
+fn a_coordinator_without_its_log_returns_not_coordinator() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
     world.lead();
@@ -191,7 +191,7 @@ fn a_coordinator_without_its_log_says_so() {
 }
 
 #[test]
-fn groups_in_a_log_that_is_broken_have_no_coordinator_until_it_is_whole_again() {
+fn a_corrupt_log_has_no_coordinator_until_it_is_repaired() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
     for name in ["first", "second"] {
@@ -215,7 +215,7 @@ fn groups_in_a_log_that_is_broken_have_no_coordinator_until_it_is_whole_again() 
 }
 
 #[test]
-fn a_record_of_an_unknown_kind_is_left_where_it_is_and_a_broken_one_is_not_passed_over() {
+fn unknown_records_are_skipped_and_corrupt_ones_fail_the_load() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
     let (key, value) = group("known");
@@ -229,7 +229,7 @@ fn a_record_of_an_unknown_kind_is_left_where_it_is_and_a_broken_one_is_not_passe
 }
 
 #[test]
-fn whoever_asks_while_the_groups_are_read_waits_a_moment_and_then_comes_again() {
+fn requests_wait_briefly_for_a_load_and_then_must_retry() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
     world.lead();

@@ -21,7 +21,7 @@ use crate::peers::{Peers, Unanswered};
 
 /// A request to a voter.
 #[derive(Clone, Debug)]
-pub(crate) struct Letter {
+pub(crate) struct VoterRequest {
     /// The round that it belongs to.
     pub(super) round: u64,
     to: ReplicaKey,
@@ -40,7 +40,7 @@ enum Content {
 
 impl<F: Files> Controller<F> {
     /// Queues the request that an action of the quorum asks for. Voters without a known address are skipped.
-    pub(super) fn write_letter(&mut self, action: Action) {
+    pub(super) fn queue_request(&mut self, action: Action) {
         let (to, content) = match action {
             Action::SendVote { to, epoch, last, pre_vote } => (to, Content::Vote { epoch, last, pre_vote }),
             Action::SendBeginEpoch { to, epoch } => (to, Content::BeginEpoch { epoch }),
@@ -49,30 +49,30 @@ impl<F: Files> Controller<F> {
         };
         let Some(address) = self.address_of(to.id) else { return };
         let (cluster_id, from) = (self.cluster_id.clone(), self.quorum.own_key());
-        self.letters.push(Letter { round: self.round, to, address, cluster_id, from, content });
+        self.outbox.push(VoterRequest { round: self.round, to, address, cluster_id, from, content });
     }
 
     /// Takes the queued requests.
-    pub(super) fn take_letters(&mut self) -> Vec<Letter> {
-        std::mem::take(&mut self.letters)
+    pub(super) fn take_outbox(&mut self) -> Vec<VoterRequest> {
+        std::mem::take(&mut self.outbox)
     }
 }
 
 impl<F: Files> ControllerThread<F> {
     /// Sends a request until it is answered or obsolete.
-    pub(super) async fn send(self: Arc<Self>, letter: Letter) {
-        while self.term.look(|term| term.round == letter.round) {
+    pub(super) async fn send(self: Arc<Self>, request: VoterRequest) {
+        while self.term.look(|term| term.round == request.round) {
             let (patience, backoff) = {
                 let quorum = &self.config.load().quorum;
                 (quorum.request_timeout, quorum.retry_backoff)
             };
-            match letter.send(&self.peers, patience).await {
+            match request.send(&self.peers, patience).await {
                 Ok(event) => {
                     self.ask(move |controller, config, now| controller.on_event(config, event, now)).await;
                     return;
                 }
                 Err(error) => {
-                    tracing::debug!(to = letter.to.id.0, address = %letter.address, "write to another voter: {error}");
+                    tracing::debug!(to = request.to.id.0, address = %request.address, "a request to another voter failed: {error}");
                     self.disks.sleep(backoff).await;
                 }
             }
@@ -80,7 +80,7 @@ impl<F: Files> ControllerThread<F> {
     }
 }
 
-impl Letter {
+impl VoterRequest {
     /// Sends the request once, and returns the response as an event for the quorum.
     async fn send(&self, peers: &Peers, patience: Duration) -> Result<Event, Unanswered> {
         match &self.content {
