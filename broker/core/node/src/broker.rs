@@ -1,7 +1,9 @@
 //! The broker's lifecycle in the cluster (registration, heartbeats, controlled shutdown) and its view of the metadata.
 //!
 //! The broker sends Kafka's requests to the active controller: in process if that is this node's, otherwise over the
-//! network. `follow` replays the metadata log.
+//! network. `session` registers and sends heartbeats, and `follow` replays the metadata log.
+
+mod session;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,16 +12,11 @@ use arc_swap::ArcSwap;
 use ottla_commit_log::Files;
 use ottla_commit_log::past_lives::PastLives;
 use ottla_config::BrokerConfig;
-use ottla_metadata::decide::heartbeat::HeartbeatReply;
 use ottla_metadata::{Image, Metadata};
-use ottla_vocabulary::{BrokerEpoch, Duration, Instant, Now, Offset, Uuid};
+use ottla_vocabulary::{BrokerEpoch, Duration, Now, Offset, Uuid};
 use ottla_waiting::{Disks, Lock, Watched, before};
-use ottla_wire::broker_registration_request::{Feature, Listener};
 use ottla_wire::controller_registration_request::{Feature as ControllerFeature, Listener as ControllerListener};
-use ottla_wire::{
-    BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
-    ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode, Message,
-};
+use ottla_wire::{ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode, Message};
 
 use crate::assign::Assignments;
 use crate::controller::{ActiveController, Controller, ControllerThread, Replied};
@@ -35,12 +32,6 @@ use crate::transactions::TransactionParts;
 
 /// The delay before a failed registration is retried.
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(200);
-
-/// The heartbeat interval of a broker that is still fenced at startup. New metadata triggers a heartbeat sooner.
-const STARTING_INTERVAL: Duration = Duration::from_millis(50);
-
-/// The heartbeat interval during a controlled shutdown.
-const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long the broker's own requests wait for a commit before they are retried.
 const OWN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -159,10 +150,6 @@ impl<F: Files> Broker<F> {
         self.life.look(|life| life.stage)
     }
 
-    fn now(&self) -> Instant {
-        self.disks.runtime().now().instant
-    }
-
     pub(crate) fn change(&self, act: impl FnOnce(&mut Life)) {
         let ((), woken) = self.life.turn(act);
         drop(woken);
@@ -172,111 +159,6 @@ impl<F: Files> Broker<F> {
     pub(crate) async fn shows(&self, until: Offset, timeout: Duration) -> bool {
         let shown = self.life.until(Offset(until.0 - 1), |_, end| (until <= end).then_some(()));
         before(self.disks.sleep(timeout), shown).await.is_some()
-    }
-
-    /// Registers and sends heartbeats until the broker stops.
-    pub(crate) async fn live(self: Arc<Self>) {
-        let mut told = None; // a repeated error is logged only once
-        while self.stage() != Stage::ShuttingDown {
-            self.controller.is_led().await;
-            match self.register().await {
-                Ok(epoch) => {
-                    told = None;
-                    tracing::info!(epoch = epoch.0, "registered with the controller");
-                    self.change(|life| life.epoch = Some(epoch));
-                    self.send_heartbeats(epoch).await;
-                    self.change(|life| life.epoch = None);
-                }
-                Err(code) => {
-                    if told.replace(code) != Some(code) {
-                        tracing::warn!("the controller refused the registration: {}", code.name());
-                    }
-                    self.disks.sleep(REGISTRATION_BACKOFF).await;
-                }
-            }
-        }
-    }
-
-    async fn register(&self) -> Result<BrokerEpoch, ErrorCode> {
-        let read = |answer: &PeerAnswer| {
-            let response: BrokerRegistrationResponse = answer.read()?;
-            Ok(accepted(response.error_code).map(|()| BrokerEpoch(response.broker_epoch)))
-        };
-        self.ask_active_over(&self.lifeline, self.registration(), Controller::register_own, read).await
-    }
-
-    /// Sends heartbeats until the registration is no longer valid.
-    async fn send_heartbeats(&self, epoch: BrokerEpoch) {
-        let mut told = None;
-        loop {
-            let (sent, interval) = (self.now(), self.config.load().session.heartbeat_interval);
-            let failed = self.life.look(|life| life.offline.len());
-            let cordoned = self.cordoned_directories();
-            let (request, asked) = (self.heartbeat(epoch), self.controller.active());
-            let shown = Offset(request.current_metadata_offset + 1);
-            let offline: Vec<Uuid> = request.offline_log_dirs.iter().collect();
-            // The response may be delayed by a slow disk. The next heartbeat is still sent on time, or the session
-            // would expire.
-            let next = self.disks.runtime().sleep_until(sent + interval);
-            let heard = async {
-                let heard =
-                    self.ask_active_over(&self.lifeline, request, Controller::heartbeat, read_heartbeat).await?;
-                // The broker must know its leaderships before it reports itself as running.
-                if self.stage() == Stage::Starting && !heard.is_fenced {
-                    before(self.disks.sleep(OWN_TIMEOUT), self.wait_until_unfenced()).await;
-                }
-                Ok(heard)
-            };
-            match before(next, heard).await {
-                None => continue,
-                Some(Ok(heard)) => {
-                    told = None;
-                    self.on_heartbeat_reply(&heard, &offline);
-                    if self.registered_without_directories() {
-                        return;
-                    }
-                }
-                Some(Err(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered)) => return,
-                Some(Err(_)) if self.stage() == Stage::ShuttingDown => return,
-                Some(Err(code)) if told.replace(code) != Some(code) => {
-                    tracing::warn!("a heartbeat failed: {}", code.name());
-                }
-                Some(Err(_)) => {}
-            }
-            let stage = self.stage();
-            let pause = match stage {
-                Stage::Starting => interval.min(STARTING_INTERVAL),
-                Stage::PendingControlledShutdown => interval.min(SHUTDOWN_INTERVAL),
-                Stage::NotRunning | Stage::Running | Stage::ShuttingDown => interval,
-            };
-            // The next heartbeat is sent early when a starting broker has replayed more metadata, when the stage
-            // changes, and when a log directory fails or is cordoned.
-            let has_news = self.life.until(shown, |life, end| {
-                let is_caught_up = stage == Stage::Starting && shown < end;
-                let directories_changed = life.offline.len() != failed || self.cordoned_directories() != cordoned;
-                (life.stage != stage || is_caught_up || directories_changed).then_some(())
-            });
-            // A new controller has not received any heartbeat yet.
-            let calls = before(self.controller.moves_from(asked), has_news);
-            before(self.disks.runtime().sleep_until(sent + pause), calls).await;
-        }
-    }
-
-    /// Returns whether the registration is from before `metadata.version` had log directories. Until the broker registers
-    /// again, the controller cannot tell which partitions a failed directory had.
-    fn registered_without_directories(&self) -> bool {
-        let image = self.image.load();
-        let own = image.cluster.broker(self.identity.node_id);
-        image.features.metadata_version().has_directories() && own.is_some_and(|own| own.directories.is_empty())
-    }
-
-    /// Waits until the image shows this broker as unfenced, which implies that it shows its leaderships too.
-    async fn wait_until_unfenced(&self) {
-        let is_unfenced = |_: &mut Life, _| {
-            let image = self.image.load();
-            image.cluster.broker(self.identity.node_id).is_some_and(|own| !own.fenced).then_some(())
-        };
-        self.life.until(Offset::ZERO, is_unfenced).await;
     }
 
     /// Sends a request to the active controller and waits until the reply is committed. `decide` handles the request if
@@ -365,110 +247,6 @@ impl<F: Files> Broker<F> {
             Arc::clone(&self).register_controller().await;
         }
     }
-
-    /// Handles the response to a heartbeat that reported the `offline` directories.
-    fn on_heartbeat_reply(&self, heard: &HeartbeatReply, offline: &[Uuid]) {
-        let is_news = |life: &Life| {
-            (heard.should_shut_down && !life.may_stop)
-                || (life.stage == Stage::Starting && !heard.is_fenced)
-                || offline.iter().any(|id| life.offline.get(id) == Some(&false))
-        };
-        if self.life.look(is_news) {
-            self.change(|life| {
-                life.offline.extend(offline.iter().map(|id| (*id, true)));
-                life.may_stop |= heard.should_shut_down;
-                if life.stage == Stage::Starting && !heard.is_fenced {
-                    life.stage = Stage::Running;
-                }
-            });
-        }
-    }
-
-    fn registration(&self) -> BrokerRegistrationRequest<'static> {
-        let (config, image) = (self.config.load(), self.image.load());
-        let listeners = config.listeners.advertised_broker.iter().map(|listener| Listener {
-            name: listener.endpoint.name.clone().into(),
-            host: listener.endpoint.host.clone().into(),
-            port: listener.endpoint.port,
-            security_protocol: listener.protocol.code(),
-        });
-        let features = image.features.supported().into_iter().map(|(name, range)| Feature {
-            name: name.into(),
-            min_supported_version: range.min,
-            max_supported_version: range.max,
-        });
-        // Directories that failed since startup are included: the next heartbeat takes their replicas offline.
-        let directories = self.replicas.directories.iter().filter(|directory| directory.keeps_partitions);
-        let directories: Vec<Uuid> = directories.filter_map(|directory| directory.id).collect();
-        BrokerRegistrationRequest {
-            broker_id: config.node_id.0,
-            cluster_id: self.identity.cluster_id.clone().into(),
-            incarnation_id: self.incarnation,
-            listeners: listeners.collect(),
-            features: features.collect(),
-            rack: config.rack.clone().map(Into::into),
-            is_migrating_zk_broker: false,
-            log_dirs: directories.into(),
-            previous_broker_epoch: self.former_epoch().map_or(-1, |epoch| epoch.0),
-        }
-    }
-
-    /// Returns the previous broker epoch if no data was lost since, which keeps this broker's replicas eligible for
-    /// leadership.
-    fn former_epoch(&self) -> Option<BrokerEpoch> {
-        let past_lives = self.past_lives.as_ref().filter(|_| !self.replicas.has_lost())?;
-        let image = self.image.load();
-        let known = image.cluster.broker(self.identity.node_id);
-        let is_past = |epoch, incarnation| past_lives.iter().all(|lives| lives.contain(epoch, incarnation));
-        match known {
-            Some(known) if is_past(known.epoch, known.incarnation) => Some(known.epoch),
-            // The local metadata may not contain that registration yet.
-            _ => {
-                let stopped = past_lives.first()?.stopped?;
-                past_lives.iter().all(|lives| lives.stopped == Some(stopped)).then_some(stopped)
-            }
-        }
-    }
-
-    /// Returns the log directories that must not get new replicas.
-    fn cordoned_directories(&self) -> BTreeSet<Uuid> {
-        let config = self.config.load();
-        let cordoned = self.replicas.directories.iter().filter(|one| one.keeps_partitions && one.is_cordoned(&config));
-        cordoned.filter_map(|directory| directory.id).collect()
-    }
-
-    fn heartbeat(&self, epoch: BrokerEpoch) -> BrokerHeartbeatRequest<'static> {
-        let image = self.image.load();
-        let offline: Vec<Uuid> = match image.features.metadata_version().has_directories() {
-            true => self.life.look(|life| life.offline.keys().copied().collect()),
-            false => Vec::new(),
-        };
-        let cordoned = match image.features.metadata_version().has_cordoned_directories() {
-            true => self.cordoned_directories(),
-            false => BTreeSet::new(),
-        };
-        let known = image.cluster.broker(self.identity.node_id).and_then(|own| own.cordoned.as_ref());
-        let known: BTreeSet<Uuid> = known.into_iter().flatten().copied().collect();
-        BrokerHeartbeatRequest {
-            cordoned_log_dirs: (cordoned != known).then(|| cordoned.into_iter().collect()),
-            broker_id: self.identity.node_id.0,
-            broker_epoch: epoch.0,
-            current_metadata_offset: image.end.0 - 1,
-            want_fence: self.must_hand_over(),
-            want_shut_down: Stage::PendingControlledShutdown <= self.stage(),
-            offline_log_dirs: offline.into(),
-        }
-    }
-}
-
-fn read_heartbeat(answer: &PeerAnswer) -> Result<Result<HeartbeatReply, ErrorCode>, Unanswered> {
-    let response: BrokerHeartbeatResponse = answer.read()?;
-    let reply = HeartbeatReply {
-        is_caught_up: response.is_caught_up,
-        is_fenced: response.is_fenced,
-        should_shut_down: response.should_shut_down,
-    };
-    Ok(accepted(response.error_code).map(|()| reply))
 }
 
 /// Converts the error code of a response into a result.

@@ -4,19 +4,19 @@
 //! Partitions appear in and disappear from the table immediately, and their files follow on disk threads. Requests for
 //! a partition that is being opened wait for it. A hanging disk blocks only its own partitions.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+mod close;
+mod folders;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use ottla_commit_log::layout::stray_folder;
-use ottla_commit_log::past_lives;
-use ottla_commit_log::{Act, Checkpoint, FileError, Files, Log, LogDirectory, LogPositions};
+use ottla_commit_log::{FileError, Files};
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
 use ottla_records::Decompressor;
-use ottla_vocabulary::{BrokerEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
+use ottla_vocabulary::{Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
 use ottla_waiting::{BoxFuture, Disks, Lock, Soon, Work, all, before};
 use ottla_wire::ErrorCode;
 use parking_lot::{Mutex, RwLock};
@@ -32,7 +32,7 @@ use crate::partition::{Followers, Partition, Phase};
 use crate::ranks;
 use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
-use crate::settings::{self, TopicSettings};
+use crate::settings;
 use crate::throttle::Throttles;
 use crate::wall_clock::WallClock;
 
@@ -40,14 +40,6 @@ use crate::wall_clock::WallClock;
 type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
 
 type Partitions<F> = Map<(TopicId, PartitionIndex), Arc<Partition<F>>>;
-
-/// The outcome of closing the logs of a directory.
-struct ClosedLogs {
-    positions: Vec<(TopicPartition, LogPositions)>,
-    /// A partition whose log was never opened.
-    unopened: Option<TopicPartition>,
-    failure: Option<FileError>,
-}
 
 /// All replicas of this node.
 pub struct Replicas<F: Files> {
@@ -338,249 +330,6 @@ impl<F: Files> Replicas<F> {
             if partition.standing().phase == Phase::Refused {
                 self.open_soon(&partition, topic);
             }
-        }
-    }
-}
-
-/// File operations, which run on disk threads.
-impl<F: Files> Replicas<F> {
-    fn open_soon(self: &Arc<Self>, partition: &Arc<Partition<F>>, topic: TopicId) {
-        let (this, partition) = (Arc::clone(self), Arc::clone(partition));
-        self.disks.queue(partition.disk(), Work::Arrange, move || this.open(&partition, topic));
-    }
-
-    fn open(&self, partition: &Arc<Partition<F>>, topic: TopicId) {
-        if matches!(partition.standing().phase, Phase::Closed | Phase::Open) {
-            return;
-        }
-        let settings = partition.settings.load_full();
-        let directory = partition.directory();
-        let opened = directory
-            .files
-            .with(|files| files.as_mut().map(|files| self.open_or_create(files, &partition.name, topic, &settings)));
-        match opened {
-            Some(Ok(log)) => partition.open(log),
-            Some(Err(error)) => {
-                // Opening is retried every second, but logged only once.
-                if partition.standing().phase != Phase::Refused {
-                    tracing::error!(partition = %partition.name, "open the partition's log: {error}");
-                }
-                partition.directory().health.on_refusal(&error);
-                partition.enter(Phase::Refused);
-            }
-            None => partition.enter(Phase::Closed),
-        }
-    }
-
-    /// Opens a partition's log if the directory has it, and creates it otherwise.
-    fn open_or_create(
-        &self,
-        directory: &mut LogDirectory<F>,
-        name: &TopicPartition,
-        topic: TopicId,
-        settings: &TopicSettings,
-    ) -> Result<Log<F>, FileError> {
-        let now = self.disks.runtime().now();
-        let folder = directory.path().join(name.to_string());
-        let is_there = self.files.facts(&folder)?.is_some();
-        let mut found = directory.partitions().iter();
-        let is_known = found.any(|found| found.partition == *name && found.topic.is_none_or(|id| id == topic));
-        let log = Arc::clone(&settings.log);
-        if is_known && is_there {
-            directory.adopt(name, topic)?;
-            let (log, recovery) = directory.open_log(name, log, now)?;
-            if recovery.lost_synced {
-                self.note_loss(name);
-            }
-            if 0 < recovery.bytes_cut {
-                let bytes = recovery.bytes_cut;
-                tracing::warn!(partition = %name, bytes, "truncated incomplete batches after an unclean stop");
-            }
-            return Ok(log);
-        }
-        if self.found.with(|found| found.is_some()) && directory.had_records(name) {
-            self.note_loss(name);
-        }
-        // A creation that failed halfway is retried every second, and must not leave a stray folder each time.
-        if is_there && !directory.remove_unused(name, topic)? {
-            self.set_aside(directory.path(), name)?;
-        }
-        directory.create_log(name, topic, log, now)
-    }
-
-    /// Records a loss of data, so that the registration does not claim a clean shutdown.
-    fn note_loss(&self, partition: &TopicPartition) {
-        tracing::error!(%partition, "synced records are missing; this broker will register as stopped uncleanly");
-        self.has_lost.store(true, Ordering::Release);
-    }
-
-    /// Returns whether records that were synced before startup are missing.
-    pub(crate) fn has_lost(&self) -> bool {
-        self.has_lost.load(Ordering::Acquire)
-    }
-
-    /// Renames the folder of an unknown topic as a stray instead of deleting it, because an administrator may still
-    /// want the data.
-    fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<(), FileError> {
-        let folder = directory.join(partition.to_string());
-        let stray = directory.join(stray_folder(partition, self.entropy.uuid()));
-        tracing::warn!(folder = %folder.display(), stray = %stray.display(), "renaming the folder of a partition that is not in the metadata");
-        self.files.rename(&folder, &stray)
-    }
-
-    fn delete_files(self: &Arc<Self>, partition: &Partition<F>, topic: TopicId) {
-        let (log, unique) = (partition.close(), self.entropy.uuid());
-        let directory = partition.directory();
-        let deleted = directory.files.with(|files| {
-            let files = files.as_mut()?;
-            let deleted = match log {
-                Some(log) => files.delete_log(&partition.name, log, unique).map(Some),
-                // If the folder stayed, it would be mistaken for the replica should the partition ever return.
-                None => files.delete_unopened(&partition.name, topic, unique),
-            };
-            deleted.transpose()
-        });
-        match deleted {
-            Some(Ok(folder)) => self.remove_soon(directory.place, folder),
-            Some(Err(error)) => {
-                tracing::error!(partition = %partition.name, "delete the partition: {error}");
-                partition.directory().health.on_refusal(&error);
-            }
-            None => {}
-        }
-    }
-
-    /// Queues the removal of a folder that was renamed for deletion.
-    pub(crate) fn remove_soon(self: &Arc<Self>, place: usize, folder: String) {
-        let this = Arc::clone(self);
-        self.disks.queue(self.directories[place].disk, Work::Upkeep, move || this.remove(place, folder));
-    }
-
-    /// Sets aside the folders of unknown partitions, and removes those already marked for deletion. Partitions that
-    /// appear after this are new.
-    pub(crate) fn set_strays_aside(self: &Arc<Self>) {
-        self.found.with(|found| *found = None);
-        for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
-            let this = Arc::clone(self);
-            self.disks.queue(self.directories[place].disk, Work::Arrange, move || this.set_strays_aside_in(place));
-        }
-    }
-
-    fn set_strays_aside_in(self: &Arc<Self>, place: usize) {
-        let ours = self.of_directory(place);
-        let ours: BTreeSet<&TopicPartition> = ours.iter().map(|one| &one.name).collect();
-        let directory = &self.directories[place];
-        let (found, deleted) = directory.files.with(|files| {
-            let Some(files) = files else { return (Vec::new(), Vec::new()) };
-            let found = files.partitions().iter().filter(|found| found.partition != metadata_partition());
-            let deleted = files.others().iter().filter(|(name, _)| name.ends_with("-delete"));
-            let found: Vec<TopicPartition> = found.map(|found| found.partition.clone()).collect();
-            (found, deleted.map(|(name, _)| name.clone()).collect::<Vec<_>>())
-        });
-        for partition in found.iter().filter(|partition| !ours.contains(partition)) {
-            let is_there = matches!(self.files.facts(&directory.path.join(partition.to_string())), Ok(Some(_)));
-            if is_there && let Err(error) = self.set_aside(&directory.path, partition) {
-                tracing::error!("set a stray partition aside: {error}");
-            }
-        }
-        deleted.into_iter().for_each(|folder| self.remove_soon(place, folder));
-    }
-
-    /// Prevents any further partition from being created.
-    pub(crate) fn refuse_more(&self) {
-        self.is_closing.store(true, Ordering::Release);
-    }
-
-    /// Closes all logs. If `is_clean`, writes the clean-shutdown marker in each directory whose logs were all open.
-    ///
-    /// # Errors
-    /// When something could not be written, which makes the stop unclean.
-    pub(crate) async fn close(self: &Arc<Self>, epoch: BrokerEpoch, is_clean: bool) -> Result<(), FileError> {
-        self.relocations.stop().await;
-        let closing = self.opened_directories().map(|place| {
-            let this = Arc::clone(self);
-            let work = move || this.close_logs(place);
-            let closing = self.disks.later(self.directories[place].disk, Work::Arrange, work);
-            Box::pin(async move { (place, closing.await) }) as BoxFuture<(usize, ClosedLogs)>
-        });
-        let closed = all(closing.collect()).await;
-        let mut outcome = closed.iter().find_map(|(_, logs)| logs.failure.clone()).map_or(Ok(()), Err);
-        // If one disk may have lost data, no directory may claim that this broker lost nothing.
-        let has_lost = closed.iter().any(|(_, logs)| logs.failure.as_ref().is_some_and(|error| error.act == Act::Sync));
-        let epoch = if has_lost { BrokerEpoch(-1) } else { epoch };
-        if has_lost {
-            self.forget_lives();
-        }
-        let marking = closed.into_iter().map(|(place, logs)| {
-            let this = Arc::clone(self);
-            self.disks.later(self.directories[place].disk, Work::Arrange, move || {
-                this.close_directory(place, logs, epoch, is_clean)
-            })
-        });
-        for marked in marking.collect::<Vec<_>>() {
-            outcome = outcome.and(marked.await);
-        }
-        outcome
-    }
-
-    fn close_logs(&self, place: usize) -> ClosedLogs {
-        let now = self.disks.runtime().now();
-        let mut closed = ClosedLogs { positions: Vec::new(), unopened: None, failure: None };
-        for partition in self.of_directory(place) {
-            let is_open = partition.standing().phase == Phase::Open;
-            let Some(log) = partition.close() else {
-                closed.unopened = closed.unopened.or_else(|| (!is_open).then(|| partition.name.clone()));
-                continue;
-            };
-            let told = log.positions();
-            match log.close(now) {
-                Ok(end) => {
-                    closed.positions.push((partition.name.clone(), LogPositions { recovery_point: end, ..told }));
-                }
-                Err(error) => {
-                    tracing::error!(partition = %partition.name, "close the log: {error}");
-                    // A failed sync takes precedence over other errors.
-                    if closed.failure.is_none() || error.act == Act::Sync {
-                        closed.failure = Some(error);
-                    }
-                }
-            }
-        }
-        closed
-    }
-
-    fn close_directory(
-        &self,
-        place: usize,
-        closed: ClosedLogs,
-        epoch: BrokerEpoch,
-        is_clean: bool,
-    ) -> Result<(), FileError> {
-        let files = self.directories[place].files.with(Option::take);
-        let (Some(files), None) = (files, closed.failure) else { return Ok(()) };
-        let positions = closed.positions.iter().map(|(partition, positions)| (partition, *positions));
-        // A partition without a folder has no log that needs recovery.
-        let has_folder =
-            |name: &TopicPartition| !matches!(self.files.facts(&files.path().join(name.to_string())), Ok(None));
-        match closed.unopened.filter(has_folder) {
-            None if !is_clean => files.begin_checkpoint(Checkpoint::All).run(positions),
-            // The marker claims that no log needs recovery, which is unknown for this one.
-            Some(unopened) => {
-                tracing::warn!(partition = %unopened, "the log was never opened, so its directory is not marked as cleanly stopped");
-                files.begin_checkpoint(Checkpoint::All).run(positions)
-            }
-            None => files.close(positions, epoch),
-        }
-    }
-
-    /// Removes the record of earlier processes from all directories. A completely failed disk keeps its record, which
-    /// is harmless because all directories must agree.
-    pub(crate) fn forget_lives(&self) {
-        for place in self.opened_directories() {
-            let (files, path) = (self.files.clone(), self.directories[place].path.clone());
-            self.disks.queue(self.directories[place].disk, Work::Arrange, move || {
-                let _refused = past_lives::forget(&files, &path);
-            });
         }
     }
 }

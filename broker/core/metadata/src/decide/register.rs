@@ -61,32 +61,7 @@ fn register_broker(
         check_directories(context, id, &directories)?;
     }
     check_features(context, request)?;
-    let mut record = RegisterBrokerRecord {
-        broker_id: id.0,
-        incarnation_id: request.incarnation_id,
-        rack: request.rack.as_deref().map(|rack| rack.to_owned().into()),
-        end_points: request
-            .listeners
-            .iter()
-            .map(|listener| BrokerEndpoint {
-                name: listener.name.into_owned().into(),
-                host: listener.host.into_owned().into(),
-                port: listener.port,
-                security_protocol: listener.security_protocol,
-            })
-            .collect(),
-        features: request
-            .features
-            .iter()
-            .map(|feature| BrokerFeature {
-                name: feature.name.into_owned().into(),
-                min_supported_version: feature.min_supported_version,
-                max_supported_version: feature.max_supported_version,
-            })
-            .collect(),
-        fenced: true,
-        ..RegisterBrokerRecord::default()
-    };
+    let mut record = fenced_registration(request);
     if context.metadata_version().has_directories() {
         record.log_dirs = directories.into();
     }
@@ -112,6 +87,36 @@ fn register_broker(
     let epoch = BrokerEpoch(record.broker_epoch);
     records.push(record.into());
     Ok((records, epoch))
+}
+
+/// Returns the record of a fenced broker, without its epoch and its directories.
+fn fenced_registration(request: &BrokerRegistrationRequest<'_>) -> RegisterBrokerRecord<'static> {
+    RegisterBrokerRecord {
+        broker_id: request.broker_id,
+        incarnation_id: request.incarnation_id,
+        rack: request.rack.as_deref().map(|rack| rack.to_owned().into()),
+        end_points: request
+            .listeners
+            .iter()
+            .map(|listener| BrokerEndpoint {
+                name: listener.name.into_owned().into(),
+                host: listener.host.into_owned().into(),
+                port: listener.port,
+                security_protocol: listener.security_protocol,
+            })
+            .collect(),
+        features: request
+            .features
+            .iter()
+            .map(|feature| BrokerFeature {
+                name: feature.name.into_owned().into(),
+                min_supported_version: feature.min_supported_version,
+                max_supported_version: feature.max_supported_version,
+            })
+            .collect(),
+        fenced: true,
+        ..RegisterBrokerRecord::default()
+    }
 }
 
 /// Registers a controller.

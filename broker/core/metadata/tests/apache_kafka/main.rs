@@ -21,7 +21,7 @@ use ottla_metadata::snapshot::{Quorum, image_records, read_snapshot, write_snaps
 use ottla_metadata::{Context, Metadata, Record, Sessions, SnapshotId, bootstrap};
 use ottla_records::{BuildError, Decompressor, batches};
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
+use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_wire::broker_registration_request::{Feature, Listener};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::voters_record::{Endpoint, KRaftVersionFeature, Voter};
@@ -243,6 +243,50 @@ impl Controller {
         decision.reply
     }
 
+    fn register(&mut self, directory_id: Uuid) -> BrokerEpoch {
+        let sessions = Sessions::begin(self.metadata.image(), Duration::from_secs(9), Instant::default());
+        let supported = self.metadata.image().features.supported();
+        let feature = |(name, range): (String, ottla_metadata::image::LevelRange)| Feature {
+            name: name.into(),
+            min_supported_version: range.min,
+            max_supported_version: range.max,
+        };
+        let request = BrokerRegistrationRequest {
+            broker_id: 1,
+            cluster_id: CLUSTER_ID.into(),
+            incarnation_id: Uuid([7; 16]),
+            listeners: vec![Listener {
+                name: "PLAINTEXT".into(),
+                host: "127.0.0.1".into(),
+                port: 1,
+                security_protocol: 0,
+            }]
+            .into(),
+            features: supported.into_iter().map(feature).collect(),
+            log_dirs: vec![directory_id].into(),
+            ..BrokerRegistrationRequest::default()
+        };
+        let end = self.metadata.image().end;
+        self.decide(|context, _| {
+            register::decide_register_broker(context, &sessions, &request, true, end, Instant::default())
+        })
+        .unwrap()
+    }
+
+    fn create_topic(&mut self, name: &'static str, partitions: i32) {
+        let topics = [CreatableTopic {
+            name: name.into(),
+            num_partitions: partitions,
+            replication_factor: 1,
+            configs: vec![CreatableTopicConfig { name: "retention.ms".into(), value: Some("4321".into()) }].into(),
+            ..CreatableTopic::default()
+        }];
+        self.decide(|context, random| {
+            create_topics::decide_create_topics(context, &topics, false, &|_| true, random, &mut |_| Ok(()))
+        })
+        .unwrap();
+    }
+
     fn heartbeat(&mut self, epoch: i64, want_shut_down: bool) -> heartbeat::HeartbeatReply {
         let sessions = Sessions::begin(self.metadata.image(), Duration::from_secs(9), Instant::default());
         let request = BrokerHeartbeatRequest {
@@ -269,45 +313,9 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
     let first = bootstrap::bootstrap_records(&[]).unwrap();
     ours.decide(|context, _| activate::decide_activate(context, &first, false));
 
-    let sessions = Sessions::begin(ours.metadata.image(), Duration::from_secs(9), Instant::default());
-    let supported = ours.metadata.image().features.supported();
-    let feature = |(name, range): (String, ottla_metadata::image::LevelRange)| Feature {
-        name: name.into(),
-        min_supported_version: range.min,
-        max_supported_version: range.max,
-    };
-    let request = BrokerRegistrationRequest {
-        broker_id: 1,
-        cluster_id: CLUSTER_ID.into(),
-        incarnation_id: Uuid([7; 16]),
-        listeners: vec![Listener { name: "PLAINTEXT".into(), host: "127.0.0.1".into(), port: 1, security_protocol: 0 }]
-            .into(),
-        features: supported.into_iter().map(feature).collect(),
-        log_dirs: vec![directory_id].into(),
-        ..BrokerRegistrationRequest::default()
-    };
-    let end = ours.metadata.image().end;
-    let broker = ours
-        .decide(|context, _| {
-            register::decide_register_broker(context, &sessions, &request, true, end, Instant::default())
-        })
-        .unwrap();
+    let broker = ours.register(directory_id);
     assert!(!ours.heartbeat(broker.0, false).is_fenced);
-    let topic = |name: &'static str, partitions| CreatableTopic {
-        name: name.into(),
-        num_partitions: partitions,
-        replication_factor: 1,
-        configs: vec![CreatableTopicConfig { name: "retention.ms".into(), value: Some("4321".into()) }].into(),
-        ..CreatableTopic::default()
-    };
-    let create = |ours: &mut Controller, name, partitions| {
-        let topics = [topic(name, partitions)];
-        ours.decide(|context, random| {
-            create_topics::decide_create_topics(context, &topics, false, &|_| true, random, &mut |_| Ok(()))
-        })
-        .unwrap()
-    };
-    create(&mut ours, "before", 2);
+    ours.create_topic("before", 2);
     let change = [(Resource::all_brokers(), vec![configs::ConfigChange::set("log.retention.ms", "999")])];
     ours.decide(|context, _| configs::decide_incremental_alter_configs(context, &change, false, true));
     ours.decide(|context, _| producer_ids::decide_allocate_producer_ids(context, NodeId(1), broker)).unwrap();
@@ -317,7 +325,7 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
     let quorum = Quorum { last_record: time, kraft_version: 1, voters: Some(voters) };
     let image = ours.metadata.published().clone();
     write_to(&log, SnapshotId { end: image.end, epoch: image.epoch }, &image, &quorum);
-    create(&mut ours, "after", 1);
+    ours.create_topic("after", 1);
     while !ours.heartbeat(broker.0, true).should_shut_down {}
     std::fs::write(log.join("00000000000000000000.log"), &ours.log).unwrap();
     std::fs::write(log.join("partition.metadata"), format!("version: 0\ntopic_id: {}", Uuid::ONE)).unwrap();

@@ -2,8 +2,8 @@
 
 use ottla_metadata::image::Image;
 use ottla_metadata::{Delta, Record, Refusal};
-use ottla_wire::MetadataRecord;
 use ottla_wire::create_topics_response::CreatableTopicResult;
+use ottla_wire::{BrokerRegistrationChangeRecord, MetadataRecord, PartitionChangeRecord};
 
 /// Formats a record. For the common kinds, shows only the relevant fields.
 pub(crate) fn record(record: &Record) -> String {
@@ -24,32 +24,7 @@ pub(crate) fn record(record: &Record) -> String {
             }
             text
         }
-        MetadataRecord::PartitionChange(change) => {
-            let mut text = format!("PartitionChange {}", change.partition_id);
-            if change.leader != -2 {
-                text += &format!(" leader={}", change.leader);
-            }
-            let lists = [
-                ("isr", &change.isr),
-                ("replicas", &change.replicas),
-                ("removing", &change.removing_replicas),
-                ("adding", &change.adding_replicas),
-                ("elr", &change.eligible_leader_replicas),
-                ("last-known-elr", &change.last_known_elr),
-            ];
-            for (name, list) in lists {
-                if let Some(list) = list {
-                    text += &format!(" {name}={list:?}");
-                }
-            }
-            if change.leader_recovery_state != -1 {
-                text += &format!(" recovery={}", change.leader_recovery_state);
-            }
-            if let Some(directories) = &change.directories {
-                text += &format!(" directories={}", directories.iter().map(directory).collect::<Vec<_>>().join(","));
-            }
-            text
-        }
+        MetadataRecord::PartitionChange(change) => partition_change(change),
         MetadataRecord::Config(record) => {
             let value = record.value.as_deref().map_or("unset".to_owned(), |value| format!("{value:?}"));
             format!("Config {}/{} {}={value}", record.resource_type, record.resource_name, record.name)
@@ -63,23 +38,7 @@ pub(crate) fn record(record: &Record) -> String {
             record.log_dirs.iter().map(directory).collect::<Vec<_>>().join(","),
             record.cordoned_log_dirs.as_ref().map(|dirs| dirs.len()),
         ),
-        MetadataRecord::BrokerRegistrationChange(record) => {
-            let mut text = format!("BrokerRegistrationChange {} epoch={}", record.broker_id, record.broker_epoch);
-            if record.fenced != 0 {
-                text += &format!(" fenced={}", record.fenced);
-            }
-            if record.in_controlled_shutdown != 0 {
-                text += " in-controlled-shutdown";
-            }
-            if !record.log_dirs.is_empty() {
-                text +=
-                    &format!(" directories={}", record.log_dirs.iter().map(directory).collect::<Vec<_>>().join(","));
-            }
-            if let Some(dirs) = &record.cordoned_log_dirs {
-                text += &format!(" cordoned={}", dirs.iter().map(directory).collect::<Vec<_>>().join(","));
-            }
-            text
-        }
+        MetadataRecord::BrokerRegistrationChange(record) => registration_change(record),
         MetadataRecord::FeatureLevel(record) => format!("FeatureLevel {} {}", record.name, record.feature_level),
         MetadataRecord::ProducerIds(record) => format!("ProducerIds next={}", record.next_producer_id),
         MetadataRecord::UserScramCredential(record) => {
@@ -103,6 +62,50 @@ pub(crate) fn record(record: &Record) -> String {
         MetadataRecord::ClearElr(record) => format!("ClearElr {:?}", record.topic_name),
         other => format!("{other:?}"),
     }
+}
+
+fn partition_change(change: &PartitionChangeRecord<'_>) -> String {
+    let mut text = format!("PartitionChange {}", change.partition_id);
+    if change.leader != -2 {
+        text += &format!(" leader={}", change.leader);
+    }
+    let lists = [
+        ("isr", &change.isr),
+        ("replicas", &change.replicas),
+        ("removing", &change.removing_replicas),
+        ("adding", &change.adding_replicas),
+        ("elr", &change.eligible_leader_replicas),
+        ("last-known-elr", &change.last_known_elr),
+    ];
+    for (name, list) in lists {
+        if let Some(list) = list {
+            text += &format!(" {name}={list:?}");
+        }
+    }
+    if change.leader_recovery_state != -1 {
+        text += &format!(" recovery={}", change.leader_recovery_state);
+    }
+    if let Some(directories) = &change.directories {
+        text += &format!(" directories={}", directories.iter().map(directory).collect::<Vec<_>>().join(","));
+    }
+    text
+}
+
+fn registration_change(record: &BrokerRegistrationChangeRecord<'_>) -> String {
+    let mut text = format!("BrokerRegistrationChange {} epoch={}", record.broker_id, record.broker_epoch);
+    if record.fenced != 0 {
+        text += &format!(" fenced={}", record.fenced);
+    }
+    if record.in_controlled_shutdown != 0 {
+        text += " in-controlled-shutdown";
+    }
+    if !record.log_dirs.is_empty() {
+        text += &format!(" directories={}", record.log_dirs.iter().map(directory).collect::<Vec<_>>().join(","));
+    }
+    if let Some(dirs) = &record.cordoned_log_dirs {
+        text += &format!(" cordoned={}", dirs.iter().map(directory).collect::<Vec<_>>().join(","));
+    }
+    text
 }
 
 /// Formats a directory id. Those in scenarios are one byte repeated sixteen times.

@@ -8,6 +8,7 @@ use std::cmp::Ordering;
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::log::{Control, encode_voters};
 use ottla_quorum::{Endpoint, ReplicaKey, ReplicaState, Voter, Voters};
@@ -97,30 +98,8 @@ impl<F: Files> Controller<F> {
                 (None, Some(key.id))
             }
             VoterChange::Join(key, endpoints) => {
-                check_key(*key)?;
-                self.check_listeners(*key, endpoints)?;
-                if voters.get(key.id).is_some() {
-                    return refuse(ErrorCode::DuplicateVoter, format!("{} is already a voter", key.id));
-                }
-                let registered = leading.state.image().cluster.controllers.get(&key.id);
-                let Some(registered) = registered else {
-                    let why = format!("{} has not registered as a controller yet: try again soon", key.id);
-                    return refuse(ErrorCode::RequestTimedOut, why);
-                };
-                let levels = registered.features.get("kraft.version").map_or((0, 0), |range| (range.min, range.max));
-                check_levels(*key, levels, electorate.kraft_version)?;
-                // A voter that lags or is dead could stop all commits.
-                let silence = config.quorum.fetch_timeout.as_millis() as i64;
-                let is_ready = |one: &ReplicaState| {
-                    one.last_caught_up != Timestamp::NONE && now.wall.0 - one.last_fetch.0 <= silence
-                };
-                if !described.observers.iter().any(|one| one.key == *key && is_ready(one)) {
-                    let why = format!("{} has not caught up with the metadata log yet: try again soon", key.id);
-                    return refuse(ErrorCode::RequestTimedOut, why);
-                }
-                let (kraft_version_min, kraft_version_max) = levels;
-                let endpoints = endpoints.clone();
-                (Some(Voter { key: *key, endpoints, kraft_version_min, kraft_version_max }), None)
+                let image = leading.state.image();
+                (Some(self.decide_new_voter(config, image, &described.observers, *key, endpoints, now)?), None)
             }
             VoterChange::Update(voter, epoch) => {
                 let key = voter.key;
@@ -144,6 +123,43 @@ impl<F: Files> Controller<F> {
         };
         let staying = voters.iter().filter(|voter| Some(voter.key.id) != leaving).cloned();
         Ok(Voters::new(staying.chain(joining), self.log.end_offset()))
+    }
+
+    /// Returns an observer as a voter, if it may become one.
+    fn decide_new_voter(
+        &self,
+        config: &BrokerConfig,
+        image: &Image,
+        observers: &[ReplicaState],
+        key: ReplicaKey,
+        endpoints: &[Endpoint],
+        now: Now,
+    ) -> Result<Voter, Refusal> {
+        let refuse = |code, why: String| Err(Refusal::new(code, why));
+        let electorate = self.voters.latest();
+        check_key(key)?;
+        self.check_listeners(key, endpoints)?;
+        if electorate.voters.get(key.id).is_some() {
+            return refuse(ErrorCode::DuplicateVoter, format!("{} is already a voter", key.id));
+        }
+        let registered = image.cluster.controllers.get(&key.id);
+        let Some(registered) = registered else {
+            let why = format!("{} has not registered as a controller yet: try again soon", key.id);
+            return refuse(ErrorCode::RequestTimedOut, why);
+        };
+        let levels = registered.features.get("kraft.version").map_or((0, 0), |range| (range.min, range.max));
+        check_levels(key, levels, electorate.kraft_version)?;
+        // A voter that lags or is dead could stop all commits.
+        let silence = config.quorum.fetch_timeout.as_millis() as i64;
+        let is_ready =
+            |one: &ReplicaState| one.last_caught_up != Timestamp::NONE && now.wall.0 - one.last_fetch.0 <= silence;
+        if !observers.iter().any(|one| one.key == key && is_ready(one)) {
+            let why = format!("{} has not caught up with the metadata log yet: try again soon", key.id);
+            return refuse(ErrorCode::RequestTimedOut, why);
+        }
+        let (kraft_version_min, kraft_version_max) = levels;
+        let endpoints = endpoints.to_vec();
+        Ok(Voter { key, endpoints, kraft_version_min, kraft_version_max })
     }
 
     fn check_listeners(&self, key: ReplicaKey, endpoints: &[Endpoint]) -> Result<(), Refusal> {
