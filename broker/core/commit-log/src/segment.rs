@@ -57,9 +57,8 @@ pub(crate) struct Segment<F: Files> {
     aborted: Option<Extent>,
     /// Whether it was used since [`Segment::rest`].
     used: bool,
-    /// Whether a lookup has already rebuilt the indexes. If lookups still fail after that, the batches themselves are
-    /// corrupt.
-    was_rebuilt: bool,
+    /// Whether a failed lookup has already rebuilt the indexes or found a corrupt batch. Repeating that cannot help.
+    was_checked: bool,
     /// Whether a rebuild of the indexes failed halfway, so that they lack entries.
     is_half_indexed: bool,
     /// The number of failed writes that were truncated away. Until the file is synced, a power failure can restore
@@ -113,7 +112,7 @@ impl<F: Files> Segment<F> {
             indexes,
             aborted: None,
             used: true,
-            was_rebuilt: false,
+            was_checked: false,
             is_half_indexed: false,
             cuts: 0,
             synced_cuts: 0,

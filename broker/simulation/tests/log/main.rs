@@ -11,6 +11,7 @@ mod compaction;
 mod model;
 mod retention;
 mod script;
+mod segments;
 
 use ottla_simulation::{Fault, Random, SimulatedDisk};
 

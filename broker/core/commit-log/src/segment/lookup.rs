@@ -15,14 +15,24 @@ impl<F: Files> Segment<F> {
     pub(crate) fn find(&mut self, place: Place<'_, F>, offset: Offset) -> Result<Option<FoundBatch>, WalkError> {
         let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
         match self.find_from(place, entry, offset) {
-            // The index may be corrupt. The batches are authoritative, so rebuild it from them.
-            Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) if entry.is_some() && !self.was_rebuilt => {
-                self.was_rebuilt = self.rebuild_indexes(place).is_ok();
+            // Either the index or a batch is corrupt. A rebuild would stop at a corrupt batch, and so lose the only way
+            // to the batches after it, and their timestamps, by which retention decides.
+            Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) if entry.is_some() && !self.was_checked => {
+                self.was_checked = self.has_corrupt_header(place)? || self.rebuild_indexes(place).is_ok();
                 let entry = self.indexed(place, |indexes| indexes.offset.at_or_before(offset, &indexes.offset_file));
                 self.find_from(place, entry, offset)
             }
             found => found,
         }
+    }
+
+    /// Scans all headers, and returns whether one of them cannot be parsed.
+    fn has_corrupt_header(&mut self, place: Place<'_, F>) -> Result<bool, FileError> {
+        let (mut walk, mut end) = (self.walk(place, 0), 0);
+        while let Some(batch) = walk.next_sound()? {
+            end = batch.end();
+        }
+        Ok(end < u64::from(self.size))
     }
 
     /// Looks up an entry in the indexes. Returns `None` on any error, for example if they need a rebuild on a read-only

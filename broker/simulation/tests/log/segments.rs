@@ -1,0 +1,71 @@
+//! Segments that are corrupt, partly unreadable or idle.
+
+use std::io::IoSlice;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use ottla_commit_log::layout::{LOG, OFFSET_INDEX, segment_path};
+use ottla_commit_log::{Checkpointed, Files, Log, LogFile, LogSettings, NewBatch, Origin, ReadError, ReadLimits};
+use ottla_records::{BatchBuilder, BatchOptions, BatchView};
+use ottla_simulation::SimulatedDisk;
+use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
+
+const FOLDER: &str = "/flights-0";
+
+/// Creates the log, or opens it after a clean shutdown.
+fn open(disk: &SimulatedDisk, index_interval_bytes: u32) -> Log<SimulatedDisk> {
+    disk.create_folder(Path::new(FOLDER)).unwrap();
+    let settings = Arc::new(LogSettings { index_interval_bytes, ..LogSettings::default() });
+    let checkpointed = Checkpointed { clean_stop: true, ..Checkpointed::default() };
+    Log::open(disk.clone(), FOLDER.into(), settings, checkpointed, Now::default()).unwrap().0
+}
+
+fn path(suffix: &str) -> PathBuf {
+    segment_path(Path::new(FOLDER), Offset::ZERO, suffix)
+}
+
+/// Appends a batch of one record, whose timestamp is its offset.
+fn append(log: &mut Log<SimulatedDisk>) {
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.push(Timestamp(log.log_end().0), None, Some(b"a flight"), &[]);
+    let bytes = builder.finish().unwrap();
+    let batch = BatchView::parse(&bytes).unwrap();
+    let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
+    log.append(batch, LeaderEpoch(0), Origin::Client, Now::default()).unwrap();
+}
+
+/// Writes a closed log of six batches, all of them indexed but the first. Returns the size of one batch.
+fn six_batches(disk: &SimulatedDisk) -> u64 {
+    let mut log = open(disk, 0);
+    (0..6).for_each(|_| append(&mut log));
+    let batch_bytes = log.bytes() / 6;
+    log.close(Now::default()).unwrap();
+    batch_bytes
+}
+
+/// Returns the position at which a read from this offset starts.
+fn position(log: &mut Log<SimulatedDisk>, offset: i64) -> Result<u64, ReadError> {
+    let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: 1 << 20, at_least_one: true };
+    log.read(Offset(offset), limits).map(|span| span.unwrap().position)
+}
+
+#[test]
+fn a_corrupt_index_is_rebuilt() {
+    let disk = SimulatedDisk::new(1);
+    let batch_bytes = six_batches(&disk);
+    disk.file(&path(OFFSET_INDEX)).write_at(4, &[IoSlice::new(&1_u32.to_be_bytes())]).unwrap();
+    assert_eq!(position(&mut open(&disk, 0), 1), Ok(batch_bytes));
+}
+
+#[test]
+fn a_corrupt_batch_does_not_hide_the_batches_after_it() {
+    let disk = SimulatedDisk::new(1);
+    let batch_bytes = six_batches(&disk);
+    let magic = 2 * batch_bytes + 16;
+    disk.file(&path(LOG)).write_at(magic, &[IoSlice::new(&[9])]).unwrap();
+
+    let mut log = open(&disk, 0);
+    assert!(matches!(position(&mut log, 2), Err(ReadError::Corrupt { .. })));
+    assert_eq!(position(&mut log, 4), Ok(4 * batch_bytes));
+    assert_eq!(log.offset_of_max_timestamp().unwrap().unwrap().timestamp, Timestamp(5));
+}
