@@ -266,11 +266,7 @@ impl<F: Files> Log<F> {
                     Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) => break,
                 }
             }
-            let marker = match walk.marker(&batch) {
-                Ok(marker) => marker,
-                Err(WalkError::File(error)) => return Err(error),
-                Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) => None,
-            };
+            let marker = walk.marker(&batch)?;
             let (place, segment) = self.segment(index);
             segment.note_found(place, &batch)?;
             if batch.header.partition_leader_epoch >= LeaderEpoch(0) {
@@ -323,7 +319,7 @@ impl<F: Files> Log<F> {
             if batch.header.base_offset >= end {
                 break;
             }
-            let marker = walk.marker(&batch).unwrap_or(None);
+            let marker = walk.marker(&batch)?;
             // An aborted transaction was already indexed when its marker was appended.
             let _ = self.producers.replay(&batch.header, marker);
         }

@@ -117,7 +117,7 @@ impl<L: LogFile> Walk<L> {
 
     /// Reads the marker of a control batch. Returns `None` if the batch does not end a transaction or compaction has
     /// emptied it.
-    pub(crate) fn marker(&mut self, batch: &FoundBatch) -> Result<Option<Marker>, WalkError> {
+    pub(crate) fn marker(&mut self, batch: &FoundBatch) -> Result<Option<Marker>, FileError> {
         let bytes = batch.header.batch_bytes();
         if !batch.header.attributes.is_control() || bytes > MARKER_BYTES_MAX {
             return Ok(None);

@@ -15,7 +15,7 @@ use crate::script::partition;
 const END: Offset = Offset(2);
 
 /// Returns a synced log whose only segment with records holds an aborted transaction, and is sealed or still active.
-fn aborted(disk: &SimulatedDisk, is_sealed: bool) -> Log<SimulatedDisk> {
+pub(crate) fn aborted(disk: &SimulatedDisk, is_sealed: bool) -> Log<SimulatedDisk> {
     let (settings, now) = (Arc::new(LogSettings::default()), Now::default());
     let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
     let mut log = directory.create_log(&partition(), TopicId(Uuid::ONE), settings, now).unwrap();

@@ -4,11 +4,13 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_commit_log::layout::{LOG, OFFSET_INDEX, segment_path};
+use ottla_commit_log::layout::{LOG, OFFSET_INDEX, PRODUCER_SNAPSHOT, segment_path};
 use ottla_commit_log::{Checkpointed, Files, Log, LogFile, LogSettings, NewBatch, Origin, ReadError, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
+
+use crate::retention::aborted;
 
 const FOLDER: &str = "/flights-0";
 
@@ -68,4 +70,18 @@ fn a_corrupt_batch_does_not_hide_the_batches_after_it() {
     assert!(matches!(position(&mut log, 2), Err(ReadError::Corrupt { .. })));
     assert_eq!(position(&mut log, 4), Ok(4 * batch_bytes));
     assert_eq!(log.offset_of_max_timestamp().unwrap().unwrap().timestamp, Timestamp(5));
+}
+
+#[test]
+fn an_unreadable_marker_does_not_leave_its_transaction_open() {
+    let disk = SimulatedDisk::new(1);
+    let log = aborted(&disk, true);
+    let (folder, end, bytes) = (log.folder().to_owned(), log.log_end(), log.bytes());
+    // Without the snapshot, the producer state is replayed from the sealed segment.
+    disk.remove(&segment_path(&folder, end, PRODUCER_SNAPSHOT)).unwrap();
+    disk.spoil(&segment_path(&folder, Offset::ZERO, LOG), bytes - 1..bytes);
+
+    let checkpointed = Checkpointed { recovery_point: end, ..Checkpointed::default() };
+    let opened = Log::open(disk, folder, Arc::default(), checkpointed, Now::default());
+    assert_eq!(opened.ok().and_then(|(log, _)| log.producers().first_unstable()), None);
 }
