@@ -53,6 +53,9 @@ pub(crate) struct Segment<F: Files> {
     largest: Option<TimestampOffset>,
     log: Option<F::File>,
     indexes: Option<Box<Indexes<F::File>>>,
+    /// Bytes since the last batch that has an index entry. It must outlive `indexes`, or a partition that is idle
+    /// between small appends would never get an entry.
+    bytes_since_entry: u32,
     /// The extent of the transaction index. `None` until loaded.
     aborted: Option<Extent>,
     /// Whether it was used since [`Segment::rest`].
@@ -110,6 +113,7 @@ impl<F: Files> Segment<F> {
             largest,
             log,
             indexes,
+            bytes_since_entry: 0,
             aborted: None,
             used: true,
             was_checked: false,
@@ -211,7 +215,7 @@ impl<F: Files> Segment<F> {
         indexes.offset.truncate_to(offset, &indexes.offset_file)?;
         indexes.time.truncate_to(offset, &indexes.time_file)?;
         // Counting from zero can delay the next entry, which only lengthens a scan.
-        indexes.bytes_since_entry = 0;
+        self.bytes_since_entry = 0;
         if place.files.facts(&transactions)?.is_some() {
             transaction_index::truncate_to(&place.files.file(&transactions), offset)?;
         }
@@ -285,14 +289,14 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// Closes the files if the segment was not used since the last call. Indexes with buffered entries stay loaded.
+    /// Closes the files if the segment was not used since the last call. Indexes that are not written yet stay loaded.
     pub(crate) fn rest(&mut self) {
         if self.used {
             self.used = false;
             return;
         }
         self.log = None;
-        if self.indexes.as_ref().is_some_and(|indexes| !indexes.offset.has_waiting() && !indexes.time.has_waiting()) {
+        if self.indexes.as_ref().is_some_and(|indexes| self.size == 0 || indexes.are_written()) {
             self.indexes = None;
         }
     }

@@ -85,3 +85,22 @@ fn an_unreadable_marker_does_not_leave_its_transaction_open() {
     let opened = Log::open(disk, folder, Arc::default(), checkpointed, Now::default());
     assert_eq!(opened.ok().and_then(|(log, _)| log.producers().first_unstable()), None);
 }
+
+#[test]
+fn idle_periods_neither_rebuild_nor_starve_the_indexes() {
+    let disk = SimulatedDisk::new(1);
+    let append_after_rest = |log: &mut Log<SimulatedDisk>| {
+        log.rest();
+        log.rest();
+        append(log);
+    };
+    let mut log = open(&disk, 200);
+    (0..2).for_each(|_| append_after_rest(&mut log));
+    assert_eq!(disk.facts(&path(OFFSET_INDEX)), Ok(None), "a rebuild would have created and synced the file");
+    log.close(Now::default()).unwrap();
+
+    let mut log = open(&disk, 200);
+    (0..10).for_each(|_| append_after_rest(&mut log));
+    log.close(Now::default()).unwrap();
+    assert_eq!(disk.file(&path(OFFSET_INDEX)).length(), Ok(3 * 8), "an entry for every third batch");
+}

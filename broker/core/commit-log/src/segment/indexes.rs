@@ -19,8 +19,13 @@ pub(super) struct Indexes<L> {
     pub(super) time_file: L,
     time_file_exists: bool,
     has_torn_entry: bool,
-    /// Bytes since the last batch that has an entry.
-    pub(super) bytes_since_entry: u32,
+}
+
+impl<L> Indexes<L> {
+    /// Returns whether the files exist and have all entries, so that the indexes can be loaded again without a rebuild.
+    pub(super) fn are_written(&self) -> bool {
+        self.offset_file_exists && self.time_file_exists && !self.offset.has_waiting() && !self.time.has_waiting()
+    }
 }
 
 impl<F: Files> Segment<F> {
@@ -68,7 +73,6 @@ impl<F: Files> Segment<F> {
             time_file,
             time_file_exists: time_facts.is_some(),
             has_torn_entry: offset_length % 8 != 0 || time_length % 12 != 0,
-            bytes_since_entry: 0,
         }))
     }
 
@@ -84,12 +88,12 @@ impl<F: Files> Segment<F> {
         let largest = *largest;
         let position = self.size;
         let indexes = self.indexes.as_mut().expect("the caller loads the indexes first");
-        if indexes.bytes_since_entry > index_interval_bytes {
+        if self.bytes_since_entry > index_interval_bytes {
             indexes.offset.push(OffsetPosition { offset: batch.last_offset, position });
             indexes.time.push(largest);
-            indexes.bytes_since_entry = 0;
+            self.bytes_since_entry = 0;
         }
-        indexes.bytes_since_entry = indexes.bytes_since_entry.saturating_add(batch.bytes);
+        self.bytes_since_entry = self.bytes_since_entry.saturating_add(batch.bytes);
         self.size += batch.bytes;
     }
 
@@ -165,6 +169,7 @@ impl<F: Files> Segment<F> {
         self.first_timestamp = None;
         self.largest = Some(TimestampOffset { timestamp: Timestamp::NONE, offset: self.base });
         self.size = 0;
+        self.bytes_since_entry = 0;
         Ok(())
     }
 
