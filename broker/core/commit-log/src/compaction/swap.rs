@@ -77,15 +77,17 @@ impl<F: Files> Log<F> {
 
     fn exchange_files(&self, replaced: Range<usize>, suffixes: &[&str]) -> Result<Vec<PathBuf>, FileError> {
         let (folder, first) = (&self.folder, self.segments[replaced.start].base());
+        let end = self.segments[replaced.end].base();
+        let segments = self.segments[replaced].iter().flat_map(|segment| FILES.map(|suffix| (segment.base(), suffix)));
+        // Snapshots are not only at base offsets: every clean shutdown leaves one in the middle of a segment.
+        let snapshots = self.snapshots.iter().filter(|offset| first < **offset && **offset < end);
         let mut obsolete = Vec::new();
-        for base in self.segments[replaced].iter().map(Segment::base) {
-            for suffix in FILES.into_iter().chain((base != first).then_some(PRODUCER_SNAPSHOT)) {
-                let deleted = staged_path(folder, base, suffix, DELETED);
-                match self.files.rename(&segment_path(folder, base, suffix), &deleted) {
-                    Ok(()) => obsolete.push(deleted),
-                    Err(error) if error.is_not_found() => {}
-                    Err(error) => return Err(error),
-                }
+        for (base, suffix) in segments.chain(snapshots.map(|offset| (*offset, PRODUCER_SNAPSHOT))) {
+            let deleted = staged_path(folder, base, suffix, DELETED);
+            match self.files.rename(&segment_path(folder, base, suffix), &deleted) {
+                Ok(()) => obsolete.push(deleted),
+                Err(error) if error.is_not_found() => {}
+                Err(error) => return Err(error),
             }
         }
         for suffix in suffixes {

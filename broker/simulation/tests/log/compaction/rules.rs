@@ -346,3 +346,23 @@ fn lookups_by_time_find_only_records_that_are_still_there() {
         assert_eq!(latest.map(|found| (found.offset.0, found.timestamp.0)), expected, "from {start}");
     }
 }
+
+#[test]
+fn the_snapshot_of_a_clean_shutdown_is_removed_with_its_segment() {
+    use ottla_commit_log::Files;
+    use ottla_commit_log::layout::{PRODUCER_SNAPSHOT, segment_path};
+
+    let mut table = Table::new(settings());
+    table.write(Writer::Anonymous, &[("a", Some("1"))]);
+    table.settle();
+    let Table { disk, directory, log, history, millis, .. } = table;
+    let (positions, snapshot) = (log.positions(), segment_path(log.folder(), log.log_end(), PRODUCER_SNAPSHOT));
+    log.close(crate::script::now(millis)).unwrap();
+    directory.close([(&crate::script::partition(), positions)], ottla_vocabulary::BrokerEpoch(1)).unwrap();
+
+    let mut table = Table::open(&disk, settings(), history, millis).unwrap();
+    assert!(disk.facts(&snapshot).unwrap().is_some());
+    table.write(Writer::Anonymous, &[("a", Some("2"))]);
+    table.compact();
+    assert_eq!(disk.facts(&snapshot), Ok(None));
+}
