@@ -67,22 +67,6 @@ pub(crate) enum Purpose<To> {
     Join { join: Box<Join>, to: To },
 }
 
-/// The most records that are appended as one where they need not be one: well below `max.message.bytes` as tombstones.
-const RECORDS_AT_ONCE: usize = 1000;
-
-/// Appends that nobody waits for, each of a size that the log takes.
-pub(crate) fn keep<To>(records: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
-    let mut records = records.into_iter();
-    let mut actions = Vec::new();
-    loop {
-        let some: Vec<Record> = records.by_ref().take(RECORDS_AT_ONCE).collect();
-        if some.is_empty() {
-            return actions;
-        }
-        actions.push(Action::Append { records: some, then: Then(purpose()) });
-    }
-}
-
 /// The context of a protocol step: the time, the settings, and where timers and actions go.
 pub(crate) struct Out<'s, To> {
     pub(crate) now: Now,

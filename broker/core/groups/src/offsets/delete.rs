@@ -10,7 +10,10 @@ use crate::consumer::ConsumerGroup;
 use crate::group::State;
 use crate::record::Record;
 use crate::request::{Partition, Reply};
-use crate::shard::{Action, Purpose, Shard, keep};
+use crate::shard::{Action, Purpose, Shard, Then};
+
+/// An upper bound of a tombstone's size in a batch, excluding its key.
+const TOMBSTONE_OVERHEAD_BYTES: usize = 20;
 
 impl<To> Shard<To> {
     pub(crate) fn delete_offsets(&mut self, now: Now, group: &GroupId, partitions: Vec<Partition>, to: To) {
@@ -95,7 +98,27 @@ impl<To> Shard<To> {
             let is_obsolete = |place: &Place| topics.contains(&place.0) && !self.is_of_existing_topic(id, place);
             records.extend(self.forget_offsets(id, is_obsolete));
         }
-        keep(records, || Purpose::Keep)
+        self.tombstone_batches(records, || Purpose::Keep)
+    }
+
+    /// Splits tombstones that no request waits for into batches of half of `max.message.bytes`.
+    ///
+    /// The limit is in bytes because each key repeats a group id of up to 32 KiB. A batch that is too large would fail
+    /// at every attempt, together with the tombstones of the other groups in it.
+    pub(super) fn tombstone_batches(&self, tombstones: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
+        let (mut batches, mut room) = (Vec::<Vec<Record>>::new(), 0);
+        for tombstone in tombstones {
+            let bytes = TOMBSTONE_OVERHEAD_BYTES + tombstone.to_bytes().map_or(0, |(key, _)| key.len());
+            match batches.last_mut() {
+                Some(batch) if bytes <= room => batch.push(tombstone),
+                _ => {
+                    batches.push(vec![tombstone]);
+                    room = self.settings.record_bytes_max / 2;
+                }
+            }
+            room = room.saturating_sub(bytes);
+        }
+        batches.into_iter().map(|records| Action::Append { records, then: Then(purpose()) }).collect()
     }
 
     /// Returns whether a commit for the partition carries the id of the topic that has this name now.

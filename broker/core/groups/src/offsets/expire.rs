@@ -9,7 +9,7 @@ use crate::consumer::ConsumerGroup;
 use crate::group::{Group, State};
 use crate::record::Record;
 use crate::request::Committed;
-use crate::shard::{Purpose, Shard, keep};
+use crate::shard::{Purpose, Shard};
 
 impl<To> Shard<To> {
     pub(crate) fn expire_offsets(&mut self, now: Now) {
@@ -18,7 +18,8 @@ impl<To> Shard<To> {
             self.groups.keys().chain(self.consumers.keys()).filter(|id| !self.offsets.contains_key(*id)).cloned(),
         );
         let records: Vec<Record> = ids.iter().flat_map(|id| self.expired(now.wall, id)).collect();
-        self.actions.extend(keep(records, || Purpose::Expiry));
+        let appends = self.tombstone_batches(records, || Purpose::Expiry);
+        self.actions.extend(appends);
     }
 
     /// Returns tombstones for a group's expired offsets, and for the group itself if nothing is left of it.

@@ -143,6 +143,34 @@ fn the_metadata_of_a_group_is_bounded_by_what_its_log_can_keep() {
     assert_eq!(ask(&mut shard, at(0), with("c", 4, 1500)), None, "there is room now");
 }
 
+#[test]
+fn tombstones_with_long_keys_fit_the_batch_limit() {
+    let mut shard = loaded();
+    let (group, topic) = (GroupId::new(&"g".repeat(30_000)), TopicName::new("t").unwrap());
+    for index in 0..100 {
+        let committed = Committed {
+            offset: Offset(7),
+            leader_epoch: LeaderEpoch::NONE,
+            metadata: String::new(),
+            at: Timestamp(0),
+            expires: Some(Timestamp(0)),
+            topic_id: ottla_vocabulary::TopicId::default(),
+        };
+        let (group, topic, partition) = (group.clone(), topic.clone(), PartitionIndex(index));
+        let Ok(()) =
+            shard.replay(Offset::ZERO, &Record::Offset { group, topic, partition, committed: Some(committed) });
+    }
+
+    let mut expired = 0;
+    for action in shard.on_time(at(3_600_000)) {
+        let Action::Append { records, .. } = action else { panic!("{action:?}") };
+        let bytes: usize = records.iter().map(|record| record.to_bytes().unwrap().0.len()).sum();
+        assert!(bytes < shard.settings.record_bytes_max, "a batch of {bytes} bytes");
+        expired += records.len();
+    }
+    assert_eq!(expired, 100);
+}
+
 /// A deterministic random number generator.
 struct Dice(u64);
 
