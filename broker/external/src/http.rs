@@ -239,7 +239,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_long_line_is_an_error_only_while_the_endpoint_fails() {
+    async fn a_long_queue_is_an_error_only_while_the_endpoint_fails() {
         let tls: TlsSetup = |_| {
             Ok(rustls::ClientConfig::builder()
                 .with_root_certificates(rustls::RootCertStore::empty())

@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_that_floods_hides_nobody_and_nothing_is_lost_from_the_count() {
+    fn a_flood_of_denials_is_counted_in_full_and_hides_no_other_client() {
         let (mut denials, host) = (Denials::default(), IpAddr::from([10, 0, 0, 1]));
         let [mallory, alice] = ["mallory", "alice"].map(|name| Principal::new("User", name));
         let told = (0..1000).filter(|_| denials.count(&mallory, host)).count();

@@ -114,7 +114,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let metrics = settings::metrics_address(options, &config).await?;
     steps.done("read the configuration");
     let descriptors = Descriptors::of(ottla_disk::raise_descriptor_limit());
-    tracing::info!(files = descriptors.files, connections = descriptors.clients, "shared out the descriptors");
+    tracing::info!(files = descriptors.files, connections = descriptors.clients, "divided the file descriptors");
     // 2. Bind the addresses, so that a port conflict is detected before anything is written.
     let (sockets, http_socket) = bind_all(options, &config, addresses, metrics)?;
     steps.done("bound the listeners");

@@ -192,13 +192,13 @@ pub(crate) fn why(ended: &Ended, limits: Limits, form: &str) -> Option<String> {
         Ended::Broken(error) if error.kind() == std::io::ErrorKind::ConnectionReset => None,
         Ended::Broken(error) => Some(format!("read a request: {}", explain(error))),
         Ended::Slow { length, received } => {
-            Some(format!("a request of {length} bytes did not come within 30 seconds, {received} bytes did"))
+            Some(format!("a request of {length} bytes was incomplete after 30 seconds (got {received} bytes)"))
         }
         Ended::Length(first) => Some(match Ended::foreign(*first) {
             Some(protocol) => format!("the peer speaks {protocol}, this listener speaks Kafka's protocol {form}"),
             None => {
                 let length = i32::from_be_bytes(*first);
-                format!("a request of {length} bytes is announced, {} are allowed", limits.frame_bytes_max)
+                format!("a request must have 0 to {} bytes (got {length})", limits.frame_bytes_max)
             }
         }),
     }
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_answer_that_does_not_come_is_not_waited_for_without_end() {
+    async fn waiting_for_a_response_ends_at_the_idle_timeout() {
         let (mut near, far) = pair().await;
         // The peer sends its next request and is then cut off.
         near.write_all(&[0]).await.unwrap();
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_peer_that_goes_while_it_waits_is_noticed_whatever_it_sent_before() {
+    async fn a_disconnect_during_a_wait_is_noticed_whatever_was_sent_before() {
         for (frame_bytes, sends_next) in [(1, false), (10_000, false), (10_000, true)] {
             let (mut near, mut far) = pair().await;
             near.write_all(&vec![7; frame_bytes]).await.unwrap();

@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_comes_to_a_full_broker_waits_until_somebody_goes_or_the_limit_is_raised() {
+    async fn a_new_client_of_a_full_broker_waits_until_another_leaves_or_the_limit_is_raised() {
         let crowd = Arc::new(Crowd::new(2));
         assert!(!is_full(&crowd, "A", up_to(1, 2)).await);
         let first = logged_in(&crowd, "A", up_to(1, 2));

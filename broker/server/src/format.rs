@@ -40,7 +40,7 @@ pub fn run(options: &Format) -> Result<Vec<String>> {
     let mut release = None;
     if let Some(told) = &options.release_version {
         let level = ottla_node::metadata_version_of(told)
-            .ok_or_else(|| anyhow!("`{told}` is not a release that is known: 4.4 or 4.4-IV2 are such"))?;
+            .ok_or_else(|| anyhow!("`{told}` is not a known release; use a value such as 4.4 or 4.4-IV2"))?;
         features.push((METADATA_VERSION.to_owned(), level));
         release = Some(level);
     }
@@ -85,11 +85,11 @@ fn kind_of(config: &BrokerConfig, voters: &InitialVoters, path: &Path) -> &'stat
 fn voters(options: &Format, config: &BrokerConfig) -> Result<InitialVoters> {
     let is_dynamic = options.standalone || options.initial_controllers.is_some() || options.no_initial_controllers;
     if is_dynamic && !config.quorum.voters.is_empty() {
-        bail!("controller.quorum.voters is set: then the flags for initial controllers may not be used");
+        bail!("the flags for initial controllers cannot be used when controller.quorum.voters is set");
     }
     if options.standalone {
         if !config.roles.controller {
-            bail!("--standalone is for a node with the role of a controller");
+            bail!("--standalone requires the controller role in process.roles");
         }
         return Ok(InitialVoters::Standalone);
     }

@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_frame_that_is_cut_off_is_not_given() {
+    async fn a_truncated_frame_is_not_returned() {
         let (bytes, _) = encode(&[10]);
         for cut in [2, 4, 13] {
             let (found, ended) = read_all(&bytes[..cut], 100).await;
@@ -438,7 +438,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn frames_that_have_half_come_do_not_wait_for_each_other() {
+    async fn partly_received_frames_do_not_deadlock() {
         let pool = Pool::new(4 << 20);
         let whole = |place: u64| {
             let pool = Arc::clone(&pool);

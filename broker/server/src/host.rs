@@ -33,7 +33,7 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
             None => entry.to_owned(),
             Some((_, file)) => {
                 let host = find(file, options.host_default.as_deref()).await?;
-                tracing::info!(listener = name, %host, "this broker knows the host of its machine");
+                tracing::info!(listener = name, %host, "read the advertised host");
                 format!("{name}://{host}{address}")
             }
         });
@@ -43,13 +43,13 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
 }
 
 async fn find(file: &str, default: Option<&str>) -> Result<String> {
-    let reading = rack::read(file.as_ref(), "the host of its machine");
+    let reading = rack::read(file.as_ref(), "the advertised host");
     let host = match default {
         None => reading.await?,
         Some(default) => match tokio::time::timeout(PATIENCE, reading).await {
             Ok(host) => host?,
             Err(_) => {
-                tracing::warn!(file, "nobody says the host of this machine: clients are told {default}");
+                tracing::warn!(file, "the host file is still empty; advertising {default}");
                 default.to_owned()
             }
         },

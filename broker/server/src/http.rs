@@ -99,7 +99,7 @@ impl Health {
         // Sending fails if the thread has already ended, which is fine.
         let _ = self.end.send(());
         if self.thread.join().is_err() {
-            tracing::error!("the thread for health broke an invariant");
+            tracing::error!("the health thread panicked");
         }
     }
 }
@@ -130,7 +130,7 @@ impl Desk {
                 drop(place);
             });
             if let Err(error) = looked.await {
-                tracing::error!("ask the node how it is: {error}");
+                tracing::error!("query the state of the node: {error}");
             }
         };
         // After a timeout, respond with the cached state.
@@ -204,9 +204,9 @@ async fn respond<B>(request: &Request<B>, desk: &Arc<Desk>) -> Response<Full<Byt
         }
         "/metrics" => match desk.metrics().await {
             Some(page) => reply(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", Bytes::from(page)),
-            None => answer(Err("the node gives no measures: it may wait for a disk".to_owned())),
+            None => answer(Err("the node did not report its metrics in time; it may be waiting for a disk".to_owned())),
         },
-        _ => plain(StatusCode::NOT_FOUND, "there are /healthz, /readyz and /metrics"),
+        _ => plain(StatusCode::NOT_FOUND, "not found; try /healthz, /readyz or /metrics"),
     }
 }
 
@@ -321,7 +321,7 @@ mod tests {
             (Some(failed()), "GET /healthz", NOT, "the disk is gone\n"),
             (Some(failed()), "GET /readyz", NOT, "the disk is gone\n"),
             (None, "GET /metrics", OK, "ottla_up 1\n"),
-            (None, "GET /", "404 Not Found", "there are /healthz, /readyz and /metrics\n"),
+            (None, "GET /", "404 Not Found", "not found; try /healthz, /readyz or /metrics\n"),
             (None, "POST /metrics", "405 Method Not Allowed", "only GET and HEAD\n"),
         ] {
             standing.into_iter().for_each(|standing| tell.send(standing).unwrap());
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_does_not_answer_is_what_it_was() {
+    fn a_node_that_does_not_respond_keeps_its_last_state() {
         let (health, address, tell) = health::<Standing>();
         check(address, "GET /healthz", OK, "ok\n");
         check(address, "GET /readyz", NOT, "starting\n");
@@ -353,7 +353,7 @@ mod tests {
         check(address, "GET /healthz", OK, "ok\n");
         check(address, "GET /readyz", OK, "ok\n");
         for scrape in scrapes {
-            assert!(scrape.join().unwrap().contains("it may wait for a disk"));
+            assert!(scrape.join().unwrap().contains("it may be waiting for a disk"));
         }
         drop(tell);
         health.stop();

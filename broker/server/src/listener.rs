@@ -229,7 +229,7 @@ async fn connection(
     counted: Counted,
 ) {
     if let Err(error) = stream.set_nodelay(true) {
-        tracing::debug!("send small answers at once: {error}");
+        tracing::debug!("set TCP_NODELAY: {error}");
     }
     served.connections.fetch_add(1, Ordering::Relaxed);
     let (claim, revoked) = served.login_memory.claim();
@@ -250,7 +250,7 @@ async fn connection(
             tokio::select! {
                 () = serve(&shell, &mut stream, &peer, session, limits, activity) => {}
                 () = activity.evicted.notified() => {
-                    let why = "it was silent for longest when another broker came, and max.connections is reached";
+                    let why = "max.connections is reached, and the least recently active client makes room for a broker";
                     shell.audit.on_closed(address, &served.listener.name, unless_removed(why));
                 }
             }

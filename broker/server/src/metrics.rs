@@ -83,21 +83,21 @@ impl Exposition {
 impl Answers for Exposition {
     fn standing(&self) -> Standing {
         let Some(open) = self.open.get() else {
-            return Standing::Busy("starting: it opens its log directories and recovers their logs");
+            return Standing::Busy("starting: opening the log directories and recovering their logs");
         };
         if let Some(failure) = open.shell.node.failure() {
             return Standing::Failed(failure);
         }
         match open.shell.node.stage() {
-            Stage::Running if open.shell.node.is_joining() => {
-                Standing::Busy("starting: its controller joins the voters of the metadata quorum")
-            }
+            Stage::Running if open.shell.node.is_joining() => Standing::Busy("starting: joining the metadata quorum"),
             Stage::Running => Standing::Ready,
             Stage::NotRunning | Stage::Starting => {
-                Standing::Busy("starting: it registers with the controller and catches up with the metadata")
+                Standing::Busy("starting: registering with the controller and catching up with the metadata")
             }
-            Stage::PendingControlledShutdown => Standing::Busy("stopping: it waits for the controller's leave"),
-            Stage::ShuttingDown => Standing::Busy("stopping: it closes its logs"),
+            Stage::PendingControlledShutdown => {
+                Standing::Busy("stopping: waiting for the controller to approve the shutdown")
+            }
+            Stage::ShuttingDown => Standing::Busy("stopping: closing the logs"),
         }
     }
 
@@ -144,30 +144,26 @@ impl Open {
         page.single("ottla_requests_total", "counter", "Requests handled.", measures.requests);
         services(page, &self.shell.services);
         let (allowed, denied) = self.shell.audit.counts();
-        page.family("ottla_authorizations_total", "counter", "Requests for a right, by the authorizer's verdict.");
+        page.family("ottla_authorizations_total", "counter", "Authorization checks, by verdict.");
         page.sample(&[("verdict", "allowed")], allowed);
         page.sample(&[("verdict", "denied")], denied);
         for (name, help, count) in [
-            ("ottla_connections_refused_total", "Connections closed for what came over them.", &traffic.refused),
-            ("ottla_logins_total", "Logins by SASL.", &traffic.logins),
-            ("ottla_failed_logins_total", "Logins by SASL that were refused.", &traffic.failed_logins),
+            ("ottla_connections_refused_total", "Connections refused or closed because of an error.", &traffic.refused),
+            ("ottla_logins_total", "Successful SASL logins.", &traffic.logins),
+            ("ottla_failed_logins_total", "Failed SASL logins.", &traffic.failed_logins),
             ("ottla_expired_sessions_total", "Connections closed because their login had expired.", &traffic.expired),
-            ("ottla_handler_panics_total", "Requests whose handling broke an invariant.", &traffic.panics),
+            ("ottla_handler_panics_total", "Requests whose handler panicked.", &traffic.panics),
         ] {
             page.single(name, "counter", help, count.load(Ordering::Relaxed));
         }
-        page.family(
-            "kafka_server_delayedoperationpurgatory_purgatorysize",
-            "gauge",
-            "Requests that wait, by what they ask for.",
-        );
+        page.family("kafka_server_delayedoperationpurgatory_purgatorysize", "gauge", "Waiting requests, by type.");
         page.sample(&[("delayedOperation", "Fetch")], measures.waiting_fetches);
         page.sample(&[("delayedOperation", "Produce")], measures.waiting_produces);
         let (sessions, places, evicted) = measures.sessions;
         page.single("kafka_server_fetchsessioncache_numincrementalfetchsessions", "gauge", "Fetch sessions.", sessions);
-        let help = "Partitions that fetch sessions remember.";
+        let help = "Partitions cached in fetch sessions.";
         page.single("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached", "gauge", help, places);
-        let help = "Fetch sessions that gave way to others.";
+        let help = "Evicted fetch sessions.";
         page.single("kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", "counter", help, evicted);
     }
 }
@@ -212,7 +208,7 @@ fn services(page: &mut Page, services: &ottla_external::Services) {
         }
     };
     family("ottla_service_calls_total", "Calls to identity providers and policy engines.", |health| health.calls);
-    family("ottla_service_failures_total", "Such calls that failed.", |health| health.failures);
+    family("ottla_service_failures_total", "Failed calls to these services.", |health| health.failures);
 }
 
 fn partitions(page: &mut Page, measures: &Measures) {
@@ -283,24 +279,28 @@ fn partitions(page: &mut Page, measures: &Measures) {
 fn traffic(page: &mut Page, measures: &Measures) {
     type Count = fn(&ottla_node::counts::Traffic) -> u64;
     let families: [(&'static str, &str, Count); 8] = [
-        ("kafka_server_brokertopicmetrics_bytesin_total", "Bytes of batches that producers wrote.", |one| one.bytes_in),
-        ("kafka_server_brokertopicmetrics_bytesout_total", "Bytes of batches that consumers read.", |one| {
-            one.bytes_out
-        }),
-        ("kafka_server_brokertopicmetrics_messagesin_total", "Records that producers wrote.", |one| one.records_in),
-        ("kafka_server_brokertopicmetrics_bytesrejected_total", "Bytes of batches that were refused.", |one| {
-            one.bytes_rejected
-        }),
-        ("kafka_server_brokertopicmetrics_totalproducerequests_total", "Produces of a partition.", |one| one.produces),
+        ("kafka_server_brokertopicmetrics_bytesin_total", "Bytes written by producers.", |one| one.bytes_in),
+        ("kafka_server_brokertopicmetrics_bytesout_total", "Bytes read by consumers.", |one| one.bytes_out),
+        ("kafka_server_brokertopicmetrics_messagesin_total", "Records written by producers.", |one| one.records_in),
+        ("kafka_server_brokertopicmetrics_bytesrejected_total", "Bytes of rejected batches.", |one| one.bytes_rejected),
+        (
+            "kafka_server_brokertopicmetrics_totalproducerequests_total",
+            "Produce requests, counted per partition.",
+            |one| one.produces,
+        ),
         (
             "kafka_server_brokertopicmetrics_failedproducerequests_total",
-            "Produces of a partition that failed.",
+            "Failed produce requests, counted per partition.",
             |one| one.failed_produces,
         ),
-        ("kafka_server_brokertopicmetrics_totalfetchrequests_total", "Fetches of a partition.", |one| one.fetches),
-        ("kafka_server_brokertopicmetrics_failedfetchrequests_total", "Fetches of a partition that failed.", |one| {
-            one.failed_fetches
+        ("kafka_server_brokertopicmetrics_totalfetchrequests_total", "Fetch requests, counted per partition.", |one| {
+            one.fetches
         }),
+        (
+            "kafka_server_brokertopicmetrics_failedfetchrequests_total",
+            "Failed fetch requests, counted per partition.",
+            |one| one.failed_fetches,
+        ),
     ];
     for (name, help, count) in families {
         page.family(name, "counter", help);
@@ -312,7 +312,7 @@ fn traffic(page: &mut Page, measures: &Measures) {
 }
 
 fn state(page: &mut Page, stage: Stage) {
-    let help = "Kafka's number of the broker's state; 3 is running.";
+    let help = "The broker's state, with Kafka's codes; 3 is running.";
     page.single("kafka_server_kafkaserver_brokerstate", "gauge", help, stage as u8);
 }
 
@@ -320,43 +320,28 @@ fn cluster(page: &mut Page, measures: &Measures) {
     let cluster = &measures.cluster;
     let gauge = "gauge";
     let active = u8::from(measures.quorum.is_active);
-    page.single(
-        "kafka_controller_kafkacontroller_activecontrollercount",
-        gauge,
-        "1 on the controller that decides.",
-        active,
-    );
-    page.single(
-        "kafka_controller_kafkacontroller_activebrokercount",
-        gauge,
-        "Brokers that serve.",
-        cluster.active_brokers,
-    );
-    page.single(
-        "kafka_controller_kafkacontroller_fencedbrokercount",
-        gauge,
-        "Brokers that do not.",
-        cluster.fenced_brokers,
-    );
+    page.single("kafka_controller_kafkacontroller_activecontrollercount", gauge, "1 on the active controller.", active);
+    page.single("kafka_controller_kafkacontroller_activebrokercount", gauge, "Active brokers.", cluster.active_brokers);
+    page.single("kafka_controller_kafkacontroller_fencedbrokercount", gauge, "Fenced brokers.", cluster.fenced_brokers);
     page.single("kafka_controller_kafkacontroller_globaltopiccount", gauge, "Topics.", cluster.topics);
     page.single("kafka_controller_kafkacontroller_globalpartitioncount", gauge, "Partitions.", cluster.partitions);
     page.single(
         "kafka_controller_kafkacontroller_offlinepartitionscount",
         gauge,
-        "Partitions that nobody leads.",
+        "Partitions without a leader.",
         cluster.offline_partitions,
     );
     page.single(
         "kafka_controller_kafkacontroller_preferredreplicaimbalancecount",
         gauge,
-        "Partitions that another than the preferred replica leads.",
+        "Partitions whose leader is not the preferred replica.",
         cluster.not_preferred,
     );
     let timed_out = measures.quorum.timed_out_heartbeats;
     page.single(
         "kafka_controller_kafkacontroller_timedoutbrokerheartbeatcount",
         gauge,
-        "Brokers that were fenced for silence.",
+        "Brokers fenced because their heartbeats timed out.",
         timed_out,
     );
     let unclean = measures.quorum.unclean_elections;
@@ -370,7 +355,7 @@ fn cluster(page: &mut Page, measures: &Measures) {
     page.single(
         "kafka_server_broker_metadata_metrics_last_applied_record_offset",
         gauge,
-        "Up to where the metadata is applied.",
+        "The offset of the last applied metadata record.",
         applied,
     );
 }
@@ -379,19 +364,24 @@ fn quorum(page: &mut Page, measures: &Measures, node_id: i32) {
     let quorum = &measures.quorum;
     let gauge = "gauge";
     let leader = quorum.leader.map_or(-1, |leader| leader.0);
-    page.single("kafka_server_raftmetrics_current_leader", gauge, "Who leads the metadata log.", leader);
+    page.single("kafka_server_raftmetrics_current_leader", gauge, "The leader of the metadata log.", leader);
     let vote = if quorum.is_active { node_id } else { -1 };
-    page.single("kafka_server_raftmetrics_current_vote", gauge, "Whom this node voted for.", vote);
+    page.single("kafka_server_raftmetrics_current_vote", gauge, "This node's id if it leads, otherwise -1.", vote);
     page.single("kafka_server_raftmetrics_current_epoch", gauge, "The epoch of the metadata log.", quorum.epoch);
-    page.family("kafka_server_raftmetrics_current_state", gauge, "1 under the state that this node is in.");
+    page.family("kafka_server_raftmetrics_current_state", gauge, "1 for this node's state in the quorum.");
     page.sample(&[("current_state", quorum.state)], 1);
     page.single(
         "kafka_server_raftmetrics_high_watermark",
         gauge,
-        "Up to where the metadata log is committed.",
+        "The high watermark of the metadata log.",
         quorum.high_watermark.0,
     );
-    page.single("kafka_server_raftmetrics_log_end_offset", gauge, "Where the metadata log ends.", quorum.log_end.0);
+    page.single(
+        "kafka_server_raftmetrics_log_end_offset",
+        gauge,
+        "The end offset of the metadata log.",
+        quorum.log_end.0,
+    );
     page.single("ottla_metadata_log_bytes", gauge, "Bytes of the metadata log.", quorum.log_bytes);
 }
 
@@ -405,7 +395,7 @@ fn rates(page: &mut Page, last: &Reading, now: &Reading) {
     page.family(
         "kafka_network_socketserver_networkprocessoravgidle_percent",
         gauge,
-        "The share of time, 0 to 1, in which a thread that serves connections had nothing to do.",
+        "The fraction of time, 0 to 1, that a thread serving connections was idle.",
     );
     for (thread, idle) in idle.iter().enumerate() {
         page.sample(&[("networkProcessor", &thread.to_string())], idle);
@@ -413,13 +403,13 @@ fn rates(page: &mut Page, last: &Reading, now: &Reading) {
     page.single(
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
         gauge,
-        "The same of all threads together.",
+        "The fraction of time, 0 to 1, that these threads were idle on average.",
         idle.iter().sum::<f64>() / idle.len().max(1) as f64,
     );
     page.single(
         "kafka_server_raftmetrics_append_records_rate",
         gauge,
-        "Records a second that the leader of the metadata log appended.",
+        "Records per second appended to the metadata log.",
         (now.metadata_end - last.metadata_end) as f64 / seconds,
     );
     let commits = now.commits - last.commits;
@@ -427,7 +417,7 @@ fn rates(page: &mut Page, last: &Reading, now: &Reading) {
     page.single(
         "kafka_server_raftmetrics_commit_latency_avg",
         gauge,
-        "Milliseconds that committing the metadata log took; NaN when nothing was to be committed.",
+        "The mean time of a sync of the metadata log, in milliseconds; NaN if there was none.",
         latency,
     );
 }
@@ -513,7 +503,7 @@ mod tests {
     }
 
     #[test]
-    fn the_process_tells_of_itself() {
+    fn the_process_reports_its_own_metrics() {
         let mut page = Page::default();
         process(&mut page);
         for name in ["process_resident_memory_bytes ", "process_open_fds ", "process_cpu_seconds_total "] {

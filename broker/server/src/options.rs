@@ -10,13 +10,13 @@ Examples:
   ottla-broker --dev
       Clients connect to 127.0.0.1:9092, data is kept in ./ottla-data.
   ottla-broker --dev --override num.partitions=3 --log debug
-      The same with another setting of server.properties, and more of what it does.
+      The same, with one setting overridden and more detailed logging.
   ottla-broker format --config server.properties --cluster-id $(ottla-broker random-uuid) --standalone
   ottla-broker --config server.properties
-      A node as Kafka's server.properties describes it. A node that is its cluster's only controller and has empty
+      Runs a node from Kafka's server.properties. A node that is its cluster's only controller and has empty
       directories formats them itself.
 
-SIGTERM and SIGINT end it cleanly. A second one has it hand over nothing: for clusters that end as a whole.";
+SIGTERM and SIGINT stop the node cleanly. A second signal skips the handover, for stopping a whole cluster.";
 
 /// A broker and controller that speaks Kafka's protocol.
 #[derive(Debug, Parser)]
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn what_contradicts_itself_is_refused() {
+    fn contradictory_options_are_rejected() {
         for wrong in
             [&["--dev", "--config", "f"][..], &["--config", "f", "--listen", "127.0.0.1:1"], &["--override", "a"]]
         {

@@ -50,8 +50,7 @@ impl TcpNetwork {
 
     fn protocol(&self, listener: &str) -> Result<SecurityProtocol> {
         let protocol = self.config.borrow().listeners.protocols.get(listener).copied();
-        protocol
-            .with_context(|| format!("listener.security.protocol.map does not say how to speak to listener {listener}"))
+        protocol.with_context(|| format!("listener.security.protocol.map has no entry for listener {listener}"))
     }
 
     /// Returns the TLS configuration for connections to a listener.
@@ -169,10 +168,10 @@ async fn exchange(stream: &mut Stream, frame: &[u8]) -> Result<Vec<u8>> {
     stream.write_all(frame).await.map_err(told)?;
     stream.flush().await.map_err(told)?;
     let length = stream.read_u32().await.map_err(told)? as usize;
-    ensure!(length <= ANSWER_BYTES_MAX, "an answer of {length} bytes is announced, {ANSWER_BYTES_MAX} are allowed");
+    ensure!(length <= ANSWER_BYTES_MAX, "a response must have at most {ANSWER_BYTES_MAX} bytes (got {length})");
     let mut answer = Vec::with_capacity(length.min(FIRST_BYTES_MAX));
     stream.take(length as u64).read_to_end(&mut answer).await.map_err(told)?;
-    ensure!(answer.len() == length, "it ended after {} of an answer's {length} bytes", answer.len());
+    ensure!(answer.len() == length, "the response ended after {} of {length} bytes", answer.len());
     Ok(answer)
 }
 
@@ -210,8 +209,8 @@ mod tests {
         assert_eq!(ask(b"\0\0\0\x05hello").await, Ok(b"hello".to_vec()));
         assert_eq!(ask(b"\0\0\0\0").await, Ok(Vec::new()));
         for (answer, expected) in [
-            (&b"\0\0\0\x05hell"[..], "it ended after 4 of an answer's 5 bytes"),
-            (b"\x7f\xff\xff\xffhello", "an answer of 2147483647 bytes is announced"),
+            (&b"\0\0\0\x05hell"[..], "the response ended after 4 of 5 bytes"),
+            (b"\x7f\xff\xff\xffhello", "(got 2147483647)"),
             (b"\0\0", "broke"),
         ] {
             let why = ask(answer).await.unwrap_err();
@@ -220,10 +219,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_listener_that_cannot_be_spoken_to_is_not_tried() {
+    async fn a_listener_without_protocol_or_credentials_is_not_contacted() {
         let network = network();
-        for (listener, expected) in [("S", "no account"), ("T", "no certificates"), ("U", "does not say how to speak")]
-        {
+        for (listener, expected) in [("S", "no account"), ("T", "no certificates"), ("U", "has no entry")] {
             let to = Address { listener: listener.to_owned(), host: "127.0.0.1".to_owned(), port: 1 };
             let Err(Lost(why)) = network.connect(&to).await else { panic!("it was connected") };
             assert!(why.contains(expected), "{why}");

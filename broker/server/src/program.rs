@@ -119,7 +119,7 @@ fn serve(options: &Serve) -> Result<()> {
                 // The parent process also started the other nodes, so they are all stopping now.
                 () = tokio::time::sleep(HAND_OVER_MAX), if is_orphan => is_orphan = false,
             }
-            tracing::info!("nobody else is waited for any more");
+            tracing::info!("no longer waiting for other nodes");
             hurry();
         }
     });
@@ -145,6 +145,6 @@ async fn input_ends(is_awaited: bool) {
 
 /// Abandons the startup. Logs under recovery are left as after a crash, and the next start recovers them.
 fn abandon(signal: &str) -> Result<()> {
-    tracing::info!("told to stop by {signal} before the start was over");
+    tracing::info!("told to stop by {signal} during startup");
     Ok(())
 }

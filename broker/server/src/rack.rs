@@ -19,7 +19,7 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
     let mut options = options.clone();
     if let Some(file) = &options.rack_file {
         let rack = read(file, "the rack of this broker").await?;
-        tracing::info!(%rack, "this broker knows its rack");
+        tracing::info!(%rack, "read the rack of this broker");
         options.overrides.push(("broker.rack".to_owned(), rack));
     }
     Ok(options)

@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_thread_that_goes_to_rest_leaves_its_tasks_to_others() {
+    fn a_parked_thread_leaves_its_tasks_to_others() {
         const CLIENTS: usize = 8;
         const BYTES: usize = 300; // more than a task of tokio may read before it makes way
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(4).enable_all().build().unwrap();

@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_comes_in_plaintext_is_nobody_in_particular() {
+    async fn a_plaintext_client_is_anonymous() {
         let socket = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let stream = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
         let address = stream.local_addr().unwrap();

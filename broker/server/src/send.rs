@@ -241,7 +241,7 @@ async fn writing(stream: &TcpStream, mut write: impl FnMut() -> io::Result<usize
 /// Waits for a write to make progress, for at most [`STALL_MAX`].
 async fn in_time<T>(taking: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     tokio::time::timeout(STALL_MAX, taking).await.unwrap_or_else(|_elapsed| {
-        Err(io::Error::new(io::ErrorKind::TimedOut, "the peer took nothing of its reply for a minute"))
+        Err(io::Error::new(io::ErrorKind::TimedOut, "the peer did not read its response for a minute"))
     })
 }
 

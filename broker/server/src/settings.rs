@@ -29,7 +29,7 @@ pub(crate) fn properties(options: &Serve) -> Result<Properties> {
             Properties::parse(&text).with_context(|| format!("read {}", path.display()))?
         }
         None if options.dev => development(options),
-        None => return Err(anyhow!("--config FILE or --dev is needed; see --help")),
+        None => return Err(anyhow!("--config FILE or --dev is required; see --help")),
     };
     for (key, value) in &options.overrides {
         properties.set(key, value);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_for_development_needs_nothing_and_can_be_told_more() {
+    fn a_development_node_needs_no_settings_and_accepts_overrides() {
         let (config, _) = load(&options(&["--dev", "--override", "num.partitions=3"])).unwrap();
         assert!(config.roles.broker && config.roles.controller);
         assert_eq!(config.topics.partitions, 3);
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn an_error_names_the_key_and_the_value() {
         let error = load(&options(&["--dev", "--override", "num.partitions=many"])).unwrap_err().to_string();
         assert!(error.contains("num.partitions") && error.contains("many"), "{error}");
         assert!(load(&options(&[])).is_err());

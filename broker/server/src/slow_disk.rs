@@ -356,7 +356,7 @@ fn a_disk_that_hangs_stops_its_own_partitions_and_nothing_else() {
 }
 
 #[test]
-fn whoever_waits_for_a_sync_holds_up_nobody_and_shares_it() {
+fn a_pending_sync_is_shared_and_blocks_no_other_request() {
     with_threads(async |broker| {
         let [healthy, slow] = broker.two_topics(&[("flush.messages", "1")]).await;
         let batch = batch();

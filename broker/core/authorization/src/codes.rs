@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn every_word_has_its_code() {
+    fn every_variant_has_its_code() {
         check::<Operation>();
         check::<ResourceType>();
         check::<PatternType>();

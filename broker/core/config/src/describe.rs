@@ -65,14 +65,14 @@ pub fn describe_broker(broker: &BrokerConfig) -> Vec<Described> {
     let others = merged
         .iter()
         .filter(|(name, _)| catalogue::broker_key(name).is_none_or(|key| catalogue::is_dynamic_only(key.name)));
-    known.chain(others.map(|(name, text)| describe_stranger(broker, name, text))).collect()
+    known.chain(others.map(|(name, text)| describe_by_name(broker, name, text))).collect()
 }
 
 /// Describes the dynamic defaults of all brokers.
 pub fn describe_cluster_default(broker: &BrokerConfig) -> Vec<Described> {
     let set = broker.layers.cluster.iter();
     set.map(|(name, text)| {
-        let mut entry = describe_stranger(broker, name, text);
+        let mut entry = describe_by_name(broker, name, text);
         entry.synonyms.retain(|link| link.source == Source::DynamicDefaultBroker);
         entry.source = first_source(&entry.synonyms);
         entry
@@ -129,7 +129,7 @@ fn described(key: &'static Key, value: &Value, synonyms: Vec<Synonym>) -> Descri
 
 /// Describes a broker key by the name under which it is set, which may have a prefix or be unknown. Unknown keys are
 /// treated as sensitive.
-fn describe_stranger(broker: &BrokerConfig, name: &str, text: &str) -> Described {
+fn describe_by_name(broker: &BrokerConfig, name: &str, text: &str) -> Described {
     let exact = catalogue::broker_key(name);
     let key = exact.or_else(|| synonyms(name, true).into_iter().find_map(catalogue::broker_key));
     let sensitive = key.is_none_or(Key::is_sensitive);

@@ -24,18 +24,18 @@ const GENERATED: &str = "<!-- Written by `cargo run -p ottla-config --example do
 
 const TOPIC: &str = "# Topic configuration
 
-What a topic can set for itself. What it does not set comes from the broker keys in the last column, the first that is set,
+The keys that a topic can override. A key that it does not set comes from the first broker key in the last column that is set,
 or else from their defaults.
 ";
 
 const GROUP: &str = "# Group configuration
 
-What a group can set for itself. What it does not set comes from the broker key in the last column.
+The keys that a group can override. A key that it does not set comes from the broker key in the last column.
 ";
 
 const CLIENT_METRICS: &str = "# Client-metrics configuration
 
-What a client-metrics subscription can set.
+The keys of a client-metrics subscription.
 ";
 
 fn overview() -> String {
@@ -47,10 +47,10 @@ fn overview() -> String {
     format!(
         "{GENERATED}# Configuration
 
-The broker takes Kafka's `server.properties`. Every key of Kafka 4.4 is known, with its type, default, bounds and way to
-change it; the last column of each table says which part of the product honours the key, or why it has no effect. A value
-that is wrong refuses the start and names key, value and what is allowed. A key that has no effect, is unknown, or was
-removed from Kafka gives a warning when it is set.
+The broker reads Kafka's `server.properties`. It knows every key of Kafka 4.4, with its type, default, bounds and update mode.
+The column *Honoured by* names the component that uses a key, or says why the key has no effect. An invalid value prevents
+startup, with an error that names the key, the value and the allowed values. Setting a key that has no effect, is unknown, or
+was removed from Kafka logs a warning.
 
 | Page | Keys |
 |---|--:|
@@ -59,17 +59,17 @@ removed from Kafka gives a warning when it is set.
 | [Group](group.md) | {} |
 | [Client metrics](client-metrics.md) | {} |
 
-Of these, {} are honoured, {} have no effect for a lasting reason, and {} wait for a part that is not built.
+Of these, {} are honoured, {} have no effect by design, and {} belong to features that are not implemented yet.
 
-In the column *Changes*: **restart** needs one; **broker** changes while the broker runs, for one broker; **cluster** changes
-while brokers run, for all or for one. Keys marked † are internal to Kafka: it hides them unless they are set.
+The column *Changes* says how a key is changed: by a **restart**, dynamically for one **broker**, or dynamically for one broker or
+the whole **cluster**. Keys marked † are internal to Kafka: it hides them unless they are set.
 
 A key of one listener is written `listener.name.<name in lower case>.<key>`.
 Values can come [from files and environment variables](../config-providers.md).
 
 ## Keys of the authorizer
 
-Kafka's authorizer reads these itself, so they are in no table of Kafka. They need a restart, and count where
+Kafka's authorizer reads these itself, so they are not in Kafka's table. Changing them needs a restart, and they apply only if
 `authorizer.class.name` is set: see [authorization](../authorization.md).
 
 {}

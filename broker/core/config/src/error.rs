@@ -25,8 +25,8 @@ impl Complaint {
             // The message for a boolean already lists the allowed values.
             Kind::Boolean => None,
             Kind::Class => Some(match crate::value::known_classes(key).join(", ").as_str() {
-                "" => "nothing; no class can be loaded, as there is no Java here".to_owned(),
-                known => format!("only {known}; no other class can be loaded, as there is no Java here"),
+                "" => "no value, because Java classes cannot be loaded".to_owned(),
+                known => format!("only {known}, because Java classes cannot be loaded"),
             }),
             _ if message.contains("Not a number") && bounds.is_empty() => Some(a_number(key.kind)),
             _ if message.contains("Not a number") => Some(format!("{} in {bounds}", a_number(key.kind))),
@@ -47,7 +47,7 @@ impl fmt::Display for Complaint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)?;
         if let Some(value) = &self.value {
-            write!(f, " (it is {value})")?;
+            write!(f, " (got {value})")?;
         }
         match &self.allowed {
             Some(allowed) => write!(f, " (allowed: {allowed})"),

@@ -53,7 +53,7 @@ impl LoginModule {
         }
         match tokens.next() {
             None => Ok(LoginModule { class, options }),
-            Some(_) => Err("goes on after the first login module; only one is allowed".to_owned()),
+            Some(_) => Err("continues after the first login module; only one is allowed".to_owned()),
         }
     }
 }
@@ -95,7 +95,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
             }
             _ => {
                 let place = text[..text.len() - rest.len()].chars().count() + 1;
-                return Err(format!("has a character that must stand between quotes, at place {place}"));
+                return Err(format!("has a character that must be quoted, at position {place}"));
             }
         }
         .trim_start();
@@ -166,10 +166,10 @@ mod tests {
             ("a.B required =x;", "has no name for option 1"),
             ("a.B required password=\"hunter2;", "has a quote that is not closed"),
             ("a.B required password=\"\\1\";", "has an unknown escape; write a backslash as \\\\"),
-            ("a.B required password=hunter2!;", "has a character that must stand between quotes, at place 30"),
-            ("a.B required // comment", "has a character that must stand between quotes, at place 14"),
+            ("a.B required password=hunter2!;", "has a character that must be quoted, at position 30"),
+            ("a.B required // comment", "has a character that must be quoted, at position 14"),
             ("a.B required x=1 x=2;", "has option 2 twice"),
-            ("a.B required; a.C required;", "goes on after the first login module; only one is allowed"),
+            ("a.B required; a.C required;", "continues after the first login module; only one is allowed"),
         ] {
             check(text, Err(expected));
         }

@@ -33,7 +33,7 @@ impl Layers {
         for (layer, scope) in [(&self.cluster, Scope::Cluster), (&self.broker, Scope::Broker)] {
             for (name, text) in layer.iter() {
                 if let Err(why) = check_one(name, text, scope) {
-                    warnings.push(Warning::new(name, format!("the dynamic value is passed over: {why}")));
+                    warnings.push(Warning::new(name, format!("the dynamic value is ignored: {why}")));
                     continue;
                 }
                 for other in synonyms(name, false) {

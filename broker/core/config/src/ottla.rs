@@ -46,30 +46,30 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "ottla.log.format",
         "text, json",
         "text",
-        "How the process writes its own log: lines for people, or a JSON object a line.",
+        "The format of the process's own log: human-readable text, or one JSON object per line.",
     ),
     (
         RATE_PER_IP,
         "1 or more",
         "no limit",
-        "The most connections that one address may open to client listeners in a second. Further ones are closed.",
+        "The maximum number of connections per second from one address to the client listeners. Further connections are closed.",
     ),
     (
         "ottla.metrics.listener",
         "host:port",
         "127.0.0.1:9404",
-        "Where health, readiness and Prometheus metrics are served, read-only. The option --metrics wins over it.",
+        "The address for health, readiness and Prometheus metrics, all read-only. The option --metrics overrides it.",
     ),
     (
         RESERVED_PRINCIPALS,
-        "`User:name` entries with semicolons between them",
+        "`User:name` entries, separated by semicolons",
         "empty",
         "The principals that are admitted only on the listeners between nodes. List the nodes' own here, so that no identity \
          provider or CA of clients can give a client their names. No client quota applies to them.",
     ),
     (
         UNBOUND_NODES,
-        "`*`, or `User:name` entries with semicolons between them",
+        "`*`, or `User:name` entries, separated by semicolons",
         "*",
         "The principals that may act as any node when their certificate names no node id. If empty, every node needs its id in its \
          certificate.",

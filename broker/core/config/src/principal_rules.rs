@@ -114,7 +114,7 @@ impl Rule {
         }
         let Some(parts) = RULE.captures(text) else {
             return Err(format!(
-                "`{text}` is neither DEFAULT nor of the form RULE:pattern/replacement/, perhaps with L or U"
+                "`{text}` is neither DEFAULT nor of the form RULE:pattern/replacement/, optionally followed by L or U"
             ));
         };
         let compile = |pattern: &str| {
@@ -169,7 +169,7 @@ pub(crate) fn parse_replacement(text: &str, groups: usize) -> Result<Vec<Part>, 
             '\\' => literal.push(rest.next().ok_or("ends with a backslash")?),
             '$' => {
                 let Some(first) = rest.peek().and_then(|digit| digit.to_digit(10)) else {
-                    return Err("has a $ that no group's number follows; write \\$ for the character".to_owned());
+                    return Err("has a $ without a group number; write \\$ for a literal $".to_owned());
                 };
                 let mut number = first as usize;
                 if groups < number {
@@ -235,7 +235,7 @@ mod tests {
             ("RULE:CN=(?=a)/x/", "not supported"),
             ("RULE:CN=(/x/", "not supported"),
             ("RULE:CN=.*/$1/", "has none"),
-            ("RULE:CN=(.*)/$/", "a $ that no group's"),
+            ("RULE:CN=(.*)/$/", "a $ without a group number"),
         ] {
             let refusal = PrincipalRules::parse(rules).expect_err(rules);
             assert!(refusal.contains(why), "{rules}: {refusal}");

@@ -26,7 +26,7 @@ const REMOVED: &[(&str, &str)] = &[
     ("group.coordinator.new.enable", "removed in Kafka 4.1; remove it, there is only one group coordinator"),
     ("host.name", "removed in Kafka 3.0; use listeners"),
     ("inter.broker.protocol.version", AUTOMATIC),
-    ("leader.imbalance.per.broker.percentage", "removed in Kafka 4.0; remove it, every imbalance is mended"),
+    ("leader.imbalance.per.broker.percentage", "removed in Kafka 4.0; remove it, every imbalance is corrected"),
     ("log.message.downconversion.enable", "removed in Kafka 4.0; remove it, old formats are not converted"),
     ("log.message.format.version", AUTOMATIC),
     (

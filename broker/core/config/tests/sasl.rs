@@ -77,7 +77,7 @@ fn clients_that_log_in_need_no_certificate_unless_their_listener_says_so() {
 }
 
 #[test]
-fn what_is_not_served_refuses_the_start() {
+fn unsupported_settings_prevent_startup() {
     let jaas = "listener.name.secure.plain.sasl.jaas.config";
     let reached = "inter.broker.listener.name=SECURE\nsasl.mechanism.inter.broker.protocol";
     for (more, expected) in [
@@ -96,12 +96,12 @@ fn what_is_not_served_refuses_the_start() {
         ),
         (
             format!("sasl.enabled.mechanisms=PLAIN\n{jaas}=com.example.Module required user_a=b;"),
-            "names the login module com.example.Module; there is no Java here that could load it, and PLAIN has only org",
+            "names the login module com.example.Module; Java classes cannot be loaded, and PLAIN supports only org",
         ),
         (format!("sasl.enabled.mechanisms=PLAIN\n{jaas}={PLAIN} user_a=b"), "does not end with a semicolon"),
         (
             format!("{jaas}=x\nlistener.name.secure.scram-sha-512.sasl.jaas.config={PLAIN};"),
-            "and SCRAM-SHA-512 has only org",
+            "and SCRAM-SHA-512 supports only org",
         ),
         (
             format!("{reached}=GSSAPI"),

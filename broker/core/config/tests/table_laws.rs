@@ -84,7 +84,7 @@ fn a_wrong_value_names_key_and_value_and_what_is_allowed() {
 }
 
 #[test]
-fn everything_that_is_wrong_is_said_at_once() {
+fn all_errors_are_reported_at_once() {
     let errors = load("num.partitions=many\nlog.retention.ms=0\nlisteners=PLAINTEXT://:9092\nottla.log.format=xml");
     let said = errors.expect_err("four mistakes").to_string();
     let expected = [
@@ -112,8 +112,8 @@ fn a_key_without_effect_warns() {
         said,
         [
             "log.message.format.version: removed in Kafka 4.0; remove it, the cluster's metadata.version decides",
-            "no.such.key: unknown configuration, without effect",
-            "num.io.threads: has no effect: requests are served by the runtime's threads, one for each core, at most eight",
+            "no.such.key: is unknown and has no effect",
+            "num.io.threads: has no effect: requests are served by one thread per core, at most eight",
             "remote.log.reader.threads: has no effect yet: tiered storage is not built",
             "zookeeper.connect: there is no ZooKeeper since Kafka 4.0; remove it, the cluster keeps its own metadata",
         ]
@@ -121,7 +121,7 @@ fn a_key_without_effect_warns() {
 }
 
 #[test]
-fn what_would_leave_a_node_open_is_refused_until_it_is_built() {
+fn settings_that_would_leave_a_node_unprotected_are_rejected() {
     for more in [
         "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT",
         "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",

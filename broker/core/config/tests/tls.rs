@@ -58,7 +58,7 @@ fn a_node_without_tls_asks_nothing_of_its_keys() {
 }
 
 #[test]
-fn what_is_not_spoken_is_left_out_with_a_warning() {
+fn unsupported_versions_and_suites_are_ignored_with_a_warning() {
     let more = "ssl.enabled.protocols=TLSv1.1,TLSv1.2\nssl.cipher.suites=TLS_RSA_WITH_AES_128_CBC_SHA,TLS_AES_256_GCM_SHA384,\
                 TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384";
     let (config, warnings) = load(&format!("{STORES}{more}")).expect("something is left");
@@ -66,8 +66,8 @@ fn what_is_not_spoken_is_left_out_with_a_warning() {
     assert_eq!(config.tls["TLS"].cipher_suites.len(), 2);
     let said: Vec<String> = warnings.iter().map(ToString::to_string).collect();
     assert_eq!(said.len(), 2, "{said:?}");
-    assert!(said[0].starts_with("ssl.cipher.suites: TLS_RSA_WITH_AES_128_CBC_SHA is not supported and left out"));
-    assert_eq!(said[1], "ssl.enabled.protocols: TLSv1.1 is not supported and left out; supported are TLSv1.2, TLSv1.3");
+    assert!(said[0].starts_with("ssl.cipher.suites: TLS_RSA_WITH_AES_128_CBC_SHA is not supported and is ignored"));
+    assert_eq!(said[1], "ssl.enabled.protocols: TLSv1.1 is not supported and is ignored; choose from TLSv1.2, TLSv1.3");
 }
 
 #[test]
@@ -79,22 +79,19 @@ fn what_cannot_be_served_safely_is_refused() {
             "listener.name.tls.ssl.truststore.type is PKCS11, and only PEM",
         ),
         ("ssl.keystore.location=", "ssl.keystore.location is not set, and listener TLS uses TLS, which needs a cert"),
-        (
-            "ssl.truststore.location=\nssl.client.auth=required",
-            "nothing says whose certificates to trust at listener TLS",
-        ),
+        ("ssl.truststore.location=\nssl.client.auth=required", "a trust store is needed at listener TLS"),
         ("ssl.truststore.location=\ninter.broker.listener.name=TLS", "by which other nodes are reached"),
         ("ssl.keystore.password=x", "ssl.keystore.password is set, and PEM stores have no password"),
         (
             "ssl.truststore.location=\nssl.truststore.certificates=x\nssl.truststore.type=JKS",
             "are PEM text; set it to PEM",
         ),
-        ("ssl.keystore.key=x", "ssl.keystore.location is set beside ssl.keystore.key"),
+        ("ssl.keystore.key=x", "ssl.keystore.location is set together with ssl.keystore.key"),
         ("ssl.keystore.location=\nssl.keystore.key=x", "ssl.keystore.key is set without a certificate"),
         ("ssl.keystore.location=\nssl.keystore.certificate.chain=x", "is set without a private key"),
-        ("ssl.truststore.certificates=x", "ssl.truststore.location is set beside ssl.truststore.certificates"),
-        ("ssl.enabled.protocols=TLSv1.1", "is TLSv1.1, and nothing of it is supported; choose from TLSv1.2, TLSv1.3"),
-        ("ssl.cipher.suites=NONE", "is NONE, and nothing of it is supported; choose from TLS_AES_128"),
+        ("ssl.truststore.certificates=x", "ssl.truststore.location is set together with ssl.truststore.certificates"),
+        ("ssl.enabled.protocols=TLSv1.1", "is TLSv1.1, none of which is supported; choose from TLSv1.2, TLSv1.3"),
+        ("ssl.cipher.suites=NONE", "is NONE, none of which is supported; choose from TLS_AES_128"),
         (
             "ssl.enabled.protocols=TLSv1.2\nssl.cipher.suites=TLS_AES_256_GCM_SHA384",
             "ssl.cipher.suites names no cipher suite of TLSv1.2",
@@ -105,7 +102,7 @@ fn what_cannot_be_served_safely_is_refused() {
             "ssl.protocol is TLSv1.2, and ssl.enabled.protocols allows only TLSv1.3",
         ),
         ("ssl.endpoint.identification.algorithm=ldaps", "is ldaps, which is not supported; choose https"),
-        ("ssl.principal.mapping.rules=RULE:x", "ssl.principal.mapping.rules cannot be followed: `RULE:x` is neither"),
+        ("ssl.principal.mapping.rules=RULE:x", "ssl.principal.mapping.rules is invalid: `RULE:x` is neither"),
         ("ssl.provider=BCFIPS", "ssl.provider is BCFIPS, and listener TLS uses TLS"),
         ("security.providers=com.example.Fips", "security.providers is com.example.Fips, and listener TLS uses TLS"),
         ("ssl.engine.factory.class=com.example.Engines", "Class com.example.Engines could not be found"),

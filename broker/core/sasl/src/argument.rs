@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_told_as_by_kafka_but_without_the_password() {
+    fn errors_match_kafkas_but_omit_the_password() {
         for (argument, expected) in [
             ("hunter2", "Failed to find equals sign in SCRAM argument"),
             ("SCRAM-SHA-1=[name=a,password=b]", "The add-scram mechanism SCRAM-SHA-1 is not supported."),

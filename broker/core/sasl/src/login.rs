@@ -26,7 +26,7 @@ pub enum LoginError {
     #[error("this client cannot log in by {0}")]
     Unsupported(SaslMechanism),
     /// The listener does not have the mechanism enabled.
-    #[error("the listener does not have {mechanism} enabled, but {enabled}")]
+    #[error("the listener does not have {mechanism} enabled, only {enabled}")]
     Mechanism {
         /// The requested mechanism.
         mechanism: SaslMechanism,

@@ -15,7 +15,7 @@ pub(super) fn tell(page: &mut Page, cleaner: &CleanerMeasures) {
         ),
         (
             "kafka_log_logcleaner_cleaner_recopy_percent",
-            "How much of what the last pass read it wrote again.",
+            "The bytes written by the last pass, in percent of the bytes read.",
             percent(last.written_bytes as f64 / last.read_bytes.max(1) as f64),
         ),
         ("kafka_log_logcleaner_max_clean_time_secs", "How long the last pass took.", cleaner.last_pass_time.as_secs()),
@@ -26,7 +26,7 @@ pub(super) fn tell(page: &mut Page, cleaner: &CleanerMeasures) {
         ),
         (
             "kafka_log_logcleanermanager_max_dirty_percent",
-            "The dirty part of the dirtiest log.",
+            "The highest dirty ratio of any log, in percent.",
             backlogs.map(|backlog| percent(backlog.dirty_ratio())).max().unwrap_or(0),
         ),
         (
@@ -48,7 +48,7 @@ pub(super) fn tell(page: &mut Page, cleaner: &CleanerMeasures) {
         page.sample(&[("logDirectory", directory)], bytes);
     }
     page.single("ottla_compaction_passes_total", "counter", "Completed passes of compaction.", cleaner.passes);
-    page.family("ottla_compaction_backlog_bytes", "gauge", "Bytes of a log that may be compacted and are not yet.");
+    page.family("ottla_compaction_backlog_bytes", "gauge", "Bytes of a log that are waiting for compaction.");
     for (name, backlog) in &cleaner.backlogs {
         page.sample(&[("topic", name.topic.as_str()), ("partition", &name.partition.to_string())], backlog.dirty_bytes);
     }

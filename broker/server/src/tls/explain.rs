@@ -29,7 +29,7 @@ pub(crate) fn explain(error: &Error) -> String {
 fn refusal(why: &CertificateError) -> String {
     match why {
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "is not of an authority in the trust store".to_owned()
+            "was not issued by a CA in the trust store".to_owned()
         }
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => "has expired".to_owned(),
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => "is not valid yet".to_owned(),
@@ -53,10 +53,10 @@ fn complaint(alert: AlertDescription) -> String {
     let why = match alert {
         AlertDescription::CertificateRequired => "it demands a certificate, and we have none",
         AlertDescription::UnknownCA => "it does not trust the authority of our certificate",
-        AlertDescription::CertificateExpired => "it finds our certificate expired",
+        AlertDescription::CertificateExpired => "it considers our certificate expired",
         AlertDescription::BadCertificate | AlertDescription::CertificateUnknown => "it does not accept our certificate",
         AlertDescription::HandshakeFailure | AlertDescription::ProtocolVersion => {
-            "it has no version of TLS or cipher suite in common with us, or misses a certificate"
+            "it has no version of TLS or cipher suite in common with us, or requires a certificate"
         }
         other => return format!("{other:?}"),
     };

@@ -38,7 +38,7 @@ pub(super) fn is_pem(bytes: &[u8]) -> bool {
 fn sections(text: &[u8]) -> Result<Vec<pem::Pem>> {
     let sections = pem::parse_many(text).context("it is not a valid PEM file")?;
     let begun = text.windows(BEGIN.len()).filter(|window| *window == BEGIN).count();
-    ensure!(sections.len() == begun, "it has {begun} PEM sections, of which {} are whole", sections.len());
+    ensure!(sections.len() == begun, "it has {begun} PEM sections, of which {} are complete", sections.len());
     Ok(sections)
 }
 

@@ -50,7 +50,7 @@ pub(super) fn bytes(store: &Store) -> Result<Vec<u8>> {
 pub(super) fn name(kind: &str, store: &Option<Store>) -> String {
     match store {
         Some(Store::File(path) | Store::Binary { path, .. }) => format!("ssl.{kind}.location={path}"),
-        _ => format!("the texts of ssl.{kind}"),
+        _ => format!("the inline PEM of ssl.{kind}"),
     }
 }
 
@@ -137,8 +137,8 @@ fn check_authority(certificate: &CertificateDer<'_>, place: usize) -> Result<()>
     let may_sign = certificate.key_usage().with_context(read)?.is_none_or(|usage| usage.value.key_cert_sign());
     ensure!(
         certificate.version() != X509Version::V3 || (certificate.is_ca() && may_sign),
-        "its certificate {place}, of {}, is not that of an authority; whoever has its key could sign certificates for others. \
-         Put the certificate of the authority there that issued it",
+        "its certificate {place}, of {}, is not a CA certificate, and trusting it would let its owner sign for others. \
+         Replace it with the certificate of the CA that issued it",
         distinguished_name(certificate.subject())
     );
     Ok(())

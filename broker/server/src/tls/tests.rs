@@ -162,8 +162,8 @@ async fn who_is_trusted_is_let_in_and_others_are_told_apart() {
         ("a short name", rules, good.clone(), Ok("User:my-cluster-kafka")),
         ("no rule for the name", no_rule, good.clone(), Err("no rule of ssl.principal.mapping.rules")),
         ("a certificate that nobody asks for", "ssl.client.auth=none\n", good.clone(), Ok("User:ANONYMOUS")),
-        ("a foreign authority", required, foreign.keystore("x", "localhost"), Err("not of an authority in the trust")),
-        ("a foreign one, uninvited", "ssl.client.auth=requested\n", foreign.keystore("x", "h"), Err("not of an auth")),
+        ("a foreign authority", required, foreign.keystore("x", "localhost"), Err("not issued by a CA")),
+        ("a foreign one, uninvited", "ssl.client.auth=requested\n", foreign.keystore("x", "h"), Err("not issued by")),
         ("an old certificate", required, ours.keystore_until("x", "localhost", 2020), Err("certificate has expired")),
     ] {
         let server = Node::new(&good, &trust, settings);
@@ -182,7 +182,7 @@ async fn who_is_trusted_is_let_in_and_others_are_told_apart() {
 }
 
 #[tokio::test]
-async fn who_shows_no_certificate_is_let_in_only_where_none_is_demanded() {
+async fn a_client_without_a_certificate_is_accepted_only_if_none_is_required() {
     let ours = Authority::new("ours");
     let (good, trust) = (ours.keystore("node", "localhost"), ours.truststore());
     for (asked, expected) in [("required", Err("has no certificate, and ssl.client.auth")), ("requested", Ok(()))] {
@@ -206,15 +206,15 @@ async fn who_shows_no_certificate_is_let_in_only_where_none_is_demanded() {
 }
 
 #[tokio::test]
-async fn another_node_is_reached_only_if_it_is_who_it_should_be() {
+async fn another_node_must_have_a_trusted_certificate_for_its_host() {
     let (ours, foreign) = (Authority::new("ours"), Authority::new("foreign"));
     let (good, trust) = (ours.keystore("node", "localhost"), ours.truststore());
     for (server, settings, expected) in [
         (good.clone(), "", Ok(())),
         (ours.keystore("node", "elsewhere"), "", Err("is not for the host localhost, but for elsewhere")),
         (ours.keystore("node", "elsewhere"), "ssl.endpoint.identification.algorithm=\n", Ok(())),
-        (foreign.keystore("node", "localhost"), "", Err("not of an authority in the trust store")),
-        (foreign.keystore("node", "h"), "ssl.endpoint.identification.algorithm=\n", Err("not of an authority")),
+        (foreign.keystore("node", "localhost"), "", Err("not issued by a CA")),
+        (foreign.keystore("node", "h"), "ssl.endpoint.identification.algorithm=\n", Err("not issued by a CA")),
         (ours.keystore_until("node", "localhost", 2020), "", Err("has expired")),
     ] {
         let (port, _told) = Node::new(&server, &trust, "").serve().await;
@@ -230,7 +230,7 @@ async fn another_node_is_reached_only_if_it_is_who_it_should_be() {
 }
 
 #[tokio::test]
-async fn who_does_not_shake_hands_is_sent_away() {
+async fn a_peer_without_a_handshake_is_disconnected() {
     let ours = Authority::new("ours");
     let server = Node::new(&ours.keystore("node", "localhost"), &ours.truststore(), "");
     let (port, mut told) = server.serve().await;
@@ -350,8 +350,13 @@ fn stores_that_do_not_fit_together_are_refused_with_a_reason() {
         (encrypted, trust.clone(), "", "its private key is encrypted; set ssl.key.password"),
         (format!("{another}{certificate}"), trust.clone(), "", "does not belong to the first certificate"),
         (good.clone(), key.to_owned(), "", "ssl.truststore.location="),
-        (good.clone(), certificate.to_owned(), "", "is not that of an authority"),
-        (good.clone(), format!("{trust}{}", &trust[..trust.len() / 2]), "", "has 2 PEM sections, of which 1 are whole"),
+        (good.clone(), certificate.to_owned(), "", "is not a CA certificate"),
+        (
+            good.clone(),
+            format!("{trust}{}", &trust[..trust.len() / 2]),
+            "",
+            "has 2 PEM sections, of which 1 are complete",
+        ),
         (good.clone(), foreign.truststore(), brokers, "brokers would refuse each other"),
         (
             good.clone(),
@@ -404,7 +409,7 @@ fn a_world_readable_key_store_is_reported() {
 }
 
 #[test]
-fn texts_in_the_configuration_do_as_well_as_files() {
+fn inline_pem_works_like_files() {
     let ours = Authority::new("ours");
     let (good, trust) = (ours.keystore("node", "localhost"), ours.truststore());
     let (key, certificate) = good.split_at(good.find("-----BEGIN CERTIFICATE").unwrap());

@@ -98,7 +98,7 @@ async fn a_wrong_password_is_answered_late_and_ends_the_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn strangers_may_neither_send_much_nor_stay() {
+async fn unauthenticated_peers_are_limited_in_size_and_time() {
     let folder = tempfile::tempdir().unwrap();
     let broker = guarded(folder.path(), &[]).await;
     let mut silent = TcpStream::connect(broker.address).await.unwrap();

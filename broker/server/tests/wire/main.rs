@@ -151,7 +151,7 @@ async fn requests_that_come_at_once_are_answered_in_their_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn versions_are_told_to_whoever_asks_in_whatever_version() {
+async fn api_versions_is_answered_on_every_listener_in_every_version() {
     let folder = tempfile::tempdir().unwrap();
     let broker = broker(folder.path(), &[]).await;
     for address in [broker.address, broker.controller] {
@@ -265,7 +265,7 @@ fn a_start_that_still_opens_its_logs_is_alive_and_not_ready() {
     }
     assert!(get(http, "/healthz").starts_with("HTTP/1.1 200"));
     let ready = get(http, "/readyz");
-    assert!(ready.starts_with("HTTP/1.1 503") && ready.contains("recovers their logs"), "{ready}");
+    assert!(ready.starts_with("HTTP/1.1 503") && ready.contains("recovering their logs"), "{ready}");
     let metrics = get(http, "/metrics");
     assert!(metrics.contains("kafka_server_kafkaserver_brokerstate 1\n"), "{metrics}");
     assert!(!starting.is_finished(), "it has not opened them yet");
@@ -364,7 +364,7 @@ fn deadline() -> std::time::Instant {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_is_denied_something_is_told_in_the_audit_log_and_counted() {
+async fn a_denial_is_written_to_the_audit_log_and_counted() {
     let folder = tempfile::tempdir().unwrap();
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let more = ["--override", authorizer, "--override", "super.users=User:root"];
@@ -384,7 +384,7 @@ async fn who_is_denied_something_is_told_in_the_audit_log_and_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_level_that_is_changed_makes_lines_appear_and_cease() {
+async fn changing_a_log_level_takes_effect_at_once() {
     let folder = tempfile::tempdir().unwrap();
     let (broker, mut client) = Logging::start(folder.path(), &[]).await;
     // A malformed HTTP request is logged at DEBUG, with the peer's address.
@@ -404,13 +404,13 @@ async fn a_level_that_is_changed_makes_lines_appear_and_cease() {
     // Provoke a line at INFO, so that all earlier lines have been written once it appears.
     let (_, ended) = exchange(broker.listen, &[0xff; 8]).await;
     assert!(ended);
-    broker.wait_for("is announced").await;
+    broker.wait_for("a request must have").await;
     let lines = broker.lines();
     assert!(!lines.contains(&before) && lines.contains(&during) && !lines.contains(&after), "{lines}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn readiness_and_the_dashboards_names_are_told() {
+async fn readiness_and_the_metrics_of_the_dashboards_are_served() {
     let folder = tempfile::tempdir().unwrap();
     let [plain, replication, controller] = free_ports();
     let listeners = format!(

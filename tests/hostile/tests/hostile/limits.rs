@@ -57,7 +57,7 @@ fn a_frame_over_64_kib_is_refused_before_login() {
     let mut frame = create_topic("padded");
     frame.resize(65_537, 0);
     assert!(broker.connect().ask(&frame).is_err());
-    broker.wait_for_log("a request of 65537 bytes is announced, 65536 are allowed");
+    broker.wait_for_log("a request must have 0 to 65536 bytes (got 65537)");
     broker.log_in("alice").ask(&frame).unwrap();
 }
 

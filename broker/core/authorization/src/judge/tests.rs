@@ -88,7 +88,7 @@ fn verdicts_follow_from_the_rules() {
 }
 
 #[test]
-fn what_no_rule_is_for_can_be_open() {
+fn resources_without_rules_can_be_open() {
     let rules = rules(&["alice +Read Topic flights", "alice +Read Topic secret…", "alice +Read Group *"]);
     let nobody = BTreeSet::new();
     let bob = Principal::new("User", "bob");

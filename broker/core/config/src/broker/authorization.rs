@@ -24,17 +24,12 @@ const REMOVED: [&str; 2] = ["kafka.security.authorizer.AclAuthorizer", "kafka.se
 
 /// The authorizer's settings: name, allowed values, default, documentation.
 pub const KEYS: &[(&str, &str, &str, &str)] = &[
-    (
-        ALLOW_EVERYONE,
-        "true, false",
-        "false",
-        "Whether everyone may do everything to a resource as long as no access rule is for it.",
-    ),
+    (ALLOW_EVERYONE, "true, false", "false", "Whether a resource without any ACL is open to everyone."),
     (
         SUPER_USERS,
-        "`User:name` entries with semicolons between them",
+        "`User:name` entries, separated by semicolons",
         "empty",
-        "Who may do everything, whatever the access rules say. Nodes must be among them, or no controller can be elected.",
+        "The principals that may do everything, regardless of ACLs. It must include the nodes, or no controller can be elected.",
     ),
 ];
 
@@ -106,7 +101,7 @@ pub(super) fn read(
             None => {
                 let why = "expected a string in format principalType:principalName";
                 let message = format!("Invalid value {entry} for configuration {SUPER_USERS}: {why}");
-                let allowed = Some("User:name, and a semicolon between two of them".to_owned());
+                let allowed = Some("User:name entries, separated by semicolons".to_owned());
                 complaints.push(Complaint { allowed, ..Complaint::new(SUPER_USERS, message) });
             }
         }

@@ -243,7 +243,7 @@ fn warn_of_keys(file: &Properties) -> Warnings {
         } else if let Some(advice) = removed::advice(name) {
             warnings.push(Warning::new(name, advice));
         } else if !crate::ottla::is_known(name) && !authorization::is_known(name) && !is_for_a_plugin(name) {
-            warnings.push(Warning::new(name, "unknown configuration, without effect"));
+            warnings.push(Warning::new(name, "is unknown and has no effect"));
         }
     }
     warnings

@@ -238,7 +238,7 @@ impl Keys<'_> {
         let problem = match parsed {
             Ok(module) if module.class == module_of(mechanism) => return Some(module),
             Ok(module) => format!(
-                "names the login module {}; there is no Java here that could load it, and {mechanism} has only {}",
+                "names the login module {}; Java classes cannot be loaded, and {mechanism} supports only {}",
                 module.class,
                 module_of(mechanism)
             ),
@@ -274,7 +274,7 @@ impl Keys<'_> {
         if !uses.joins_brokers && is_one_of_several_controllers && mechanism != SaslMechanism::Plain {
             let message = format!(
                 "is {name}, and several controllers cannot log in to each other by SCRAM: its credentials are in the \
-                 metadata, which they have only once they have talked; use PLAIN over TLS, or a listener with SSL"
+                 metadata, which they can load only after logging in; use PLAIN over TLS, or a listener with SSL"
             );
             self.refuse(key, &message);
             return None;

@@ -199,7 +199,7 @@ impl Keys<'_> {
             let provider = self.shown(key);
             if !provider.is_empty() {
                 let message = format!(
-                    "is {provider}, and listener {} uses TLS: there is no Java here whose providers could be chosen; \
+                    "is {provider}, and listener {} uses TLS: Java security providers are not supported; \
                      remove the key",
                     self.listener
                 );
@@ -241,7 +241,10 @@ impl Keys<'_> {
                 None
             }
             _ => {
-                self.refuse(LOCATION, &format!("is set beside {KEY} or {CHAIN}; keep either the file or the texts"));
+                self.refuse(
+                    LOCATION,
+                    &format!("is set together with {KEY} or {CHAIN}; use either the file or the inline PEM"),
+                );
                 None
             }
         }
@@ -259,7 +262,10 @@ impl Keys<'_> {
             (None, Some(location)) => Some(self.file("ssl.truststore", &location)),
             (Some(certificates), None) => Some(Store::Text(certificates)),
             (Some(_), Some(_)) => {
-                self.refuse(LOCATION, &format!("is set beside {CERTIFICATES}; keep either the file or the text"));
+                self.refuse(
+                    LOCATION,
+                    &format!("is set together with {CERTIFICATES}; use either the file or the inline PEM"),
+                );
                 None
             }
         }
@@ -312,7 +318,7 @@ impl Keys<'_> {
         };
         if !has_truststore {
             let message = format!(
-                "is not set, and nothing says whose certificates to trust at listener {listener}, {why}; set \
+                "is not set, but a trust store is needed at listener {listener}, {why}; set \
                  ssl.truststore.type=PEM and ssl.truststore.location to a file with the certificates of authorities"
             );
             self.refuse("ssl.truststore.location", &message);
@@ -330,9 +336,9 @@ impl Keys<'_> {
             let (others, names) =
                 (others.join(","), known.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", "));
             if found.is_empty() {
-                self.refuse(base, &format!("is {others}, and nothing of it is supported; choose from {names}"));
+                self.refuse(base, &format!("is {others}, none of which is supported; choose from {names}"));
             } else {
-                let message = format!("{others} is not supported and left out; supported are {names}");
+                let message = format!("{others} is not supported and is ignored; choose from {names}");
                 self.warn(base, message);
             }
         }
@@ -377,7 +383,7 @@ impl Keys<'_> {
     fn principal_rules(&mut self) -> PrincipalRules {
         const KEY: &str = "ssl.principal.mapping.rules";
         PrincipalRules::parse(&self.shown(KEY)).unwrap_or_else(|why| {
-            self.refuse(KEY, &format!("cannot be followed: {why}"));
+            self.refuse(KEY, &format!("is invalid: {why}"));
             PrincipalRules::default()
         })
     }

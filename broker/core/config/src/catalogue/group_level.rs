@@ -10,29 +10,32 @@ pub(super) const GROUP: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["group.consumer.assignment.interval.ms"])
         .by("group coordinator")
-        .doc("The shortest time between two assignments of this consumer group."),
+        .doc("The minimum time between two assignments of this consumer group."),
     boolean("consumer.assignor.offload.enable", true)
         .cluster_wide()
         .internal()
         .falls_back_to(&["group.consumer.assignor.offload.enable"])
         .no_effect("assignments are computed in the heartbeat that needs them")
-        .doc("Whether assignments of this consumer group are computed beside the coordinator's main work."),
+        .doc("Whether assignments of this consumer group are computed on a background thread."),
     int("consumer.heartbeat.interval.ms", "5000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.consumer.heartbeat.interval.ms"])
         .by("group coordinator")
-        .doc("How often members of this consumer group send heartbeats. They are told shorter intervals during a rebalance."),
+        .doc(
+            "How often members of this consumer group send heartbeats. The interval is shorter during a \
+             rebalance.",
+        ),
     int("consumer.session.timeout.ms", "45000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.consumer.session.timeout.ms"])
         .by("group coordinator")
-        .doc("A member of this consumer group that was silent for so long is removed."),
+        .doc("A member of this consumer group that sends no heartbeat for this long is removed."),
     boolean("errors.deadletterqueue.copy.record.enable", false)
         .cluster_wide()
         .not_yet("share groups")
-        .doc("Whether the whole failed record is copied, and not only word of it."),
+        .doc("Whether the whole failed record is copied to the dead letter topic, rather than only its metadata."),
     string("errors.deadletterqueue.topic.name", "")
         .cluster_wide()
         .not_yet("share groups")
@@ -42,13 +45,13 @@ pub(super) const GROUP: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["group.share.assignment.interval.ms"])
         .not_yet("share groups")
-        .doc("The shortest time between two assignments of this share group."),
+        .doc("The minimum time between two assignments of this share group."),
     boolean("share.assignor.offload.enable", true)
         .cluster_wide()
         .internal()
         .falls_back_to(&["group.share.assignor.offload.enable"])
         .not_yet("share groups")
-        .doc("Whether assignments of this share group are computed beside the coordinator's main work."),
+        .doc("Whether assignments of this share group are computed on a background thread."),
     string("share.auto.offset.reset", "latest")
         .bounds(Bounds::ShareStart)
         .cluster_wide()
@@ -59,13 +62,13 @@ pub(super) const GROUP: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["group.share.delivery.count.limit"])
         .not_yet("share groups")
-        .doc("How often a record is delivered to this share group before it counts as failed."),
+        .doc("How many times a record is delivered to this share group before it counts as failed."),
     int("share.heartbeat.interval.ms", "5000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.share.heartbeat.interval.ms"])
         .not_yet("share groups")
-        .doc("How often members of this share group are told to send heartbeats."),
+        .doc("How often members of this share group send heartbeats."),
     string("share.isolation.level", "read_uncommitted")
         .one_of(&["read_committed", "read_uncommitted"])
         .cluster_wide()
@@ -76,23 +79,26 @@ pub(super) const GROUP: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["group.share.partition.max.record.locks"])
         .not_yet("share groups")
-        .doc("How many records of a partition may be out for delivery to this share group at one time."),
+        .doc("How many records of a partition may be in flight to this share group at a time."),
     int("share.record.lock.duration.ms", "30000")
         .at_least(1_000)
         .cluster_wide()
         .falls_back_to(&["group.share.record.lock.duration.ms"])
         .not_yet("share groups")
-        .doc("How long a delivered record is kept from other members of this share group before it is offered again."),
+        .doc(
+            "How long a delivered record stays locked against other members of this share group before it is \
+             delivered again.",
+        ),
     boolean("share.renew.acknowledge.enable", true)
         .cluster_wide()
         .not_yet("share groups")
-        .doc("Whether members may extend the time for which a record is theirs."),
+        .doc("Whether members may renew their lock on a record."),
     int("share.session.timeout.ms", "45000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.share.session.timeout.ms"])
         .not_yet("share groups")
-        .doc("A member of this share group that was silent for so long is removed."),
+        .doc("A member of this share group that sends no heartbeat for this long is removed."),
     long("streams.acceptable.recovery.lag", "10000")
         .at_least(0)
         .cluster_wide()
@@ -105,7 +111,7 @@ pub(super) const GROUP: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["group.streams.assignment.interval.ms"])
         .not_yet("streams groups")
-        .doc("The shortest time between two assignments of this streams group."),
+        .doc("The minimum time between two assignments of this streams group."),
     unset("streams.assignor.name", Kind::String)
         .cluster_wide()
         .falls_back_to(&["group.streams.assignors"])
@@ -116,13 +122,13 @@ pub(super) const GROUP: &[Key] = &[
         .internal()
         .falls_back_to(&["group.streams.assignor.offload.enable"])
         .not_yet("streams groups")
-        .doc("Whether assignments of this streams group are computed beside the coordinator's main work."),
+        .doc("Whether assignments of this streams group are computed on a background thread."),
     int("streams.heartbeat.interval.ms", "5000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.streams.heartbeat.interval.ms"])
         .not_yet("streams groups")
-        .doc("How often members of this streams group are told to send heartbeats."),
+        .doc("How often members of this streams group send heartbeats."),
     int("streams.initial.rebalance.delay.ms", "3000")
         .at_least(0)
         .cluster_wide()
@@ -141,7 +147,7 @@ pub(super) const GROUP: &[Key] = &[
         .internal()
         .falls_back_to(&["group.streams.num.warmup.replicas"])
         .not_yet("streams groups")
-        .doc("How many further copies may be warming up at one time."),
+        .doc("How many further copies may be warming up at a time."),
     list("streams.rack.aware.assignment.tags", "")
         .bounds(DISTINCT)
         .low()
@@ -154,12 +160,12 @@ pub(super) const GROUP: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["group.streams.session.timeout.ms"])
         .not_yet("streams groups")
-        .doc("A member of this streams group that was silent for so long is removed."),
+        .doc("A member of this streams group that sends no heartbeat for this long is removed."),
     int("streams.task.offset.interval.ms", "60000")
         .at_least(1)
         .cluster_wide()
         .internal()
         .falls_back_to(&["group.streams.task.offset.interval.ms"])
         .not_yet("streams groups")
-        .doc("How often members of this streams group report how far their states are."),
+        .doc("How often members of this streams group report the offsets of their tasks."),
 ];

@@ -8,22 +8,22 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .low()
         .no_effect("metrics are scraped, not polled")
-        .doc("How often reporters of the old metrics look."),
+        .doc("How often the reporters of the legacy metrics poll."),
     list("kafka.metrics.reporters", "")
         .bounds(DISTINCT)
         .low()
-        .no_effect("metrics are served to Prometheus, there is no Java here to load reporters in")
-        .doc("Classes that report the old metrics."),
+        .no_effect("metrics are served to Prometheus, and Java reporters cannot be loaded")
+        .doc("Classes that report the legacy metrics."),
     list("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter")
         .bounds(DISTINCT)
         .low()
         .cluster_wide()
-        .no_effect("metrics are served to Prometheus, there is no Java here to load reporters in")
+        .no_effect("metrics are served to Prometheus, and Java reporters cannot be loaded")
         .doc("Classes that report metrics."),
     int("metrics.num.samples", "2")
         .at_least(1)
         .low()
-        .no_effect("metrics are counters, whose rates the reader computes")
+        .no_effect("metrics are counters, from which Prometheus computes rates")
         .doc("How many samples a metric keeps to compute a rate."),
     string("metrics.recording.level", "INFO")
         .low()
@@ -32,13 +32,13 @@ pub(super) const BROKER: &[Key] = &[
     long("metrics.sample.window.ms", "30000")
         .at_least(1)
         .low()
-        .no_effect("metrics are counters, whose rates the reader computes")
-        .doc("How long each of these samples is."),
+        .no_effect("metrics are counters, from which Prometheus computes rates")
+        .doc("The length of each sample."),
     int("telemetry.max.bytes", "1048576")
         .at_least(1)
         .low()
         .by("telemetry")
-        .doc("The most bytes of metrics that a client may push at once, before and after decompression."),
+        .doc("The maximum bytes of metrics that a client may push at once, before and after decompression."),
 ];
 
 pub(super) const CLIENT_METRICS: &[Key] = &[
@@ -50,7 +50,7 @@ pub(super) const CLIENT_METRICS: &[Key] = &[
         .bounds(DISTINCT)
         .cluster_wide()
         .by("telemetry")
-        .doc("Which clients a subscription is for, as key=pattern entries."),
+        .doc("The clients that a subscription applies to, as key=pattern entries."),
     list("metrics", "")
         .bounds(DISTINCT)
         .cluster_wide()

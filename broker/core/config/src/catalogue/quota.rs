@@ -7,43 +7,43 @@ pub(super) const BROKER: &[Key] = &[
     int("alter.log.dirs.replication.quota.window.num", "11")
         .at_least(1)
         .low()
-        .no_effect("a throttle holds to its rate at all times, without windows")
-        .doc("How many windows are kept in which the moving of replicas between directories is measured."),
+        .no_effect("throttles enforce their rate continuously, without windows")
+        .doc("The number of windows for measuring the moving of replicas between directories."),
     int("alter.log.dirs.replication.quota.window.size.seconds", "1")
         .at_least(1)
         .low()
-        .no_effect("a throttle holds to its rate at all times, without windows")
-        .doc("How long each of these windows is."),
+        .no_effect("throttles enforce their rate continuously, without windows")
+        .doc("The length of each of these windows."),
     unset("client.quota.callback.class", Kind::Class)
         .low()
         .no_effect("quotas are those that administrators set, there is no Java here to load a class in")
-        .doc("A class that decides which quota holds for a client."),
+        .doc("A Java class that decides which quota applies to a client."),
     int("controller.quota.window.num", "11")
         .at_least(1)
         .low()
         .by("quotas")
-        .doc("How many windows are kept in which changes of topics are measured."),
+        .doc("The number of windows for measuring changes of topics."),
     int("controller.quota.window.size.seconds", "1")
         .at_least(1)
         .low()
         .by("quotas")
-        .doc("How long each of these windows is."),
+        .doc("The length of each of these windows."),
     int("quota.window.num", "11")
         .at_least(1)
         .low()
         .by("quotas")
-        .doc("How many windows are kept in which clients' bytes and request times are measured."),
-    int("quota.window.size.seconds", "1").at_least(1).low().by("quotas").doc("How long each of these windows is."),
+        .doc("The number of windows for measuring clients' bytes and request times."),
+    int("quota.window.size.seconds", "1").at_least(1).low().by("quotas").doc("The length of each of these windows."),
     int("replication.quota.window.num", "11")
         .at_least(1)
         .low()
-        .no_effect("a throttle holds to its rate at all times, without windows")
-        .doc("How many windows are kept in which throttled replication is measured."),
+        .no_effect("throttles enforce their rate continuously, without windows")
+        .doc("The number of windows for measuring throttled replication."),
     int("replication.quota.window.size.seconds", "1")
         .at_least(1)
         .low()
-        .no_effect("a throttle holds to its rate at all times, without windows")
-        .doc("How long each of these windows is."),
+        .no_effect("throttles enforce their rate continuously, without windows")
+        .doc("The length of each of these windows."),
 ];
 
 pub(super) const REPLICATION_QUOTA: &[Key] = &[
@@ -51,15 +51,15 @@ pub(super) const REPLICATION_QUOTA: &[Key] = &[
         .at_least(0)
         .cluster_wide()
         .by("node throttle")
-        .doc("The most bytes a second that throttled replicas on this broker fetch."),
+        .doc("The maximum bytes per second that throttled replicas on this broker fetch."),
     long("leader.replication.throttled.rate", MAX_LONG)
         .at_least(0)
         .cluster_wide()
         .by("node throttle")
-        .doc("The most bytes a second that this broker sends to throttled replicas."),
+        .doc("The maximum bytes per second that this broker sends to throttled replicas."),
     long("replica.alter.log.dirs.io.max.bytes.per.second", MAX_LONG)
         .at_least(0)
         .cluster_wide()
         .by("node throttle")
-        .doc("The most bytes a second that moving replicas between directories may use."),
+        .doc("The maximum bytes per second that moving replicas between directories may use."),
 ];

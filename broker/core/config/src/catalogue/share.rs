@@ -11,17 +11,17 @@ pub(super) const BROKER: &[Key] = &[
     string("errors.deadletterqueue.topic.name.prefix", "dlq.")
         .cluster_wide()
         .not_yet("share groups")
-        .doc("What the names of topics for failed records must begin with."),
+        .doc("The required prefix of the names of dead letter topics."),
     int("group.share.assignment.interval.ms", "1000")
         .at_least(0)
         .cluster_wide()
         .not_yet("share groups")
-        .doc("The shortest time between two assignments of a share group."),
+        .doc("The minimum time between two assignments of a share group."),
     boolean("group.share.assignor.offload.enable", true)
         .cluster_wide()
         .internal()
         .not_yet("share groups")
-        .doc("Whether assignments of share groups are computed beside the coordinator's main work."),
+        .doc("Whether assignments of share groups are computed on a background thread."),
     list("group.share.assignors", "simple")
         .bounds(DISTINCT_SOME)
         .not_yet("share groups")
@@ -29,7 +29,7 @@ pub(super) const BROKER: &[Key] = &[
     int("group.share.delivery.count.limit", "5")
         .between(2, 10)
         .not_yet("share groups")
-        .doc("How often a record is delivered to a share group before it counts as failed."),
+        .doc("How many times a record is delivered to a share group before it counts as failed."),
     string("group.share.dlq.manager.class.name", "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager")
         .internal()
         .not_yet("share groups")
@@ -37,7 +37,7 @@ pub(super) const BROKER: &[Key] = &[
     int("group.share.heartbeat.interval.ms", "5000")
         .at_least(1)
         .not_yet("share groups")
-        .doc("How often members of a share group are told to send heartbeats."),
+        .doc("How often members of a share group send heartbeats."),
     int("group.share.initialize.retry.interval.ms", "30000")
         .at_least(1)
         .low()
@@ -47,27 +47,27 @@ pub(super) const BROKER: &[Key] = &[
     int("group.share.max.assignment.interval.ms", "15000")
         .at_least(0)
         .not_yet("share groups")
-        .doc("The most that a group may set as its share.assignment.interval.ms."),
+        .doc("The maximum that a group may set for share.assignment.interval.ms."),
     int("group.share.max.delivery.count.limit", "10")
         .between(5, 25)
         .not_yet("share groups")
-        .doc("The most that a group may set as its share.delivery.count.limit."),
+        .doc("The maximum that a group may set for share.delivery.count.limit."),
     int("group.share.max.heartbeat.interval.ms", "15000")
         .at_least(1)
         .not_yet("share groups")
-        .doc("The most that a group may set as its share.heartbeat.interval.ms."),
+        .doc("The maximum that a group may set for share.heartbeat.interval.ms."),
     int("group.share.max.partition.max.record.locks", "4000")
         .between(2_000, 10_000)
         .not_yet("share groups")
-        .doc("The most that a group may set as its share.partition.max.record.locks."),
+        .doc("The maximum that a group may set for share.partition.max.record.locks."),
     int("group.share.max.record.lock.duration.ms", "60000")
         .between(30_000, 3_600_000)
         .not_yet("share groups")
-        .doc("The most that a group may set as its share.record.lock.duration.ms."),
+        .doc("The maximum that a group may set for share.record.lock.duration.ms."),
     int("group.share.max.session.timeout.ms", "60000")
         .at_least(1)
         .not_yet("share groups")
-        .doc("The most that a group may set as its share.session.timeout.ms."),
+        .doc("The maximum that a group may set for share.session.timeout.ms."),
     int("group.share.max.share.sessions", "2000")
         .at_least(1)
         .not_yet("share groups")
@@ -75,35 +75,35 @@ pub(super) const BROKER: &[Key] = &[
     int("group.share.max.size", "200")
         .between(1, 1_000)
         .not_yet("share groups")
-        .doc("How many members a share group can have."),
+        .doc("The maximum number of members of a share group."),
     int("group.share.min.assignment.interval.ms", "0")
         .at_least(0)
         .not_yet("share groups")
-        .doc("The least that a group may set as its share.assignment.interval.ms."),
+        .doc("The minimum that a group may set for share.assignment.interval.ms."),
     int("group.share.min.delivery.count.limit", "2")
         .between(2, 5)
         .not_yet("share groups")
-        .doc("The least that a group may set as its share.delivery.count.limit."),
+        .doc("The minimum that a group may set for share.delivery.count.limit."),
     int("group.share.min.heartbeat.interval.ms", "5000")
         .at_least(1)
         .not_yet("share groups")
-        .doc("The least that a group may set as its share.heartbeat.interval.ms."),
+        .doc("The minimum that a group may set for share.heartbeat.interval.ms."),
     int("group.share.min.partition.max.record.locks", "100")
         .between(100, 2_000)
         .not_yet("share groups")
-        .doc("The least that a group may set as its share.partition.max.record.locks."),
+        .doc("The minimum that a group may set for share.partition.max.record.locks."),
     int("group.share.min.record.lock.duration.ms", "15000")
         .between(1_000, 30_000)
         .not_yet("share groups")
-        .doc("The least that a group may set as its share.record.lock.duration.ms."),
+        .doc("The minimum that a group may set for share.record.lock.duration.ms."),
     int("group.share.min.session.timeout.ms", "45000")
         .at_least(1)
         .not_yet("share groups")
-        .doc("The least that a group may set as its share.session.timeout.ms."),
+        .doc("The minimum that a group may set for share.session.timeout.ms."),
     int("group.share.partition.max.record.locks", "2000")
         .between(100, 10_000)
         .not_yet("share groups")
-        .doc("How many records of a partition may be out for delivery at one time."),
+        .doc("How many records of a partition may be in flight at a time."),
     string("group.share.persister.class.name", "org.apache.kafka.server.share.persister.DefaultStatePersister")
         .internal()
         .not_yet("share groups")
@@ -111,11 +111,11 @@ pub(super) const BROKER: &[Key] = &[
     int("group.share.record.lock.duration.ms", "30000")
         .between(1_000, 3_600_000)
         .not_yet("share groups")
-        .doc("How long a delivered record is kept from other members before it is offered again."),
+        .doc("How long a delivered record stays locked against other members before it is delivered again."),
     int("group.share.session.timeout.ms", "45000")
         .at_least(1)
         .not_yet("share groups")
-        .doc("A member of a share group that was silent for so long is removed."),
+        .doc("A member of a share group that sends no heartbeat for this long is removed."),
     int("share.coordinator.append.linger.ms", "-1")
         .at_least(-1)
         .not_yet("share groups")
@@ -124,13 +124,13 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(524_288)
         .cluster_wide()
         .not_yet("share groups")
-        .doc("How large an append buffer may be that the share coordinator keeps for its next write."),
+        .doc("The maximum size of an append buffer that the share coordinator keeps for reuse."),
     int("share.coordinator.cold.partition.snapshot.interval.ms", "300000")
         .at_least(1)
         .low()
         .internal()
         .not_yet("share groups")
-        .doc("How often the state of partitions that nobody reads is written anew."),
+        .doc("How often the state of idle partitions is written as a snapshot."),
     int("share.coordinator.load.buffer.size", "5242880")
         .at_least(1)
         .high()
@@ -139,11 +139,11 @@ pub(super) const BROKER: &[Key] = &[
     int("share.coordinator.snapshot.update.records.per.snapshot", "500")
         .between(0, 500)
         .not_yet("share groups")
-        .doc("How many changes of a partition's state are written before the whole state is."),
+        .doc("The number of update records between two snapshots of a partition's state."),
     int("share.coordinator.state.topic.compression.codec", "0")
         .high()
         .not_yet("share groups")
-        .doc("The codec of the share state topic, by its number."),
+        .doc("The compression codec of the share state topic, by id."),
     short("share.coordinator.state.topic.min.isr", "2")
         .at_least(1)
         .high()
@@ -153,27 +153,26 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .high()
         .not_yet("share groups")
-        .doc("How many partitions the share state topic gets when it is created. Later changes have no effect."),
+        .doc("The number of partitions of the share state topic when it is created. Later changes have no effect."),
     int("share.coordinator.state.topic.prune.interval.ms", "300000")
         .at_least(1)
         .low()
         .internal()
         .not_yet("share groups")
-        .doc("How often what is no longer needed is removed from the share state topic."),
-    short("share.coordinator.state.topic.replication.factor", "3")
-        .at_least(1)
-        .high()
-        .not_yet("share groups")
-        .doc("How many replicas the share state topic gets. It is not created before there are as many brokers."),
+        .doc("How often obsolete records are removed from the share state topic."),
+    short("share.coordinator.state.topic.replication.factor", "3").at_least(1).high().not_yet("share groups").doc(
+        "The replication factor of the share state topic. It is not created until there are that many \
+             brokers.",
+    ),
     int("share.coordinator.state.topic.segment.bytes", "104857600")
         .at_least(1)
         .high()
         .not_yet("share groups")
-        .doc("How large a segment of the share state topic gets."),
+        .doc("The segment size of the share state topic."),
     int("share.coordinator.threads", "1")
         .at_least(1)
         .not_yet("share groups")
-        .doc("How many threads run share coordinators."),
+        .doc("The number of threads that run share coordinators."),
     int("share.coordinator.write.timeout.ms", "5000")
         .at_least(1)
         .high()
@@ -181,5 +180,5 @@ pub(super) const BROKER: &[Key] = &[
         .doc("How long a write of the share coordinator waits for its replicas."),
     int("share.fetch.purgatory.purge.interval.requests", "1000")
         .not_yet("share groups")
-        .doc("After how many requests the waiting share fetches are searched for finished ones."),
+        .doc("The number of requests after which completed share fetches are purged from the purgatory."),
 ];

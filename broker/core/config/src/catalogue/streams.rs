@@ -13,12 +13,12 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(0)
         .cluster_wide()
         .not_yet("streams groups")
-        .doc("The shortest time between two assignments of a streams group."),
+        .doc("The minimum time between two assignments of a streams group."),
     boolean("group.streams.assignor.offload.enable", true)
         .cluster_wide()
         .internal()
         .not_yet("streams groups")
-        .doc("Whether assignments of streams groups are computed beside the coordinator's main work."),
+        .doc("Whether assignments of streams groups are computed on a background thread."),
     list("group.streams.assignors", "sticky")
         .bounds(DISTINCT_SOME)
         .not_yet("streams groups")
@@ -26,7 +26,7 @@ pub(super) const BROKER: &[Key] = &[
     int("group.streams.heartbeat.interval.ms", "5000")
         .at_least(1)
         .not_yet("streams groups")
-        .doc("How often members of a streams group are told to send heartbeats."),
+        .doc("How often members of a streams group send heartbeats."),
     int("group.streams.initial.rebalance.delay.ms", "3000")
         .at_least(0)
         .not_yet("streams groups")
@@ -34,45 +34,45 @@ pub(super) const BROKER: &[Key] = &[
     int("group.streams.max.assignment.interval.ms", "15000")
         .at_least(0)
         .not_yet("streams groups")
-        .doc("The most that a group may set as its streams.assignment.interval.ms."),
+        .doc("The maximum that a group may set for streams.assignment.interval.ms."),
     int("group.streams.max.heartbeat.interval.ms", "15000")
         .at_least(1)
         .not_yet("streams groups")
-        .doc("The most that a group may set as its streams.heartbeat.interval.ms."),
+        .doc("The maximum that a group may set for streams.heartbeat.interval.ms."),
     int("group.streams.max.session.timeout.ms", "60000")
         .at_least(1)
         .not_yet("streams groups")
-        .doc("The most that a group may set as its streams.session.timeout.ms."),
+        .doc("The maximum that a group may set for streams.session.timeout.ms."),
     int("group.streams.max.size", MAX_INT)
         .at_least(1)
         .not_yet("streams groups")
-        .doc("How many members a streams group can have."),
+        .doc("The maximum number of members of a streams group."),
     int("group.streams.max.standby.replicas", "2")
         .at_least(0)
         .not_yet("streams groups")
-        .doc("The most that a group may set as its streams.num.standby.replicas."),
+        .doc("The maximum that a group may set for streams.num.standby.replicas."),
     int("group.streams.max.warmup.replicas", "20")
         .at_least(0)
         .internal()
         .not_yet("streams groups")
-        .doc("The most that a group may set as its streams.num.warmup.replicas."),
+        .doc("The maximum that a group may set for streams.num.warmup.replicas."),
     int("group.streams.min.assignment.interval.ms", "0")
         .at_least(0)
         .not_yet("streams groups")
-        .doc("The least that a group may set as its streams.assignment.interval.ms."),
+        .doc("The minimum that a group may set for streams.assignment.interval.ms."),
     int("group.streams.min.heartbeat.interval.ms", "5000")
         .at_least(1)
         .not_yet("streams groups")
-        .doc("The least that a group may set as its streams.heartbeat.interval.ms."),
+        .doc("The minimum that a group may set for streams.heartbeat.interval.ms."),
     int("group.streams.min.session.timeout.ms", "45000")
         .at_least(1)
         .not_yet("streams groups")
-        .doc("The least that a group may set as its streams.session.timeout.ms."),
+        .doc("The minimum that a group may set for streams.session.timeout.ms."),
     int("group.streams.min.task.offset.interval.ms", "15000")
         .at_least(1)
         .internal()
         .not_yet("streams groups")
-        .doc("The least that a group may set as its streams.task.offset.interval.ms."),
+        .doc("The minimum that a group may set for streams.task.offset.interval.ms."),
     int("group.streams.num.standby.replicas", "0")
         .at_least(0)
         .not_yet("streams groups")
@@ -81,7 +81,7 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(0)
         .internal()
         .not_yet("streams groups")
-        .doc("How many further copies may be warming up at one time."),
+        .doc("How many further copies may be warming up at a time."),
     list("group.streams.rack.aware.assignment.tags", "")
         .bounds(DISTINCT)
         .low()
@@ -90,12 +90,12 @@ pub(super) const BROKER: &[Key] = &[
     int("group.streams.session.timeout.ms", "45000")
         .at_least(1)
         .not_yet("streams groups")
-        .doc("A member of a streams group that was silent for so long is removed."),
+        .doc("A member of a streams group that sends no heartbeat for this long is removed."),
     int("group.streams.task.offset.interval.ms", "60000")
         .at_least(1)
         .internal()
         .not_yet("streams groups")
-        .doc("How often members of a streams group report how far their states are."),
+        .doc("How often members of a streams group report the offsets of their tasks."),
     unset("group.streams.topology.description.plugin.class", Kind::Class)
         .not_yet("streams groups")
         .doc("A class that is handed the topologies of streams groups."),

@@ -8,17 +8,17 @@ pub(super) const BROKER: &[Key] = &[
     boolean("follower.fetch.last.tiered.offset.enable", false)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("Whether a new follower of a tiered topic begins behind what is already in remote storage."),
+        .doc("Whether a new follower of a tiered topic starts after the last offset in remote storage."),
     long("log.local.retention.bytes", "-2")
         .at_least(-2)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("How many bytes of a tiered partition stay on the broker's disk. −2 takes log.retention.bytes."),
+        .doc("How many bytes of a tiered partition stay on the broker's disk. −2 means log.retention.bytes."),
     long("log.local.retention.ms", "-2")
         .at_least(-2)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("How long records of a tiered partition stay on the broker's disk. −2 takes log.retention.ms."),
+        .doc("How long records of a tiered partition stay on the broker's disk. −2 means log.retention.ms."),
     long("log.remote.copy.lag.bytes", "-1").at_least(-1).cluster_wide().not_yet("tiered storage").doc(
         "How many bytes a closed segment may be behind the end of the log before it is copied to remote \
          storage. −1 waits as long as local retention allows.",
@@ -53,75 +53,75 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("How many threads copy segments to remote storage."),
+        .doc("The number of threads that copy segments to remote storage."),
     long("remote.log.manager.copy.max.bytes.per.second", MAX_LONG)
         .at_least(1)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("The most bytes a second that are copied to remote storage."),
+        .doc("The maximum bytes per second that are copied to remote storage."),
     int("remote.log.manager.copy.quota.window.num", "11")
         .at_least(1)
         .not_yet("tiered storage")
-        .doc("How many windows are kept in which copying to remote storage is measured."),
+        .doc("The number of windows for measuring copying to remote storage."),
     int("remote.log.manager.copy.quota.window.size.seconds", "1")
         .at_least(1)
         .not_yet("tiered storage")
-        .doc("How long each of these windows is."),
+        .doc("The length of each of these windows."),
     int("remote.log.manager.expiration.thread.pool.size", "10")
         .at_least(1)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("How many threads remove expired segments from remote storage."),
+        .doc("The number of threads that remove expired segments from remote storage."),
     long("remote.log.manager.fetch.max.bytes.per.second", MAX_LONG)
         .at_least(1)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("The most bytes a second that are fetched from remote storage."),
+        .doc("The maximum bytes per second that are fetched from remote storage."),
     int("remote.log.manager.fetch.quota.window.num", "11")
         .at_least(1)
         .not_yet("tiered storage")
-        .doc("How many windows are kept in which fetching from remote storage is measured."),
+        .doc("The number of windows for measuring fetching from remote storage."),
     int("remote.log.manager.fetch.quota.window.size.seconds", "1")
         .at_least(1)
         .not_yet("tiered storage")
-        .doc("How long each of these windows is."),
+        .doc("The length of each of these windows."),
     int("remote.log.manager.follower.thread.pool.size", "2")
         .at_least(1)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("How many threads read remote metadata for followers."),
+        .doc("The number of threads that read remote metadata for followers."),
     long("remote.log.manager.task.interval.ms", "30000")
         .at_least(1)
         .low()
         .not_yet("tiered storage")
-        .doc("How often segments to copy and segments to remove are looked for."),
+        .doc("How often logs are checked for segments to copy or delete."),
     long("remote.log.manager.task.retry.backoff.max.ms", "30000")
         .at_least(1)
         .low()
         .internal()
         .not_yet("tiered storage")
-        .doc("The longest wait before failed work with remote storage is tried again."),
+        .doc("The maximum wait before failed work with remote storage is tried again."),
     long("remote.log.manager.task.retry.backoff.ms", "500")
         .at_least(1)
         .low()
         .internal()
         .not_yet("tiered storage")
-        .doc("The first wait before failed work with remote storage is tried again."),
+        .doc("The initial wait before failed work with remote storage is tried again."),
     double("remote.log.manager.task.retry.jitter", "0.2")
         .bounds(Bounds::Fraction(0, 0.5))
         .low()
         .internal()
         .not_yet("tiered storage")
-        .doc("The random part of these waits, as a fraction."),
+        .doc("The random jitter of these waits, as a fraction."),
     int("remote.log.manager.thread.pool.size", "2")
         .at_least(1)
         .not_yet("tiered storage")
-        .doc("How many threads work with remote storage where no other key says more."),
+        .doc("The number of threads for remote storage, unless a more specific key applies."),
     int("remote.log.metadata.custom.metadata.max.bytes", "128")
         .at_least(0)
         .low()
         .not_yet("tiered storage")
-        .doc("The most bytes that a storage plug-in may keep with a segment's metadata."),
+        .doc("The maximum bytes that a storage plug-in may keep with a segment's metadata."),
     string(
         "remote.log.metadata.manager.class.name",
         "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager",
@@ -131,7 +131,7 @@ pub(super) const BROKER: &[Key] = &[
     .doc("The class that keeps the metadata of remote segments."),
     unset("remote.log.metadata.manager.class.path", Kind::String)
         .not_yet("tiered storage")
-        .doc("Where that class is loaded from."),
+        .doc("The class path of that class."),
     string("remote.log.metadata.manager.impl.prefix", "rlmm.config.")
         .bounds(Bounds::NonEmpty)
         .not_yet("tiered storage")
@@ -148,19 +148,19 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("How many threads read from remote storage."),
+        .doc("The number of threads that read from remote storage."),
     unset("remote.log.storage.manager.class.name", Kind::String)
         .bounds(Bounds::NonEmpty)
         .not_yet("tiered storage")
         .doc("The class that reads and writes remote storage."),
     unset("remote.log.storage.manager.class.path", Kind::String)
         .not_yet("tiered storage")
-        .doc("Where that class is loaded from."),
+        .doc("The class path of that class."),
     string("remote.log.storage.manager.impl.prefix", "rsm.config.")
         .bounds(Bounds::NonEmpty)
         .not_yet("tiered storage")
         .doc("The prefix of keys that are handed to that class."),
     boolean("remote.log.storage.system.enable", false)
         .not_yet("tiered storage")
-        .doc("Whether this broker offers tiered storage at all."),
+        .doc("Whether tiered storage is enabled on this broker."),
 ];

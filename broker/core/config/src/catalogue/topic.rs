@@ -11,21 +11,21 @@ pub(super) const TOPIC: &[Key] = &[
         .falls_back_to(&["log.cleanup.policy"])
         .by("commit-log retention")
         .doc(
-            "What becomes of old segments: delete removes them by time and size, compact keeps the last record of \
-             each key. Both may be listed, and an empty list keeps everything.",
+            "How old segments are cleaned up: delete removes them by time and size, and compact keeps the last \
+             record of each key. Both may be listed; an empty list keeps everything.",
         ),
     int("compression.gzip.level", "-1")
         .bounds(Bounds::BetweenOr(1, 9, -1))
         .cluster_wide()
         .falls_back_to(&["compression.gzip.level"])
         .by("produce validation")
-        .doc("The level at which the broker compresses with gzip where compression.type asks for it."),
+        .doc("The level at which the broker compresses with gzip if compression.type selects it."),
     int("compression.lz4.level", "9")
         .between(1, 17)
         .cluster_wide()
         .falls_back_to(&["compression.lz4.level"])
         .by("produce validation")
-        .doc("The level at which the broker compresses with lz4 where compression.type asks for it."),
+        .doc("The level at which the broker compresses with lz4 if compression.type selects it."),
     string("compression.type", "producer")
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
         .cluster_wide()
@@ -37,13 +37,13 @@ pub(super) const TOPIC: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["compression.zstd.level"])
         .by("produce validation")
-        .doc("The level at which the broker compresses with zstd where compression.type asks for it."),
+        .doc("The level at which the broker compresses with zstd if compression.type selects it."),
     long("delete.retention.ms", "86400000")
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.cleaner.delete.retention.ms"])
         .by("compaction")
-        .doc("How long a tombstone, and the mark of a finished transaction, stays in a compacted topic."),
+        .doc("How long tombstones and transaction markers stay in a compacted topic."),
     boolean("errors.deadletterqueue.group.enable", false)
         .cluster_wide()
         .not_yet("share groups")
@@ -59,82 +59,79 @@ pub(super) const TOPIC: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["log.flush.interval.messages"])
         .by("flushing")
-        .doc("After how many records a partition is synced to disk."),
+        .doc("The number of records after which a partition is synced to disk."),
     long("flush.ms", MAX_LONG)
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.flush.interval.ms", "log.flush.scheduler.interval.ms"])
         .by("flushing")
-        .doc("After how long a partition is synced to disk."),
+        .doc("The time after which a partition is synced to disk."),
     list("follower.replication.throttled.replicas", "")
         .bounds(Bounds::ThrottledReplicas)
         .cluster_wide()
         .by("node throttle")
-        .doc("Replicas, as partition:broker entries or * for all, whose fetching is throttled."),
+        .doc("The replicas whose fetches are throttled on the follower, as partition:broker entries or * for all."),
     int("index.interval.bytes", "4096")
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.index.interval.bytes"])
         .by("commit-log indexes")
-        .doc("After how many bytes of records the offset index gets an entry."),
+        .doc("The number of record bytes between two entries of the offset index."),
     unset("internal.segment.bytes", Kind::Int)
         .cluster_wide()
         .internal()
         .by("commit-log roll")
-        .doc("How large a segment gets; it may be smaller than segment.bytes allows. For tests."),
+        .doc("The size at which a segment is rolled; it may be smaller than segment.bytes allows. For tests."),
     list("leader.replication.throttled.replicas", "")
         .bounds(Bounds::ThrottledReplicas)
         .cluster_wide()
         .by("node throttle")
-        .doc("Replicas, as partition:broker entries or * for all, to which sending is throttled."),
+        .doc("The replicas whose replication is throttled on the leader, as partition:broker entries or * for all."),
     long("local.retention.bytes", "-2")
         .at_least(-2)
         .cluster_wide()
         .falls_back_to(&["log.local.retention.bytes"])
         .not_yet("tiered storage")
-        .doc("How many bytes of a partition stay on the broker's disk. −2 takes retention.bytes."),
+        .doc("How many bytes of a partition stay on the broker's disk. −2 means retention.bytes."),
     long("local.retention.ms", "-2")
         .at_least(-2)
         .cluster_wide()
         .falls_back_to(&["log.local.retention.ms"])
         .not_yet("tiered storage")
-        .doc("How long records stay on the broker's disk. −2 takes retention.ms."),
+        .doc("How long records stay on the broker's disk. −2 means retention.ms."),
     long("max.compaction.lag.ms", MAX_LONG)
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["log.cleaner.max.compaction.lag.ms"])
         .by("compaction")
-        .doc("How long a record can at most escape compaction."),
+        .doc("The maximum time that a record stays ineligible for compaction."),
     int("max.decompressed.message.bytes", "2147483639")
         .between(1, 2_147_483_639)
         .cluster_wide()
         .falls_back_to(&["max.decompressed.message.bytes"])
         .by("produce validation")
-        .doc("The most bytes that one record of a compressed batch may decompress to: on produce, in compaction, and in lookups by time."),
+        .doc(
+            "The maximum bytes that one record of a compressed batch may decompress to: on produce, in \
+             compaction, and in lookups by time.",
+        ),
     int("max.message.bytes", "1048588")
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["message.max.bytes"])
         .by("produce validation")
-        .doc("The largest batch that is accepted, after compression."),
+        .doc("The maximum size of a record batch, after compression."),
     long("message.timestamp.after.max.ms", "3600000")
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.message.timestamp.after.max.ms"])
         .by("produce validation")
-        .doc(
-            "How far a record's timestamp may lie in the future of the broker's clock. Without effect where the \
-             broker sets the timestamp.",
-        ),
+        .doc("How far a record's timestamp may be ahead of the broker's clock. Ignored with LogAppendTime."),
     long("message.timestamp.before.max.ms", MAX_LONG)
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.message.timestamp.before.max.ms"])
         .by("produce validation")
-        .doc(
-            "How far a record's timestamp may lie in the past of the broker's clock. Without effect where the \
-             broker sets the timestamp.",
-        ),
+        .doc("How far a record's timestamp may be behind the broker's clock. Ignored with LogAppendTime."),
     string("message.timestamp.type", "CreateTime")
         .one_of(&["CreateTime", "LogAppendTime"])
         .cluster_wide()
@@ -152,18 +149,21 @@ pub(super) const TOPIC: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["log.cleaner.min.compaction.lag.ms"])
         .by("compaction")
-        .doc("How long a record is at least left alone by compaction."),
+        .doc("The minimum time that a record stays uncompacted."),
     int("min.insync.replicas", "1")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["min.insync.replicas"])
         .by("produce validation")
-        .doc("How many replicas must have a record before a producer that asks for all is told so."),
+        .doc(
+            "The minimum number of in-sync replicas for a produce with acks=all. With fewer, the produce is \
+             rejected.",
+        ),
     boolean("preallocate", false)
         .cluster_wide()
         .falls_back_to(&["log.preallocate"])
         .no_effect("space for segments is reserved by the file system as they grow")
-        .doc("Whether a new segment's file is made in its full size at once."),
+        .doc("Whether the file of a new segment is preallocated at its full size."),
     long("remote.copy.lag.bytes", "-1")
         .at_least(-1)
         .cluster_wide()
@@ -183,7 +183,7 @@ pub(super) const TOPIC: &[Key] = &[
     boolean("remote.log.delete.on.disable", false)
         .cluster_wide()
         .not_yet("tiered storage")
-        .doc("Whether what is in remote storage is deleted when remote.storage.enable is turned off."),
+        .doc("Whether the data in remote storage is deleted when remote.storage.enable is turned off."),
     boolean("remote.storage.enable", false)
         .cluster_wide()
         .not_yet("tiered storage")
@@ -192,37 +192,40 @@ pub(super) const TOPIC: &[Key] = &[
         .cluster_wide()
         .falls_back_to(&["log.retention.bytes"])
         .by("commit-log retention")
-        .doc("How many bytes a partition keeps before its oldest segments go. A negative value means no limit."),
+        .doc(
+            "How many bytes a partition keeps before its oldest segments are deleted. A negative value means no \
+             limit.",
+        ),
     long("retention.ms", "604800000")
         .at_least(-1)
         .cluster_wide()
         .falls_back_to(&["log.retention.ms", "log.retention.minutes", "log.retention.hours"])
         .by("commit-log retention")
-        .doc("How long records are kept. −1 keeps them for ever."),
+        .doc("How long records are kept. −1 keeps them forever."),
     int("segment.bytes", "1073741824")
         .at_least(1_048_576)
         .cluster_wide()
         .falls_back_to(&["log.segment.bytes"])
         .by("commit-log roll")
-        .doc("How large a segment's file gets before a new one is begun."),
+        .doc("The size at which a segment is rolled."),
     int("segment.index.bytes", "10485760")
         .at_least(4)
         .cluster_wide()
         .falls_back_to(&["log.index.size.max.bytes"])
         .by("commit-log indexes")
-        .doc("How large the index of a segment may get before the segment is rolled."),
+        .doc("The index size at which a segment is rolled."),
     long("segment.jitter.ms", "0")
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["log.roll.jitter.ms", "log.roll.jitter.hours"])
         .by("commit-log roll")
-        .doc("The most by which a segment is closed early, at random, so that not all partitions roll at once."),
+        .doc("The maximum random jitter subtracted from segment.ms, so that not all partitions roll at once."),
     long("segment.ms", "604800000")
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["log.roll.ms", "log.roll.hours"])
         .by("commit-log roll")
-        .doc("After how long a segment is closed and a new one begun, even if it is not full."),
+        .doc("The time after which a segment is rolled even if it is not full."),
     boolean("unclean.leader.election.enable", false)
         .cluster_wide()
         .falls_back_to(&["unclean.leader.election.enable"])

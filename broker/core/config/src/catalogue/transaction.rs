@@ -18,31 +18,30 @@ pub(super) const BROKER: &[Key] = &[
         .low()
         .internal()
         .by("producer state")
-        .doc("How often expired producer ids are looked for."),
+        .doc("The interval between checks for expired producer ids."),
     int("producer.id.expiration.ms", "86400000").at_least(1).low().cluster_wide().by("producer state").doc(
-        "How long a partition remembers a producer that sends nothing. A longer memory guards against late \
-         duplicates and costs memory.",
+        "How long a partition keeps the state of an inactive producer. A longer time guards against late \
+             duplicates, and costs memory.",
     ),
     int("transaction.abort.timed.out.transaction.cleanup.interval.ms", "10000")
         .at_least(1)
         .low()
         .by("transactions")
-        .doc("How often transactions that ran out of time are looked for, to abort them."),
+        .doc("How often the coordinator checks for timed-out transactions to abort."),
     int("transaction.max.timeout.ms", "900000")
         .at_least(1)
         .high()
         .by("transactions")
-        .doc("The longest transaction timeout that a producer may ask for."),
-    boolean("transaction.partition.verification.enable", true)
-        .low()
-        .cluster_wide()
-        .by("transactions")
-        .doc("Whether a partition asks the coordinator, before it appends, if it is part of the transaction."),
+        .doc("The maximum transaction timeout that a producer may request."),
+    boolean("transaction.partition.verification.enable", true).low().cluster_wide().by("transactions").doc(
+        "Whether a partition verifies with the coordinator that it is part of a transaction before it \
+             appends.",
+    ),
     int("transaction.remove.expired.transaction.cleanup.interval.ms", "3600000")
         .at_least(1)
         .low()
         .by("transactions")
-        .doc("How often expired transactional ids are looked for."),
+        .doc("The interval between checks for expired transactional ids."),
     int("transaction.state.log.load.buffer.size", "5242880")
         .at_least(1)
         .high()
@@ -57,24 +56,24 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .high()
         .by("transactions")
-        .doc("How many partitions the transaction log gets when it is created. Later changes have no effect."),
+        .doc("The number of partitions of the transaction log when it is created. Later changes have no effect."),
     short("transaction.state.log.replication.factor", "3")
         .at_least(1)
         .high()
         .by("transactions")
-        .doc("How many replicas the transaction log gets. It is not created before there are as many brokers."),
+        .doc("The replication factor of the transaction log. It is not created until there are that many brokers."),
     int("transaction.state.log.segment.bytes", "104857600")
         .at_least(1)
         .high()
         .by("transactions")
-        .doc("How large a segment of the transaction log gets. Small ones load faster."),
+        .doc("The segment size of the transaction log. Small segments load faster."),
     boolean("transaction.two.phase.commit.enable", false)
         .low()
         .not_yet("two-phase commit")
-        .doc("Whether producers may take part in two-phase commits, whose transactions never run out of time."),
+        .doc("Whether producers may take part in two-phase commits, whose transactions never time out."),
     int("transactional.id.expiration.ms", "604800000")
         .at_least(1)
         .high()
         .by("transactions")
-        .doc("How long a transactional id without a transaction is remembered."),
+        .doc("How long an inactive transactional id is kept."),
 ];

@@ -122,8 +122,8 @@ impl TopicConfig {
         for (name, text) in overrides.iter() {
             match catalogue::topic_key(name).map(|key| key.parse(text)) {
                 Some(Ok(value)) => config.take(name, &value),
-                Some(Err(complaint)) => warnings.push(Warning::new(name, format!("passed over: {complaint}"))),
-                None => warnings.push(Warning::new(name, "passed over: no topic configuration has this name")),
+                Some(Err(complaint)) => warnings.push(Warning::new(name, format!("ignored: {complaint}"))),
+                None => warnings.push(Warning::new(name, "ignored: no topic configuration has this name")),
             }
         }
         if let Some(Value::Integer(bytes)) = overrides
@@ -266,17 +266,15 @@ pub(crate) fn broker_value(topic_key: &str, values: &Values) -> Option<Value> {
     } else if name.ends_with(".minutes") {
         60_000
     } else {
-        return Some(negative_retention_is_for_ever(topic_key, value));
+        return Some(normalize_retention(topic_key, value));
     };
     match value {
-        Value::Integer(number) => {
-            Some(negative_retention_is_for_ever(topic_key, Value::Integer(number.saturating_mul(millis))))
-        }
+        Value::Integer(number) => Some(normalize_retention(topic_key, Value::Integer(number.saturating_mul(millis)))),
         other => Some(other),
     }
 }
 
-fn negative_retention_is_for_ever(topic_key: &str, value: Value) -> Value {
+fn normalize_retention(topic_key: &str, value: Value) -> Value {
     match value {
         Value::Integer(number) if topic_key == "retention.ms" && number < 0 => Value::Integer(-1),
         other => other,
