@@ -33,6 +33,7 @@ use crate::options::Serve;
 use crate::peers::TcpNetwork;
 use crate::preflight::Trials;
 use crate::rack;
+use crate::random::seed;
 use crate::security::Security;
 use crate::settings;
 use crate::shell::{Clocks, Reporters, Shell, free_buffers, keep_validators};
@@ -249,17 +250,6 @@ async fn open(
 fn volume(directory: &Path) -> Option<(u64, u64)> {
     let facts = rustix::fs::statvfs(directory).ok()?;
     Some((facts.f_frsize * facts.f_blocks, facts.f_frsize * facts.f_bavail))
-}
-
-pub(crate) fn seed() -> Result<u64> {
-    random_bytes().map(u64::from_ne_bytes)
-}
-
-/// Returns cryptographically secure random bytes.
-pub(crate) fn random_bytes<const N: usize>() -> Result<[u8; N]> {
-    let mut bytes = [0; N];
-    rustix::rand::getrandom(&mut bytes, rustix::rand::GetRandomFlags::empty()).context("draw random bytes")?;
-    Ok(bytes)
 }
 
 /// Returns every listener with the address to bind.

@@ -8,8 +8,8 @@ use ottla_disk::Disk;
 use ottla_node::{InitialVoter, InitialVoters};
 use ottla_vocabulary::{NodeId, Uuid};
 
-use crate::boot::{random_bytes, seed};
 use crate::options::Format;
+use crate::random::{random_bytes, seed};
 use crate::shell::Clocks;
 
 /// Formats the directories and returns the lines to print.
@@ -126,11 +126,7 @@ fn voter(text: &str) -> Result<InitialVoter> {
 /// If the operating system provides no random numbers.
 pub fn random_uuid() -> Result<String> {
     loop {
-        let (high, low) = (seed()?, seed()?);
-        let mut bytes = [0; 16];
-        bytes[..8].copy_from_slice(&high.to_ne_bytes());
-        bytes[8..].copy_from_slice(&low.to_ne_bytes());
-        if let Some(id) = Uuid::from_random(bytes) {
+        if let Some(id) = Uuid::from_random(random_bytes()?) {
             return Ok(id.to_string());
         }
     }

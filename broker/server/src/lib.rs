@@ -38,6 +38,7 @@ mod preflight;
 pub mod program;
 mod providers;
 mod rack;
+mod random;
 mod reserve;
 mod security;
 mod send;

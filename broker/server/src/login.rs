@@ -13,9 +13,9 @@ use ottla_api::{Peer, PendingLogin, Reply, Session, Step};
 use ottla_external::oauth::{Identity, Rejection};
 use rustix::net::RecvFlags;
 
-use crate::boot::random_bytes;
 use crate::connection::{Limits, unsent, why};
 use crate::frames::{Frame, Frames};
+use crate::random::random_bytes;
 use crate::send::send;
 use crate::shell::{OpenFile, Shell};
 use crate::stream::Stream;

@@ -7,7 +7,10 @@
 //! either: a dashboard then shows "no data", whereas a constant 0 would look like a stalled quorum.
 
 mod cleaner;
+mod controller;
 mod groups;
+mod partitions;
+mod process;
 mod quotas;
 mod telemetry;
 mod transactions;
@@ -17,7 +20,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use ottla_node::measure::{PartitionMeasures, QuorumMeasures};
+use ottla_node::measure::QuorumMeasures;
 use ottla_node::{Measures, Stage};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -104,32 +107,30 @@ impl Answers for Exposition {
     fn metrics(&self) -> String {
         let mut page = Page::default();
         match self.open.get() {
-            Some(open) => open.tell(&mut page, &self.runtime),
+            Some(open) => open.render(&mut page, &self.runtime),
             None => state(&mut page, Stage::Starting),
         }
-        process(&mut page);
+        process::render(&mut page);
         page.text
     }
 }
 
 impl Open {
-    fn tell(&self, page: &mut Page, runtime: &Handle) {
+    fn render(&self, page: &mut Page, runtime: &Handle) {
         let measures = self.shell.node.measure();
-        partitions(page, &measures);
-        traffic(page, &measures);
-        cleaner::tell(page, &measures.cleaner);
-        transactions::tell(page, &measures);
+        partitions::render(page, &measures);
+        cleaner::render(page, &measures.cleaner);
+        transactions::render(page, &measures);
         state(page, measures.stage);
-        cluster(page, &measures);
-        groups::tell(page, self.shell.node.groups.meters());
-        quorum(page, &measures, self.shell.node.identity().node_id.0);
+        groups::render(page, self.shell.node.groups.meters());
+        controller::render(page, &measures, self.shell.node.identity().node_id.0);
         let reading = Reading::take(runtime, &measures.quorum);
         let last = std::mem::replace(&mut *self.last.lock(), reading.clone());
         rates(page, &last, &reading);
         self.sockets(page, &measures);
         let (node, now) = (&self.shell.node, self.shell.clocks.now().instant);
-        quotas::tell(page, &node.usage, now);
-        telemetry::tell(page, node.telemetry(), now);
+        quotas::render(page, &node.usage, now);
+        telemetry::render(page, node.telemetry(), now);
     }
 
     fn sockets(&self, page: &mut Page, measures: &Measures) {
@@ -211,178 +212,9 @@ fn services(page: &mut Page, services: &ottla_external::Services) {
     family("ottla_service_failures_total", "Failed calls to these services.", |health| health.failures);
 }
 
-fn partitions(page: &mut Page, measures: &Measures) {
-    let all = &measures.partitions;
-    let count = |test: &dyn Fn(&PartitionMeasures) -> bool| all.iter().filter(|partition| test(partition)).count();
-    let led = |partition: &PartitionMeasures| partition.is_leader;
-    let gauge = "gauge";
-    page.single("kafka_server_replicamanager_leadercount", gauge, "Partitions that this broker leads.", count(&led));
-    page.single("kafka_server_replicamanager_partitioncount", gauge, "Partitions that lie here.", all.len());
-    let under = count(&|one| led(one) && one.in_sync < one.replicas);
-    page.single(
-        "kafka_server_replicamanager_underreplicatedpartitions",
-        gauge,
-        "Led partitions with fewer replicas in sync than there are.",
-        under,
-    );
-    let under_min = count(&|one| led(one) && one.in_sync < one.in_sync_min);
-    page.single(
-        "kafka_server_replicamanager_underminisrpartitioncount",
-        gauge,
-        "Led partitions with fewer replicas in sync than must be.",
-        under_min,
-    );
-    let at_min = count(&|one| led(one) && one.in_sync == one.in_sync_min);
-    page.single(
-        "kafka_server_replicamanager_atminisrpartitioncount",
-        gauge,
-        "Led partitions with just as many replicas in sync as must be.",
-        at_min,
-    );
-    let offline = count(&|one| one.has_failed);
-    page.single(
-        "kafka_server_replicamanager_offlinereplicacount",
-        gauge,
-        "Replicas here that can no longer be written.",
-        offline,
-    );
-    page.single(
-        "kafka_log_logmanager_offlinelogdirectorycount",
-        gauge,
-        "Log directories that take no records any more.",
-        measures.offline_directories,
-    );
-    type Value = fn(&PartitionMeasures) -> i128;
-    let families: [(&'static str, &str, Value); 6] = [
-        ("kafka_cluster_partition_underminisr", "1 for a partition with fewer replicas in sync than must be.", |one| {
-            i128::from(one.in_sync < one.in_sync_min)
-        }),
-        (
-            "kafka_cluster_partition_atminisr",
-            "1 for a partition with just as many replicas in sync as must be.",
-            |one| i128::from(one.in_sync == one.in_sync_min),
-        ),
-        ("kafka_cluster_partition_replicascount", "Replicas of a partition.", |one| one.replicas as i128),
-        ("kafka_log_log_size", "Bytes of a partition's segments.", |one| i128::from(one.bytes)),
-        ("kafka_log_log_logstartoffset", "Where a partition's log begins.", |one| i128::from(one.log_start.0)),
-        ("kafka_log_log_logendoffset", "Where a partition's log ends.", |one| i128::from(one.log_end.0)),
-    ];
-    for (name, help, value) in families {
-        page.family(name, gauge, help);
-        for one in all {
-            let index = one.index.to_string();
-            page.sample(&[("topic", one.topic.as_str()), ("partition", &index)], value(one));
-        }
-    }
-}
-
-fn traffic(page: &mut Page, measures: &Measures) {
-    type Count = fn(&ottla_node::counts::Traffic) -> u64;
-    let families: [(&'static str, &str, Count); 8] = [
-        ("kafka_server_brokertopicmetrics_bytesin_total", "Bytes written by producers.", |one| one.bytes_in),
-        ("kafka_server_brokertopicmetrics_bytesout_total", "Bytes read by consumers.", |one| one.bytes_out),
-        ("kafka_server_brokertopicmetrics_messagesin_total", "Records written by producers.", |one| one.records_in),
-        ("kafka_server_brokertopicmetrics_bytesrejected_total", "Bytes of rejected batches.", |one| one.bytes_rejected),
-        (
-            "kafka_server_brokertopicmetrics_totalproducerequests_total",
-            "Produce requests, counted per partition.",
-            |one| one.produces,
-        ),
-        (
-            "kafka_server_brokertopicmetrics_failedproducerequests_total",
-            "Failed produce requests, counted per partition.",
-            |one| one.failed_produces,
-        ),
-        ("kafka_server_brokertopicmetrics_totalfetchrequests_total", "Fetch requests, counted per partition.", |one| {
-            one.fetches
-        }),
-        (
-            "kafka_server_brokertopicmetrics_failedfetchrequests_total",
-            "Failed fetch requests, counted per partition.",
-            |one| one.failed_fetches,
-        ),
-    ];
-    for (name, help, count) in families {
-        page.family(name, "counter", help);
-        page.sample(&[], count(&measures.all));
-        for (topic, traffic) in &measures.topics {
-            page.sample(&[("topic", topic.as_str())], count(traffic));
-        }
-    }
-}
-
 fn state(page: &mut Page, stage: Stage) {
     let help = "The broker's state, with Kafka's codes; 3 is running.";
     page.single("kafka_server_kafkaserver_brokerstate", "gauge", help, stage as u8);
-}
-
-fn cluster(page: &mut Page, measures: &Measures) {
-    let cluster = &measures.cluster;
-    let gauge = "gauge";
-    let active = u8::from(measures.quorum.is_active);
-    page.single("kafka_controller_kafkacontroller_activecontrollercount", gauge, "1 on the active controller.", active);
-    page.single("kafka_controller_kafkacontroller_activebrokercount", gauge, "Active brokers.", cluster.active_brokers);
-    page.single("kafka_controller_kafkacontroller_fencedbrokercount", gauge, "Fenced brokers.", cluster.fenced_brokers);
-    page.single("kafka_controller_kafkacontroller_globaltopiccount", gauge, "Topics.", cluster.topics);
-    page.single("kafka_controller_kafkacontroller_globalpartitioncount", gauge, "Partitions.", cluster.partitions);
-    page.single(
-        "kafka_controller_kafkacontroller_offlinepartitionscount",
-        gauge,
-        "Partitions without a leader.",
-        cluster.offline_partitions,
-    );
-    page.single(
-        "kafka_controller_kafkacontroller_preferredreplicaimbalancecount",
-        gauge,
-        "Partitions whose leader is not the preferred replica.",
-        cluster.not_preferred,
-    );
-    let timed_out = measures.quorum.timed_out_heartbeats;
-    page.single(
-        "kafka_controller_kafkacontroller_timedoutbrokerheartbeatcount",
-        gauge,
-        "Brokers fenced because their heartbeats timed out.",
-        timed_out,
-    );
-    let unclean = measures.quorum.unclean_elections;
-    page.single(
-        "kafka_controller_controllerstats_uncleanleaderelections_total",
-        "counter",
-        "Leaders elected that may lack committed records.",
-        unclean,
-    );
-    let applied = cluster.metadata_end.0 - 1;
-    page.single(
-        "kafka_server_broker_metadata_metrics_last_applied_record_offset",
-        gauge,
-        "The offset of the last applied metadata record.",
-        applied,
-    );
-}
-
-fn quorum(page: &mut Page, measures: &Measures, node_id: i32) {
-    let quorum = &measures.quorum;
-    let gauge = "gauge";
-    let leader = quorum.leader.map_or(-1, |leader| leader.0);
-    page.single("kafka_server_raftmetrics_current_leader", gauge, "The leader of the metadata log.", leader);
-    let vote = if quorum.is_active { node_id } else { -1 };
-    page.single("kafka_server_raftmetrics_current_vote", gauge, "This node's id if it leads, otherwise -1.", vote);
-    page.single("kafka_server_raftmetrics_current_epoch", gauge, "The epoch of the metadata log.", quorum.epoch);
-    page.family("kafka_server_raftmetrics_current_state", gauge, "1 for this node's state in the quorum.");
-    page.sample(&[("current_state", quorum.state)], 1);
-    page.single(
-        "kafka_server_raftmetrics_high_watermark",
-        gauge,
-        "The high watermark of the metadata log.",
-        quorum.high_watermark.0,
-    );
-    page.single(
-        "kafka_server_raftmetrics_log_end_offset",
-        gauge,
-        "The end offset of the metadata log.",
-        quorum.log_end.0,
-    );
-    page.single("ottla_metadata_log_bytes", gauge, "Bytes of the metadata log.", quorum.log_bytes);
 }
 
 /// Renders the rates and time ratios, measured since the previous scrape.
@@ -420,43 +252,6 @@ fn rates(page: &mut Page, last: &Reading, now: &Reading) {
         "The mean time of a sync of the metadata log, in milliseconds; NaN if there was none.",
         latency,
     );
-}
-
-/// Renders the metrics of the process, from `/proc`.
-fn process(page: &mut Page) {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let kibibytes = |key: &str| {
-        let line = status.lines().find_map(|line| line.strip_prefix(key));
-        line.and_then(|rest| rest.trim().trim_end_matches(" kB").parse::<u64>().ok())
-    };
-    if let Some(resident) = kibibytes("VmRSS:") {
-        page.single("process_resident_memory_bytes", "gauge", "Memory in use.", resident * 1024);
-    }
-    if let Some(threads) = kibibytes("Threads:") {
-        page.single("process_threads", "gauge", "Threads.", threads);
-    }
-    if let Ok(open) = std::fs::read_dir("/proc/self/fd") {
-        page.single("process_open_fds", "gauge", "Open file descriptors.", open.count());
-    }
-    let io = std::fs::read_to_string("/proc/self/io").unwrap_or_default();
-    let bytes = |key: &str| io.lines().find_map(|line| line.strip_prefix(key)?.trim().parse::<u64>().ok());
-    if let Some(read) = bytes("read_bytes:") {
-        page.single("kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "Bytes read from disks.", read);
-    }
-    if let Some(written) = bytes("write_bytes:") {
-        page.single("kafka_server_kafkaserver_linux_disk_write_bytes", "gauge", "Bytes written to disks.", written);
-    }
-    if let Some(seconds) = processor_seconds() {
-        page.single("process_cpu_seconds_total", "counter", "Processor time used.", seconds);
-    }
-}
-
-/// Returns the user and system CPU time. Linux counts it in hundredths of a second.
-fn processor_seconds() -> Option<f64> {
-    let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
-    let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
-    let ticks = |place: usize| fields.get(place)?.parse::<u64>().ok();
-    Some((ticks(11)? + ticks(12)?) as f64 / 100.0)
 }
 
 #[cfg(test)]
@@ -500,14 +295,5 @@ mod tests {
         }
         rates(&mut page, &now, &now);
         assert!(page.text.ends_with("commit_latency_avg NaN\n"), "{}", page.text);
-    }
-
-    #[test]
-    fn the_process_reports_its_own_metrics() {
-        let mut page = Page::default();
-        process(&mut page);
-        for name in ["process_resident_memory_bytes ", "process_open_fds ", "process_cpu_seconds_total "] {
-            assert!(page.text.contains(name), "{name} is missing");
-        }
     }
 }

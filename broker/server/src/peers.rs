@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_rustls::{TlsConnector, TlsStream};
 
-use crate::boot::random_bytes;
+use crate::random::random_bytes;
 use crate::socket::{ReadAhead, Reading, Socket};
 use crate::stream::Stream;
 use crate::tls::{Stores, explain};

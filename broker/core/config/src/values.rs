@@ -75,6 +75,10 @@ impl Values {
         i32::try_from(self.long(name)).unwrap_or(i32::MAX)
     }
 
+    pub(crate) fn short(&self, name: &str) -> i16 {
+        i16::try_from(self.int(name)).unwrap_or(i16::MAX)
+    }
+
     /// Returns a count or size. A negative value, which a few unbounded keys allow, counts as zero.
     pub(crate) fn size(&self, name: &str) -> u32 {
         u32::try_from(self.int(name)).unwrap_or(0)

@@ -38,7 +38,7 @@ fn every_honoured_key_with_a_field_is_read() {
     assert!(modest.is_empty(), "read and called not honoured yet: {modest:#?}");
 }
 
-/// Returns the key and `section.field` of every field in `sections.rs`, `tls.rs` and `sasl.rs` whose doc begins with
+/// Returns the key and `section.field` of every field in `sections/`, `tls.rs` and `sasl.rs` whose doc begins with
 /// its key.
 fn fields() -> Vec<(String, String)> {
     const SECTIONS: &[(&str, &str)] = &[
@@ -61,7 +61,10 @@ fn fields() -> Vec<(String, String)> {
     let mut fields = Vec::new();
     let (mut section, mut key) = ("", String::new());
     let sources = [
-        include_str!("../src/broker/sections.rs"),
+        include_str!("../src/broker/sections/coordinators.rs"),
+        include_str!("../src/broker/sections/network.rs"),
+        include_str!("../src/broker/sections/partitions.rs"),
+        include_str!("../src/broker/sections/quorum.rs"),
         include_str!("../src/broker/tls.rs"),
         include_str!("../src/broker/sasl.rs"),
     ];

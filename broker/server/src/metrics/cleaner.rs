@@ -4,7 +4,7 @@ use ottla_node::cleaner::CleanerMeasures;
 
 use super::Page;
 
-pub(super) fn tell(page: &mut Page, cleaner: &CleanerMeasures) {
+pub(super) fn render(page: &mut Page, cleaner: &CleanerMeasures) {
     let (last, backlogs) = (cleaner.last_pass, cleaner.backlogs.iter().map(|(_, backlog)| backlog));
     let percent = |fraction: f64| (fraction * 100.0) as u64;
     let gauges = [

@@ -4,7 +4,7 @@ use ottla_node::coordinator::meters::{Event, Meters};
 
 use super::Page;
 
-pub(super) fn tell(page: &mut Page, meters: &Meters) {
+pub(super) fn render(page: &mut Page, meters: &Meters) {
     let classic = meters.classic_groups().map(|(state, count)| (state.as_str(), count));
     let consumer = meters.consumer_groups().map(|(state, count)| (state.as_str(), count));
     page.family("kafka_server_group_coordinator_metrics_group_count", "gauge", "Groups coordinated here, by protocol.");

@@ -12,7 +12,7 @@ const CLIENTS_MAX: usize = 1000;
 /// The name of a family, its help text, and its value.
 type Family = (&'static str, &'static str, fn(&Reading) -> f64);
 
-pub(super) fn tell(page: &mut Page, usage: &ClientUsage, now: Instant) {
+pub(super) fn render(page: &mut Page, usage: &ClientUsage, now: Instant) {
     let measures = Kind::ALL.map(|kind| (kind, usage.measure(kind, CLIENTS_MAX, now)));
     page.family("ottla_quota_throttles_total", "counter", "Requests and connections that exceeded a quota.");
     for (kind, (totals, _)) in &measures {

@@ -7,7 +7,7 @@ use ottla_vocabulary::Instant;
 
 use super::Page;
 
-pub(super) fn tell(page: &mut Page, telemetry: &Telemetry, now: Instant) {
+pub(super) fn render(page: &mut Page, telemetry: &Telemetry, now: Instant) {
     let (counts, clients) = telemetry.measure(now);
     page.single("kafka_server_client_metrics_instance_count", "gauge", "Clients that use telemetry.", clients.len());
     for (name, help, count) in [

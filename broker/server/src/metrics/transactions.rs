@@ -4,7 +4,7 @@ use ottla_node::Measures;
 
 use super::Page;
 
-pub(super) fn tell(page: &mut Page, measures: &Measures) {
+pub(super) fn render(page: &mut Page, measures: &Measures) {
     let producers: usize = measures.partitions.iter().map(|partition| partition.producers).sum();
     let help = "Producer ids whose state is kept, summed over the replicas here.";
     page.single("kafka_server_replicamanager_produceridcount", "gauge", help, producers);

@@ -153,18 +153,7 @@ impl BrokerConfig {
         let place = if rules::PLACE_KEYS.iter().any(|key| wrong.contains(key)) {
             Err(Vec::new())
         } else {
-            Listeners::read(&values).and_then(|listeners| {
-                let mut broken = rules::place(&values, roles, &listeners, &mut warnings);
-                let tls = tls::read(&merged, roles, &listeners, &mut warnings).unwrap_or_else(|more| {
-                    broken.extend(more);
-                    BTreeMap::new()
-                });
-                let sasl = sasl::read(&merged, roles, &listeners, &mut warnings).unwrap_or_else(|more| {
-                    broken.extend(more);
-                    BTreeMap::new()
-                });
-                if broken.is_empty() { Ok((listeners, tls, sasl)) } else { Err(broken) }
-            })
+            read_listeners(&values, &merged, roles, &mut warnings)
         };
         complaints.extend(rules::numbers(&values));
         complaints.extend(limits::check(&values));
@@ -213,6 +202,26 @@ impl Roles {
         let roles = values.list("process.roles");
         let has = |role: &str| roles.iter().any(|one| one == role);
         Roles { broker: has("broker"), controller: has("controller") }
+    }
+}
+
+/// The listeners of a node, with the TLS and SASL settings by listener name.
+type SecuredListeners = (Listeners, BTreeMap<String, TlsConfig>, BTreeMap<String, SaslConfig>);
+
+/// Reads the listeners with their security settings, and checks them against the node's roles.
+fn read_listeners(
+    values: &Values,
+    merged: &Properties,
+    roles: Roles,
+    warnings: &mut Warnings,
+) -> Result<SecuredListeners, Vec<Complaint>> {
+    let listeners = Listeners::read(values)?;
+    let mut complaints = rules::place(values, roles, &listeners, warnings);
+    let tls = tls::read(merged, roles, &listeners, warnings).map_err(|more| complaints.extend(more));
+    let sasl = sasl::read(merged, roles, &listeners, warnings).map_err(|more| complaints.extend(more));
+    match (tls, sasl) {
+        (Ok(tls), Ok(sasl)) if complaints.is_empty() => Ok((listeners, tls, sasl)),
+        _ => Err(complaints),
     }
 }
 
