@@ -149,6 +149,7 @@ pub trait Descriptor: Clone + fmt::Debug + Send + Sync + 'static {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError>;
 
     /// Like [`Descriptor::read_at`], but returns `None` instead of blocking if the bytes are not in the page cache.
+    /// If only the first bytes are cached, it reads only those.
     ///
     /// # Errors
     /// On an I/O error.

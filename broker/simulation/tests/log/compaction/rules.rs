@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::layout::{LOG, segment_path};
+use ottla_commit_log::layout::{LOG, PRODUCER_SNAPSHOT, segment_path};
 use ottla_commit_log::{CompactionError, CompactionSettings, Files, LogFile, LogSettings, ReadError, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, Codec, Compression, ControlRecordType, Decompressor};
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{BrokerEpoch, Offset, Timestamp};
 
 use super::Writer::{Anonymous, Idempotent, Transactional};
 use super::{RETENTION_MS, Table, Writer, settings};
@@ -349,20 +349,17 @@ fn lookups_by_time_find_only_records_that_are_still_there() {
 
 #[test]
 fn the_snapshot_of_a_clean_shutdown_is_removed_with_its_segment() {
-    use ottla_commit_log::Files;
-    use ottla_commit_log::layout::{PRODUCER_SNAPSHOT, segment_path};
-
     let mut table = Table::new(settings());
-    table.write(Writer::Anonymous, &[("a", Some("1"))]);
+    table.write(Anonymous, &[("a", Some("1"))]);
     table.settle();
     let Table { disk, directory, log, history, millis, .. } = table;
     let (positions, snapshot) = (log.positions(), segment_path(log.folder(), log.log_end(), PRODUCER_SNAPSHOT));
-    log.close(crate::script::now(millis)).unwrap();
-    directory.close([(&crate::script::partition(), positions)], ottla_vocabulary::BrokerEpoch(1)).unwrap();
+    log.close(now(millis)).unwrap();
+    directory.close([(&partition(), positions)], BrokerEpoch(1)).unwrap();
 
     let mut table = Table::open(&disk, settings(), history, millis).unwrap();
     assert!(disk.facts(&snapshot).unwrap().is_some());
-    table.write(Writer::Anonymous, &[("a", Some("2"))]);
+    table.write(Anonymous, &[("a", Some("2"))]);
     table.compact();
     assert_eq!(disk.facts(&snapshot), Ok(None));
 }
