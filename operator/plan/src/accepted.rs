@@ -29,7 +29,7 @@ struct Record {
     pools: BTreeMap<String, Value>,
 }
 
-/// Returns the text that [`recall`] reads, unless it is too large.
+/// Serializes the resources for [`recall`]. Returns `None` if the record is too large.
 pub(crate) fn record(kafka: &Kafka, pools: &[&KafkaNodePool]) -> Option<String> {
     let annotation = |key: &str| Some((key.to_owned(), kafka.annotation(key)?.to_owned()));
     let record = Record {

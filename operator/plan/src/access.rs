@@ -1,6 +1,7 @@
-//! How the operator reaches the brokers of a cluster: an address, and the certificates by which both sides know each other.
+//! How the operator connects to the brokers of a cluster: an address and the certificates for mutual TLS.
 //!
-//! Pods that an operator before TLS has made listen in plaintext until they are restarted; which they are, the pods show.
+//! Pods created by a release without TLS listen in plaintext until they restart. The pod's spec shows which case
+//! applies.
 
 use core::fmt;
 use std::sync::Arc;
@@ -15,37 +16,37 @@ use crate::question::Inquiry;
 use crate::render;
 use crate::world::{self, World};
 
-/// Where brokers are reached, and how.
+/// The address and credentials for a connection to brokers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Access {
-    /// `host:port`, or several of them with commas in between.
+    /// A comma-separated list of `host:port`.
     pub address: String,
-    /// The certificates for TLS; plaintext without any.
+    /// The TLS credentials, or `None` for plaintext.
     pub credentials: Option<Arc<Credentials>>,
 }
 
-/// Certificates of the operator, as PEM texts.
+/// The operator's certificates, in PEM format.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Credentials {
-    /// The authorities that the operator trusts.
+    /// The CA certificates that the operator trusts.
     pub authorities: Vec<u8>,
     /// The operator's own certificate with its private key.
     pub identity: Vec<u8>,
 }
 
 impl Access {
-    /// How the operator reaches the brokers of a cluster, in a world that is known whole.
+    /// Returns the access to the brokers of a cluster. `world` must be complete, because no questions are asked.
     pub fn within(world: &World, cluster: &str, namespace: &str) -> Access {
         to_cluster(cluster, namespace, &Inquiry::new(world))
     }
 
-    /// The access to a listener in plaintext.
+    /// Returns the access to a plaintext listener.
     pub fn plaintext(address: impl Into<String>) -> Access {
         Access { address: address.into(), credentials: None }
     }
 }
 
-/// Returns the access to any broker of a cluster that is ready.
+/// Returns the access to any ready broker of a cluster.
 pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) -> Access {
     let pods = inquiry.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
     let is_plaintext = pods.into_iter().any(|(_, pod)| !render::has_certificates(pod));
@@ -56,7 +57,7 @@ pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) 
     access(address, cluster, is_plaintext, inquiry)
 }
 
-/// The addresses of the brokers on one machine, those that are ready first.
+/// Returns the addresses of the brokers on one machine, ready brokers first.
 fn brokers(cluster: &str, world: &World) -> String {
     let is_broker = |pod: &Value| world::label(pod, names::BROKER_ROLE) == Some("true");
     let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster) && is_broker(pod));
@@ -72,7 +73,7 @@ pub(crate) fn to_node(cluster: &str, namespace: &str, pod: &str, inquiry: &Inqui
     to_port(cluster, namespace, pod, names::REPLICATION_PORT, inquiry)
 }
 
-/// Returns the access to one of a pod's listeners between nodes.
+/// Returns the access to one of a pod's inter-node listeners.
 pub(crate) fn to_port(cluster: &str, namespace: &str, pod: &str, port: u16, inquiry: &Inquiry<'_>) -> Access {
     let found = inquiry.world.named(ObjectKind::Pod, pod);
     let is_plaintext = found.is_some_and(|pod| !render::has_certificates(pod));
@@ -86,7 +87,7 @@ fn access(address: String, cluster: &str, is_plaintext: bool, inquiry: &Inquiry<
     Access { address, credentials: credentials.map(Arc::new) }
 }
 
-/// The credentials as they are stored now: what a plan is about to write, brokers do not know yet.
+/// Returns the stored credentials. Brokers do not yet trust those that the plan is about to write.
 fn credentials(cluster: &str, inquiry: &Inquiry<'_>) -> Option<Credentials> {
     let own = stored(inquiry, &names::operator_certificates(cluster))?.ok()?;
     let entry = |name: &str| own.data.get(name).cloned();
@@ -95,7 +96,7 @@ fn credentials(cluster: &str, inquiry: &Inquiry<'_>) -> Option<Credentials> {
 }
 
 impl fmt::Debug for Credentials {
-    /// Shows nothing of them: a private key is among them.
+    /// Hides the contents, which include a private key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Credentials(..)")
     }

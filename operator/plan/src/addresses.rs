@@ -1,8 +1,9 @@
-//! Where clients reach the brokers. Names of pods and services are known beforehand; load balancers, ports of machines and hosts of routes
-//! are given by Kubernetes once there are services, so a listener that needs them is opened when all brokers have theirs.
+//! Determines where clients reach the brokers. Pod and Service names are known in advance. Load balancer addresses,
+//! node ports and route hosts are assigned after the Services exist, so a listener that needs them opens once every
+//! broker has its address.
 //!
-//! A listener that is open stays so, with the addresses that its brokers were told last: what gives them may be made anew. New brokers wait
-//! a moment for their addresses, because each later one costs a restart.
+//! An open listener stays open with the last configured addresses, because the object that provides an address may be
+//! recreated. New brokers wait briefly for their addresses, because adding an address later costs a restart.
 
 mod admission;
 
@@ -25,34 +26,36 @@ use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::world::{self, World};
 
-/// New brokers wait for their addresses so long from the creation of what gives them. Most load balancers take less.
+/// How long a new broker waits for its address, from the creation of the Service or route. Most load balancers take
+/// less.
 const PATIENCE_MS: i64 = 60_000;
-/// Routes are not watched, so those without a host are looked at again after this time.
+/// The polling interval for routes without a host. Routes are not watched.
 const ROUTE_MS: i64 = 10_000;
 /// The port at which routers accept TLS.
 const ROUTER_PORT: u16 = 443;
 
-/// The consequences of the addresses for the rest of the plan.
+/// The effects of the addresses on the rest of the plan.
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
-    /// What is awaited.
+    /// The waits for addresses.
     pub(crate) waits: Vec<Wait>,
-    /// When to look again.
+    /// When to plan again.
     pub(crate) again_at: Option<Timestamp>,
-    /// Objects of nodes that are leaving with their pool. They stay until their nodes have gone.
+    /// The Services and routes of a deleted pool. They are kept until its nodes have left.
     pub(crate) held: BTreeSet<ObjectKey>,
 }
 
-/// A broker without an address, and the object that will have it.
+/// A broker without an address, and the object that will provide it.
 #[derive(Clone, Debug, PartialEq)]
 struct Missing {
     pod: String,
     source: ObjectKey,
-    /// Since when the source is there; nothing while it is about to be made.
+    /// The creation time of `source`, or `None` if it does not exist yet.
     since: Option<Timestamp>,
 }
 
-/// Finds the addresses of all listeners. Those that lack some are not opened; what gives addresses is made for them all the same.
+/// Finds the addresses of all listeners. A listener with missing addresses stays closed, but its Services and routes
+/// are created.
 pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) -> Outcome {
     let mut outcome = Outcome { held: held(cluster, inquiry.world), ..Outcome::default() };
     let mut missing = Vec::new();
@@ -133,14 +136,14 @@ fn check_shared(cluster: &Cluster, listener: &Listener, world: &World, findings:
     }
 }
 
-/// Looks up the routes of a listener, which are neither listed nor watched, or says why there can be none.
+/// Looks up the routes of a listener, which are neither listed nor watched. Fails if they cannot be read.
 fn find_routes(cluster: &Cluster, listener: &mut Listener, inquiry: &Inquiry<'_>) -> Result<(), String> {
     let fault = routes(cluster, listener).into_iter().find_map(|key| {
         inquiry.object(&key);
         inquiry.world.why_unreadable(&key).map(str::to_owned)
     });
     let Some(why) = fault else { return Ok(()) };
-    // What runs goes on, and nothing is done about its routes.
+    // An open listener stays open, and its routes are left untouched.
     listener.has_routes = false;
     match is_configured(cluster, listener, inquiry.world) {
         true => Ok(()),
@@ -178,7 +181,7 @@ fn brokers(cluster: &Cluster) -> impl Iterator<Item = (&Pool, &Node)> {
     pools.flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node)))
 }
 
-/// The address of a broker, or what would give it one.
+/// Returns the address of a broker, or the key of the object that has yet to provide it.
 fn of_broker(
     cluster: &Cluster,
     pool: &Pool,
@@ -215,7 +218,7 @@ pub(crate) fn is_configured(cluster: &Cluster, listener: &Listener, world: &Worl
     brokers(cluster).any(|(pool, node)| last(cluster, pool, node, listener, world).is_some())
 }
 
-/// The address that a broker was last configured with.
+/// Returns the address that a broker was last configured with.
 fn last(cluster: &Cluster, pool: &Pool, node: &Node, listener: &Listener, world: &World) -> Option<Address> {
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name))?;
     let entries = config["data"].as_object()?.iter();
@@ -228,7 +231,7 @@ fn last(cluster: &Cluster, pool: &Pool, node: &Node, listener: &Listener, world:
     })
 }
 
-/// Where clients begin.
+/// Returns the bootstrap addresses of a listener.
 fn find_bootstrap(cluster: &Cluster, listener: &Listener, world: &World) -> Vec<Address> {
     if let Some(machine) = cluster.ground.machine() {
         let of_node = |(_, node): (&Pool, &Node)| Address {
@@ -266,12 +269,12 @@ fn find_bootstrap(cluster: &Cluster, listener: &Listener, world: &World) -> Vec<
     }
 }
 
-/// The name of a service within Kubernetes.
+/// Returns the in-cluster DNS name of a Service.
 fn service_host(cluster: &Cluster, listener: &Listener, service: &str) -> String {
     qualified(cluster, listener, format!("{service}.{}.svc", cluster.namespace))
 }
 
-/// The name by which clients of an internal listener reach a pod.
+/// Returns the name by which clients of an internal listener reach a pod.
 pub(crate) fn pod_host(cluster: &Cluster, listener: &Listener, pod: &str) -> String {
     qualified(cluster, listener, cluster.ground.host(&cluster.name, &cluster.namespace, pod))
 }
@@ -281,25 +284,25 @@ fn qualified(cluster: &Cluster, listener: &Listener, host: String) -> String {
     if listener.with_service_domain { format!("{host}.{}", cluster.service_domain) } else { host }
 }
 
-/// The port that a service has on every machine.
+/// Returns the node port of a Service.
 fn node_port(service: &Value) -> Option<u16> {
     service["spec"]["ports"][0]["nodePort"].as_u64().and_then(|port| u16::try_from(port).ok()).filter(|port| 0 < *port)
 }
 
-/// The address of a service's load balancer.
+/// Returns the load balancer address of a Service.
 fn balancer(service: &Value) -> Option<String> {
     let ingress = &service["status"]["loadBalancer"]["ingress"][0];
     let text = |name: &str| ingress[name].as_str().filter(|text| !text.is_empty()).map(str::to_owned);
     text("hostname").or_else(|| text("ip"))
 }
 
-/// When an object was made; long ago if it does not say.
+/// Returns the creation time of an object, or the epoch if it has none.
 fn created(body: &Value) -> Timestamp {
     let time = body["metadata"]["creationTimestamp"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
     Timestamp(time.map_or(0, jiff::Timestamp::as_millisecond))
 }
 
-/// Has new brokers wait for addresses that are likely to come in a moment.
+/// Delays the start of new brokers whose addresses are likely to be assigned soon.
 fn hold_new_nodes(cluster: &mut Cluster, missing: &[Missing], world: &World, outcome: &mut Outcome) {
     let name = cluster.name.clone();
     for pool in &mut cluster.pools {
@@ -313,7 +316,7 @@ fn hold_new_nodes(cluster: &mut Cluster, missing: &[Missing], world: &World, out
     }
 }
 
-/// The routes that a listener ought to have: where clients begin, and one for each broker.
+/// Returns the routes that a listener needs: one for bootstrapping and one per broker.
 pub(crate) fn routes(cluster: &Cluster, listener: &Listener) -> Vec<ObjectKey> {
     let Some(kind) = listener.kind.route() else { return Vec::new() };
     let bootstrap = names::bootstrap_route(&cluster.name, &listener.name, listener.port);
@@ -323,7 +326,7 @@ pub(crate) fn routes(cluster: &Cluster, listener: &Listener) -> Vec<ObjectKey> {
     std::iter::once(bootstrap).chain(brokers(cluster).map(of_broker)).map(|name| kind.named(name)).collect()
 }
 
-/// The routes to remember: those that are wanted, and those that were made and are still there.
+/// Returns the routes to record: the wanted ones, and earlier ones that still exist.
 fn remember_routes(cluster: &Cluster, inquiry: &Inquiry<'_>) -> BTreeSet<ObjectKey> {
     let listeners = cluster.listeners.iter().chain(&cluster.awaited);
     let mut all: BTreeSet<ObjectKey> = listeners.flat_map(|listener| routes(cluster, listener)).collect();
@@ -339,7 +342,7 @@ fn remember_routes(cluster: &Cluster, inquiry: &Inquiry<'_>) -> BTreeSet<ObjectK
     all
 }
 
-/// The services and routes of nodes whose pool was deleted, and which hand over what they hold.
+/// Returns the Services and routes of nodes that are still draining after their pool was deleted.
 fn held(cluster: &Cluster, world: &World) -> BTreeSet<ObjectKey> {
     let is_of_departing = |service: &Value| {
         let pod = service["spec"]["selector"][names::POD_NAME].as_str();
@@ -350,7 +353,8 @@ fn held(cluster: &Cluster, world: &World) -> BTreeSet<ObjectKey> {
     services.flat_map(|(name, _)| kinds.map(|kind| kind.named(name))).collect()
 }
 
-/// The names by which clients of a listener reach a broker, and any of them: they look for these in its certificate.
+/// Returns the broker's own host and the bootstrap hosts of a listener. Clients verify them against the broker's
+/// certificate.
 pub(crate) fn hosts(cluster: &Cluster, listener: &Listener, node: &Node) -> BTreeSet<String> {
     let told = listener.advertised.get(&node.id).and_then(|told| told.host.clone());
     let own = listener.addresses.get(&node.pod).map(|address| address.host.clone());
@@ -359,14 +363,14 @@ pub(crate) fn hosts(cluster: &Cluster, listener: &Listener, node: &Node) -> BTre
     bootstrap.chain([own]).filter(|host| !host.is_empty()).collect()
 }
 
-/// All names of a service within Kubernetes.
+/// Returns all in-cluster DNS names of a Service.
 pub(crate) fn service_names(cluster: &Cluster, service: &str) -> [String; 4] {
     let near = format!("{service}.{}", cluster.namespace);
     let full = format!("{near}.svc");
     [format!("{full}.{}", cluster.service_domain), full, near, service.to_owned()]
 }
 
-/// An address as text.
+/// Formats an address as `host:port`.
 pub(crate) fn text(address: &Address) -> String {
     format!("{}:{}", ground::host_text(&address.host), address.port)
 }

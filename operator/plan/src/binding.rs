@@ -49,7 +49,7 @@ pub struct Reference {
     pub name: String,
 }
 
-/// The resources and Secrets that a [`Binding`] names, where they exist.
+/// The resources and Secrets that a [`Binding`] refers to, if they exist.
 #[derive(Clone, Debug, Default)]
 pub struct ObservedBinding {
     /// The cluster.
@@ -131,7 +131,8 @@ impl Binding {
         let (kafka, user) = match self.sources(observed) {
             Ok(sources) => sources,
             Err(finding) => {
-                // Strimzi asks for no consent. Its Secrets stay, so that a migration does not cut applications off.
+                // Strimzi requires no consent. Its Secrets are kept, so that a migration does not disconnect
+                // applications.
                 let copies =
                     own.filter(|secret| world::label(&secret.body, names::MANAGED_BY) == Some(names::OPERATOR));
                 let (actions, mut status): (Vec<Action>, _) = (copies.map(delete).collect(), failed(finding));
@@ -183,7 +184,8 @@ impl Binding {
         namespaces.split(',').map(str::trim).any(|name| name == "*" || name == self.namespace)
     }
 
-    /// The author of a KafkaUser can name any Secret as its password, so only that Secret can consent to leaving its namespace.
+    /// Checks that a copied password may leave its namespace. The author of a KafkaUser can name any Secret as the
+    /// source, so only that Secret can consent.
     fn check_password(&self, user: &KafkaUser, credentials: &Object) -> Result<(), Finding> {
         let is_allowed = match world::annotation(&credentials.body, names::PASSWORD_CONSENT) {
             Some(list) => self.is_in(list),
@@ -216,7 +218,8 @@ impl Binding {
         Ok((kafka, user.transpose()?))
     }
 
-    /// The message does not reveal whether a resource exists in another namespace.
+    /// Returns the refusal for an unusable reference. It does not reveal whether a resource exists in another
+    /// namespace.
     fn unavailable(&self, field: &str, reference: &Reference) -> Finding {
         let (Reference { kind, namespace, name }, own) = (reference, &self.namespace);
         let rest = match namespace == own {
@@ -280,7 +283,8 @@ impl Binding {
     }
 }
 
-/// Returns the status of a KafkaAccess that is not ready. Unlike clusters it says `Ready=False`, as service bindings do.
+/// Returns the status of a KafkaAccess that is not ready. Unlike a Kafka, it uses `Ready=False`, as service bindings
+/// do.
 pub fn binding_failed(resource: &KafkaAccess, reason: &str, message: &str, now: Timestamp) -> Value {
     status(resource, vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})], now)
 }
@@ -292,7 +296,7 @@ fn status(resource: &KafkaAccess, conditions: Vec<Value>, now: Timestamp) -> Val
     Value::Object(status)
 }
 
-/// Reads a name. It becomes part of a URL, so it must not contain more than Kubernetes allows.
+/// Reads a name. It becomes part of a URL, so it must be a valid Kubernetes name.
 fn read_name(place: &Place<'_>, default: &str, findings: &mut Findings) -> String {
     let name = place.text().filter(|name| !name.is_empty()).unwrap_or(default);
     if place.is_present() && !names::is_valid(name) {
@@ -302,7 +306,7 @@ fn read_name(place: &Place<'_>, default: &str, findings: &mut Findings) -> Strin
     name.to_owned()
 }
 
-/// Returns whether a Secret would get another protocol for the same address, from a spec that brokers do not run with.
+/// Returns whether the Secret would switch to a protocol that the brokers at the same address do not use yet.
 fn is_ahead_of_brokers(kafka: &Kafka, present: &Object, wanted: &Object) -> bool {
     let is_same = |entry: &str| present.body["data"][entry] == wanted.body["data"][entry];
     let is_pending = kafka.status["observedGeneration"].as_i64() < kafka.metadata.generation
@@ -314,7 +318,8 @@ fn authentication(user: &KafkaUser) -> Option<&str> {
     user.spec["authentication"]["type"].as_str()
 }
 
-/// Returns whether a Secret was made for a KafkaAccess of this name. The uid changes when a backup is restored.
+/// Returns whether a Secret was created for a KafkaAccess of this name. The uid is ignored, because restoring a backup
+/// changes it.
 fn is_own(secret: &Object, resource: &KafkaAccess) -> bool {
     let mut owners = secret.body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
     owners.any(|owner| owner["kind"] == Kind::KafkaAccess.name() && owner["name"] == resource.name())

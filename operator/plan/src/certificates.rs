@@ -1,12 +1,14 @@
-//! The certificates of a cluster: its two authorities, and what the cluster CA issues to nodes and to the operator. When each is due
-//! and what it looks like is `ottla-pki`'s matter; here are the Secrets that hold them, and the pods that follow.
+//! The certificates of a cluster: its two CAs, and the certificates that the cluster CA issues to nodes and to the
+//! operator. `ottla-pki` decides when each is due and what it contains. This module handles the Secrets that hold them
+//! and the pods that load them.
 //!
-//! Given the checked cluster and the Secrets as they are, it gives them as they should be, in the order in which they are written: a
-//! key, its certificate, what it issued. So the operator may stop after any of them. New keys are asked for (see
-//! [`crate::question`]), and only when one is due.
+//! It takes the validated cluster and the current Secrets, and returns the wanted Secrets in write order: a CA's key,
+//! its certificate, then the certificates it issued. The operator can therefore stop after any write. New keys are
+//! requested through [`crate::question`], and only when one is due.
 //!
-//! `issue` makes the certificates of nodes, or has `cert_manager` request them; `own` copies those that users bring; `algorithm` chooses
-//! between RSA and ECDSA; `loaded` asks nodes what they have, which ends each step of a renewal.
+//! `issue` creates node certificates, or requests them through `cert_manager`. `own` copies user-provided certificates.
+//! `algorithm` chooses between RSA and ECDSA. `loaded` asks nodes which certificates they have loaded, which ends each
+//! step of a renewal.
 
 mod algorithm;
 mod cert_manager;
@@ -34,38 +36,38 @@ use crate::render;
 use crate::status;
 use crate::world::{self, World};
 
-/// The certificates that a cluster ought to have.
+/// The wanted certificates of a cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Certificates {
-    /// The Secrets that the operator writes, in their order.
+    /// The Secrets that the operator writes, in write order.
     pub(crate) secrets: Vec<Object>,
-    /// The Certificates that cert-manager is asked for.
+    /// The Certificate resources for cert-manager.
     pub(crate) requests: Vec<Object>,
-    /// Those of them without which a node, or the operator, has no certificate.
+    /// The waits for Certificates that a node or the operator still needs.
     pub(crate) waits: Vec<Wait>,
-    /// The annotations of a pod that has loaded these Secrets: which generations of the authorities it trusts and uses.
+    /// The annotations of a pod that has loaded these Secrets: the CA generations that it trusts and uses.
     pub(crate) carried: Keys,
-    /// The authorities of which more than one key is trusted.
+    /// The CAs that currently have more than one trusted key.
     replacing: Vec<Role>,
-    /// The authorities by which clients know brokers, each as a PEM text.
+    /// The CA certificates that clients must trust, in PEM format.
     pub(crate) authorities: Vec<String>,
-    /// What is issued, and why.
+    /// A description of each certificate that is issued, with the reason.
     pub(crate) issued: Vec<String>,
     /// When the next certificate is due.
     pub(crate) due_at: Option<Timestamp>,
 }
 
-/// What is known of an authority.
+/// The result of reading a CA.
 enum Known {
-    /// A question is open.
+    /// Not known until a question is answered.
     Nothing,
-    /// One of its Secrets cannot be read, and why.
+    /// One of its Secrets cannot be read, for this reason.
     Broken(String),
-    /// What its Secrets hold, with what had to be renewed.
+    /// The CA as stored, with any due renewal applied.
     Whole(Box<Authority>),
 }
 
-/// Decides about all certificates of a cluster. Listeners that need one which is not to be had are closed.
+/// Plans all certificates of a cluster. Closes listeners that need an unavailable certificate.
 pub(crate) fn decide(
     cluster: &mut Cluster,
     inquiry: &Inquiry<'_>,
@@ -114,8 +116,9 @@ pub(crate) fn decide(
     certificates
 }
 
-/// Reads the Secrets that listeners and the authorizer name. A new listener stays closed without them. If an open one would be closed,
-/// the resource is refused instead, so that a wrong name, or a Secret that comes later, does not cut clients off.
+/// Reads the Secrets that listeners and the authorizer refer to. A new listener stays closed without them. If an open
+/// listener would have to close, the resource is refused instead, so that a wrong name or a late Secret does not
+/// disconnect clients.
 fn read_named_secrets(
     cluster: &mut Cluster,
     inquiry: &Inquiry<'_>,
@@ -143,7 +146,7 @@ pub(crate) fn carried_by_pods<'a>(cluster: &str, role: Role, world: &'a World) -
     pods.map(|(name, pod)| (name, Carried::read(role, &annotations(pod)))).collect()
 }
 
-/// Closes the listeners that would have to know users by certificates, where nobody can say who issues those.
+/// Closes listeners with TLS client authentication if no clients CA is available to verify users.
 fn close_without_authority(
     cluster: &mut Cluster,
     clients_ca: &Known,
@@ -195,7 +198,7 @@ fn warn_of_parting(
     findings.warn(&Subject::Kafka, Reason::CertificateAuthority, message);
 }
 
-/// Reads an authority and, where the operator keeps it, renews it if that is due and plans its Secrets.
+/// Reads a CA. If the operator manages it, also renews it when due and plans its Secrets.
 fn keep(
     cluster: &Cluster,
     role: Role,
@@ -241,7 +244,7 @@ fn keep(
     }
     match &renewal {
         Renewal::Unneeded => {}
-        // Until it is too late, there is time to open the window.
+        // Warn early, while the user can still open a maintenance window.
         Renewal::Postponed(Cause::Expires(_), _) => {
             findings.warn(&Subject::Kafka, Reason::CertificateAuthority, format!("Secret {}: {renewal}", names[1]));
         }
@@ -267,8 +270,8 @@ fn keep(
     Known::Whole(Box::new(authority))
 }
 
-/// If the Secret with the certificates of the cluster CA was lost, takes them from the Secrets of the nodes, which still trust them. A new
-/// CA without them would cut the nodes off from each other. Returns nothing while those Secrets are not known.
+/// Recovers lost cluster CA certificates from the Secrets of the nodes, which still trust them. A new CA without them
+/// would disconnect the nodes from each other. Returns `None` until those Secrets have been read.
 fn recover(authority: Authority, role: Role, cluster: &Cluster, inquiry: &Inquiry<'_>) -> Option<Authority> {
     if role == Role::Clients || authority.trusted().next().is_some() {
         return Some(authority);
@@ -287,8 +290,11 @@ fn recover(authority: Authority, role: Role, cluster: &Cluster, inquiry: &Inquir
     Some(authority.recovering(trusted))
 }
 
-/// Takes a request back in the same write that fulfils it: done apart, a crash between the two would fulfil it twice. What a user has set
-/// can only be changed by us, and not removed; the next plan removes it, since then it is ours.
+/// Clears a request annotation in the write that fulfils it; otherwise a crash between two writes would fulfil it
+/// twice.
+///
+/// Server-side apply can overwrite a user's annotation but cannot remove it. So it is first set to `false`, which makes
+/// the operator its owner, and the next plan removes it.
 pub(crate) fn without_request(mut secret: Secret, stored: &Secret, request: &str) -> Secret {
     let is_open = secret.annotations.remove(request).is_some();
     if !is_open && stored.annotations.get(request).is_some_and(|value| value == "true") {
@@ -297,7 +303,7 @@ pub(crate) fn without_request(mut secret: Secret, stored: &Secret, request: &str
     secret
 }
 
-/// Returns what new pods were last annotated with: an authority that cannot be read changes nothing of that.
+/// Returns the CA annotations of the current pod template. They stay unchanged while a CA cannot be read.
 fn remembered(cluster: &Cluster, role: Role, world: &World) -> Keys {
     let set = cluster
         .pools
@@ -312,14 +318,14 @@ impl Certificates {
     }
 }
 
-/// The settings by which certificates are renewed now.
+/// Returns the renewal settings that apply now.
 fn upkeep(cluster: &Cluster, role: Role, now: Timestamp) -> Upkeep {
     let authority = cluster.authority(role);
     let window_open = cluster.maintenance.is_empty() || cluster.maintenance.iter().any(|window| window.is_open(now));
     Upkeep { term: authority.term, policy: authority.policy, window_open }
 }
 
-/// What a user is told of an authority that cannot be used.
+/// Returns the message for a CA that cannot be used.
 fn complaint(cluster: &Cluster, role: Role, fault: &str) -> String {
     let (field, wanted) = (field(role), cluster.authority(role));
     match wanted.is_kept {
@@ -329,7 +335,7 @@ fn complaint(cluster: &Cluster, role: Role, fault: &str) -> String {
     }
 }
 
-/// The field of the resource that configures an authority.
+/// Returns the path of the field that configures a CA.
 fn field(role: Role) -> &'static str {
     match role {
         Role::Cluster => "spec.clusterCa",
@@ -337,7 +343,8 @@ fn field(role: Role) -> &'static str {
     }
 }
 
-/// A Secret as it is stored, empty if there is none, or why it cannot be read; nothing while that is not known.
+/// Returns a stored Secret (empty if it does not exist), or why it cannot be read. Returns `None` while the question is
+/// open.
 pub(crate) fn stored(inquiry: &Inquiry<'_>, name: &str) -> Option<Result<Secret, String>> {
     // No Secret has such a name, and it must not become part of a URL.
     if !names::is_valid(name) {
@@ -354,7 +361,7 @@ pub(crate) fn stored(inquiry: &Inquiry<'_>, name: &str) -> Option<Result<Secret,
     Some(secret(name, body))
 }
 
-/// The contents of a Secret, empty if there is none.
+/// Decodes a Secret. The result is empty if the Secret does not exist.
 pub(crate) fn secret(name: &str, body: Option<&serde_json::Value>) -> Result<Secret, String> {
     let Some(body) = body else { return Ok(Secret::named(name)) };
     let data: Option<BTreeMap<String, ByteString>> = serde_json::from_value(body["data"].clone())

@@ -1,13 +1,14 @@
-//! Fits `__consumer_offsets` and `__transaction_state` to a cluster whose size has changed. Brokers create these topics for the size at
-//! which they were started, and no resource describes them.
+//! Adjusts the replicas of `__consumer_offsets` and `__transaction_state` after the cluster has changed size. Brokers
+//! create these topics for the size at which they were started, and no resource describes them.
 //!
-//! After growth the topics get more replicas; otherwise all groups and transactions of a cluster that began with one broker would still
-//! depend on that one. A topic that does not exist yet is created here. A running broker would give it too few replicas, or after a
-//! scale-down ask for more than there are brokers, and a restart to tell it the new size would empty ephemeral storage.
+//! After a scale-up the topics get more replicas; otherwise all groups and transactions of a cluster that began with
+//! one broker would still depend on that broker. A topic that does not exist yet is created here: a running broker
+//! would give it too few replicas, or too many after a scale-down, and restarting it to update its settings would erase
+//! ephemeral storage.
 //!
-//! The minimum of replicas in sync follows once the replicas are in place.
+//! `min.insync.replicas` is adjusted once the replicas are in place.
 //!
-//! The configurations of the pools record the number of replicas that was last checked, so brokers are asked only after a change.
+//! The pools' ConfigMaps record the replica count that was last checked, so brokers are asked only after a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,21 +25,21 @@ use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
 use crate::removal::INTERVAL_MS;
 use crate::world::{self, World};
 
-/// The setting of a topic that says how many replicas must have a record before it is acknowledged.
+/// The topic setting for the number of replicas that must have a record before it is acknowledged.
 const IN_SYNC_MIN: &str = "min.insync.replicas";
 
-/// A topic of coordinators, as brokers create it (`auto_create` in their crate `api`).
+/// An internal topic, as brokers create it (see `auto_create` in the crate `api`).
 struct Internal {
     name: &'static str,
-    /// The key with the number of its replicas.
+    /// The broker key for its replication factor.
     factor: &'static str,
-    /// The key with the number of its partitions.
+    /// The broker key for its partition count.
     partitions: &'static str,
     /// Its settings that are the same in every cluster.
     fixed: &'static [(&'static str, &'static str)],
-    /// Its other settings, each with the key of brokers that has the value.
+    /// Its other settings, each with the broker key that provides the value.
     configured: &'static [(&'static str, &'static str)],
-    /// The annotations that record the number of replicas; the first one that is present counts.
+    /// The annotations that record the replica count. The first one present is used.
     records: &'static [&'static str],
 }
 
@@ -68,18 +69,18 @@ const TOPICS: [Internal; 2] = [
     },
 ];
 
-/// How many copies there are, and what is done for more.
+/// The replica count of an internal topic, and the next step towards the wanted count.
 #[derive(Debug, Default)]
 pub(crate) struct Copies {
     /// The number of replicas that every partition is known to have; 0 until the topic was checked after a scale-down.
     pub(crate) count: usize,
     /// The next step for the topic.
     pub(crate) action: Option<Action>,
-    /// When to look again.
+    /// When to plan again.
     pub(crate) again_at: Option<Timestamp>,
 }
 
-/// Decides which partitions get more replicas: for the offsets of groups, and for the state of transactions.
+/// Decides the next step for `__consumer_offsets` and for `__transaction_state`.
 pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [Copies; 2] {
     TOPICS.map(|topic| decide_for(&topic, cluster, inquiry, now))
 }
@@ -125,7 +126,7 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     Copies { action, again_at, ..known }
 }
 
-/// Creates the topic as a broker would that was started now.
+/// Creates the topic as a freshly started broker would.
 fn create(topic: &Internal, cluster: &Cluster, replicas: usize, pod: String, access: Access) -> Option<Action> {
     let configured = topic.configured.iter().filter_map(|(name, key)| Some((*name, setting(cluster, key)?)));
     let config = topic.fixed.iter().copied().chain(configured);
@@ -134,8 +135,8 @@ fn create(topic: &Internal, cluster: &Cluster, replicas: usize, pod: String, acc
     Some(Action::CreateTopic { pod, access, name: topic.name, partitions, replicas, config })
 }
 
-/// Returns the minimum of replicas in sync that a topic needs, if it has another. A higher one was set on purpose, and stays as long as
-/// it leaves a replica to spare.
+/// Returns the new `min.insync.replicas` of a topic, if it must change. A higher value was set on purpose, and stays as
+/// long as it leaves a replica to spare.
 fn new_minimum(topic: &Internal, cluster: &Cluster, partition: &ObservedPartition) -> Option<usize> {
     let (_, key) = topic.configured.iter().find(|(name, _)| *name == IN_SYNC_MIN)?;
     let (wanted, present) = (setting(cluster, key)?.parse().ok()?, partition.in_sync_min);
@@ -147,8 +148,8 @@ fn setting<'a>(cluster: &'a Cluster, key: &str) -> Option<&'a str> {
     cluster.config.get(key).map(|value| value.trim()).or_else(|| catalogue::broker_key(key)?.default.text())
 }
 
-/// Returns the lowest number that the pools record, or 0 if the cluster has shrunk since. In a cluster that is only being founded, a new pool
-/// needs no record: the topic will be made with `wanted` replicas.
+/// Returns the lowest count that the pools record, or 0 if the cluster has shrunk since. While a cluster is being
+/// founded, a new pool needs no record: the topic will be created with `wanted` replicas.
 fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) -> usize {
     let record = |pool: &&Pool| {
         let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
@@ -164,7 +165,8 @@ fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize,
     pools.iter().map(record).map(|count| if count <= wanted { count } else { 0 }).min().unwrap_or(0)
 }
 
-/// Chooses brokers for the missing replicas, and spreads the preferred leaders: so far all may be on the first broker.
+/// Chooses brokers for the missing replicas. Also spreads the preferred leaders, which may all be on the first broker
+/// so far.
 fn spread(
     own: &[&ObservedPartition],
     Assignments { partitions: all, moving }: &Assignments,

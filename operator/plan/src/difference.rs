@@ -1,9 +1,9 @@
-//! What of the wanted objects the world does not show yet: what must be applied, what must be made anew because Kubernetes
-//! lets nobody change it, and what is no longer wanted.
+//! Compares wanted and observed objects, and decides which to apply, which to recreate because of immutable fields, and
+//! which to prune.
 //!
-//! The API server adds defaults and rewrites quantities, and policies and webhooks add what they see fit: labels, environment
-//! variables, containers, volumes. So an object is as it ought to be when everything that is wanted of it stands there, and
-//! when its mark says that nothing more was ever applied.
+//! The API server adds defaults and normalizes quantities, and policies and webhooks add labels, environment variables,
+//! containers and volumes. So an object is up to date if it contains everything that is wanted, and its fingerprint
+//! annotation shows that nothing more was applied.
 
 use serde_json::Value;
 
@@ -15,12 +15,12 @@ use crate::quantity;
 use crate::render::FIXED;
 use crate::world::{self, World};
 
-/// What is to be done about the wanted objects, in their order.
+/// The steps that bring the wanted objects up to date, in the order of the objects.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Changes {
-    /// What to do.
+    /// The actions.
     pub(crate) actions: Vec<Action>,
-    /// What is awaited.
+    /// The waits for objects that are being deleted.
     pub(crate) waits: Vec<Wait>,
 }
 
@@ -30,7 +30,7 @@ pub(crate) fn changes(objects: &[Object], world: &World) -> Changes {
     for object in objects {
         let observed = world.get(&object.key);
         match observed {
-            // An object that is on its way out takes changes with it.
+            // Changes to a terminating object would be lost with it.
             Some(observed) if world::is_terminating(observed) => changes.waits.push(Wait::Gone(object.key.clone())),
             Some(observed) => match fixed_difference(object, observed) {
                 Some(because) => {
@@ -46,8 +46,9 @@ pub(crate) fn changes(objects: &[Object], world: &World) -> Changes {
     changes
 }
 
-/// What is ours, is owned by this resource, and is not wanted any more. Claims hold data and Secrets hold keys, so neither is ever
-/// pruned: they go with the cluster, by their owner. Pods go with their stateful sets.
+/// Deletes the objects that the operator created for this resource and no longer wants. Claims hold data and Secrets
+/// hold keys, so neither is ever pruned: the garbage collector deletes them with the cluster. Pods are deleted with
+/// their StatefulSets.
 pub(crate) fn prune(objects: &[Object], cluster: &str, owner: &str, world: &World) -> Vec<Action> {
     let is_pruned = |kind: ObjectKind| {
         !matches!(
@@ -65,9 +66,11 @@ pub(crate) fn prune(objects: &[Object], cluster: &str, owner: &str, world: &Worl
     observed.map(|(key, body)| Action::Delete { key: key.clone(), uid: world::uid(body).to_owned() }).collect()
 }
 
-/// Why a stateful set has to be made anew: it lacks something that cannot be added to it any more, or it was made with
-/// something that is not wanted any more. The latter cannot be told from what the API server added, so the fingerprint of
-/// what it was made with tells; one without a fingerprint was made by an operator that put more into it.
+/// Returns why a StatefulSet must be recreated: an immutable field lacks something, or contains something that is no
+/// longer wanted.
+///
+/// Unwanted content looks like a default of the API server, so it is detected by a fingerprint. A StatefulSet without
+/// the fingerprint comes from an earlier release, which put more into these fields.
 fn fixed_difference(object: &Object, observed: &Value) -> Option<String> {
     if object.key.kind != ObjectKind::StatefulSet {
         return None;
@@ -85,7 +88,7 @@ fn fixed_difference(object: &Object, observed: &Value) -> Option<String> {
         .then(|| format!("of spec.{} something is not wanted any more", FIXED.join(", spec.")))
 }
 
-/// Whether an observed object is as it ought to be, or as close to that as admission lets it be.
+/// Returns whether an observed object is up to date, or as close to that as admission control allows.
 pub fn is_as_wanted(object: &Object, observed: &Value) -> bool {
     let remembered = world::annotation(observed, names::ADMITTED);
     world::annotation(&object.body, names::APPLIED) == world::annotation(observed, names::APPLIED)
@@ -93,9 +96,11 @@ pub fn is_as_wanted(object: &Object, observed: &Value) -> bool {
             || remembered.is_some_and(|remembered| admitted(object, observed).as_deref() == Some(remembered)))
 }
 
-/// What a stateful set remembers when webhooks or policies have changed the spec of its pods: platforms raise what containers request, or
-/// have images pulled from a registry of their own. To write it again would change nothing, and to wait for it would block every later
-/// change. Nothing where anything else differs: the plan relies on that.
+/// Returns the annotation that records how webhooks or policies changed a StatefulSet's pod spec.
+///
+/// Platforms raise resource requests or redirect images to their own registry. Applying the object again would change
+/// nothing, and waiting for it would block every later change. Returns `None` if anything outside the pod spec differs,
+/// because the plan relies on those fields.
 pub fn admitted(object: &Object, written: &Value) -> Option<String> {
     let pod = &written["spec"]["template"]["spec"];
     if object.key.kind != ObjectKind::StatefulSet || !pod.is_object() {
@@ -107,7 +112,7 @@ pub fn admitted(object: &Object, written: &Value) -> Option<String> {
     contains(written, &wanted).then(|| format!("{applied} {}", fingerprint::of_value(pod)))
 }
 
-/// The objects that are not as planned because admission changes them, each with the first field.
+/// Returns the objects that admission control has changed, each with the first changed field.
 pub(crate) fn changed_on_admission<'a>(objects: &'a [Object], world: &World) -> Vec<(&'a ObjectKey, String)> {
     let changed = |object: &'a Object| {
         let observed = world.get(&object.key)?;
@@ -117,7 +122,7 @@ pub(crate) fn changed_on_admission<'a>(objects: &'a [Object], world: &World) -> 
     objects.iter().filter_map(changed).collect()
 }
 
-/// The path of the first field that is not as it is wanted.
+/// Returns the path of the first field that differs from the wanted value.
 pub fn first_difference(wanted: &Value, present: &Value) -> String {
     let (mut path, mut wanted, mut present) = (String::new(), wanted, present);
     while let Some((step, inner, other)) = difference_below(wanted, present) {
@@ -127,7 +132,7 @@ pub fn first_difference(wanted: &Value, present: &Value) -> String {
     path.trim_start_matches('.').to_owned()
 }
 
-/// The first field or element that differs within two documents, if they can be compared part by part.
+/// Returns the first differing field or element, if both documents are objects or both are lists.
 fn difference_below<'a>(wanted: &'a Value, present: &'a Value) -> Option<(String, &'a Value, &'a Value)> {
     match (wanted, present) {
         (Value::Object(fields), Value::Object(_)) => {
@@ -143,8 +148,8 @@ fn difference_below<'a>(wanted: &'a Value, present: &'a Value) -> Option<(String
     }
 }
 
-/// Lists to which others may add elements of their own. In any other list an additional element is a change: a port of a
-/// Service or a rule of a NetworkPolicy lets somebody in.
+/// Lists to which other controllers may add elements. In any other list an extra element is a difference: an extra
+/// Service port or NetworkPolicy rule would grant access.
 const OPEN_LISTS: [&str; 10] = [
     "ownerReferences",
     "finalizers",
@@ -158,7 +163,7 @@ const OPEN_LISTS: [&str; 10] = [
     "hostAliases",
 ];
 
-/// A wanted document with what others have added to the lists of the present one. For writing lists as a whole.
+/// Merges the list elements that others have added into a wanted document, for writes that replace whole lists.
 pub fn with_additions(wanted: &Value, present: &Value) -> Value {
     let Value::Object(fields) = wanted else { return wanted.clone() };
     let merge = |(key, wanted): (&String, &Value)| {
@@ -179,12 +184,13 @@ pub fn with_additions(wanted: &Value, present: &Value) -> Value {
     Value::Object(fields.iter().map(merge).collect())
 }
 
-/// What tells the elements of an open list apart, as Kubernetes merges them.
+/// Returns the key by which Kubernetes merges the elements of an open list.
 fn identity(element: &Value) -> &Value {
     ["mountPath", "uid", "name"].iter().filter_map(|key| element.get(*key)).next().unwrap_or(element)
 }
 
-/// Whether everything that is wanted stands in what is present. Kubernetes drops what is empty.
+/// Returns whether `present` contains everything in `wanted`. Empty values may be absent, because Kubernetes drops
+/// them.
 fn contains(present: &Value, wanted: &Value) -> bool {
     match (present, wanted) {
         (Value::Object(present), Value::Object(wanted)) => {
@@ -207,7 +213,7 @@ fn contains_field(name: &str, present: &Value, wanted: &Value) -> bool {
     }
 }
 
-/// Whether each element that is wanted is among those that are present.
+/// Returns whether every wanted element is among the present ones.
 fn contains_each(present: &Value, wanted: &Value) -> bool {
     let present = || present.as_array().into_iter().flatten();
     wanted.as_array().into_iter().flatten().all(|wanted| present().any(|present| contains(present, wanted)))
@@ -220,7 +226,7 @@ fn is_empty(value: &Value) -> bool {
         Value::Number(number) => number.as_f64() == Some(0.0),
         Value::String(text) => text.is_empty(),
         Value::Array(elements) => elements.is_empty(),
-        // An object of nothing but empty things is itself dropped by some types and kept by others.
+        // Some types drop an object that has only empty fields, and others keep it.
         Value::Object(fields) => fields.values().all(is_empty),
     }
 }
@@ -262,7 +268,7 @@ mod tests {
         present["spec"]["ports"] = json!([{"port": 1}]);
         assert_eq!(first_difference(&wanted, &present), "spec.ports");
         assert_eq!(first_difference(&wanted, &json!({"metadata": {"name": "a"}})), "spec");
-        // Beside a container that somebody else has added.
+        // Next to a container that a webhook has added.
         let wanted = json!({"containers": [{"name": "kafka", "image": "a"}]});
         let present = json!({"containers": [{"name": "sidecar"}, {"name": "kafka", "image": "b"}]});
         assert_eq!(first_difference(&wanted, &present), "containers[0].image");

@@ -1,8 +1,8 @@
-//! Reading a resource in such a way that nothing is ignored in silence: every place that is read is noted, and what nobody
-//! read at the end is reported with its path.
+//! Reads a resource so that no field is silently ignored: every read is recorded, and the unread fields are reported
+//! with their paths.
 //!
-//! A [`Document`] is a spec that its schema has been checked against; a [`Place`] is a cursor in it. A place that is taken
-//! whole counts as read with all that is below it.
+//! A [`Document`] is a spec that has passed its schema check, and a [`Place`] is a cursor into it. Taking a place marks
+//! everything below it as read.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::names::Keys;
 
-/// A document and the places of it that were read.
+/// A document that tracks which of its fields were read.
 #[derive(Clone, Debug)]
 pub struct Document<'a> {
     root: &'a Value,
@@ -21,16 +21,16 @@ pub struct Document<'a> {
     marks: Rc<RefCell<Marks>>,
 }
 
-/// What was done with places.
+/// The places that were visited.
 #[derive(Clone, Debug, Default)]
 struct Marks {
-    /// Read, with all that is below them.
+    /// Places that were read, including everything below them.
     read: BTreeSet<Path>,
-    /// Gone into: their being there is honoured, and what is below them is judged by itself.
+    /// Sections that were entered. The section itself counts as read, and its fields are tracked individually.
     entered: BTreeSet<Path>,
 }
 
-/// A place in a document, whether or not something stands there.
+/// A position in a document, which may or may not have a value.
 #[derive(Clone, Debug)]
 pub struct Place<'a> {
     path: Path,
@@ -39,18 +39,18 @@ pub struct Place<'a> {
 }
 
 impl<'a> Document<'a> {
-    /// A document that stands in the field (`spec`) of a resource.
+    /// Creates a document for a top-level field of a resource, such as `spec`.
     pub fn new(field: &'static str, root: &'a Value) -> Document<'a> {
         Document { root, field, marks: Rc::default() }
     }
 
-    /// Its root.
+    /// Returns the root.
     pub fn place(&self) -> Place<'a> {
         let path = Path::root().field(self.field);
         Place { path, value: Some(self.root).filter(|value| !value.is_null()), marks: Rc::clone(&self.marks) }
     }
 
-    /// What was not read: the highest places below the root below which nobody read anything.
+    /// Returns the unread places. An entirely unread section is reported once, by its own path.
     pub fn unread(&self) -> Vec<Path> {
         let mut unread = Vec::new();
         let path = Path::root().field(self.field);
@@ -61,23 +61,23 @@ impl<'a> Document<'a> {
 }
 
 impl<'a> Place<'a> {
-    /// Where this is.
+    /// Returns the path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Whether something stands here.
+    /// Returns whether there is a value.
     pub fn is_present(&self) -> bool {
         self.value.is_some()
     }
 
-    /// The place of a field. An explicit null is nothing.
+    /// Returns the place of a field. An explicit null counts as absent.
     pub fn field(&self, name: &str) -> Place<'a> {
         let value = self.value.and_then(|value| value.get(name)).filter(|value| !value.is_null());
         Place { path: self.path.field(name), value, marks: Rc::clone(&self.marks) }
     }
 
-    /// The places of a list's elements.
+    /// Returns the places of a list's elements.
     pub fn elements(&self) -> Vec<Place<'a>> {
         let elements = self.value.and_then(Value::as_array).into_iter().flatten().enumerate();
         elements
@@ -89,24 +89,24 @@ impl<'a> Place<'a> {
             .collect()
     }
 
-    /// The places of an object's fields.
+    /// Returns the places of an object's fields.
     pub fn fields(&self) -> Vec<(&'a str, Place<'a>)> {
         let fields = self.value.and_then(Value::as_object).into_iter().flatten();
         fields.filter(|(_, value)| !value.is_null()).map(|(name, _)| (name.as_str(), self.field(name))).collect()
     }
 
-    /// Looks without reading: for choosing a way, which is not yet honouring what stands here.
+    /// Returns the value without marking it as read.
     pub fn peek(&self) -> Option<&'a Value> {
         self.value
     }
 
-    /// Goes into a section: its being there is honoured, and what nobody reads below it is named by itself.
+    /// Marks a section as read, but not its fields. Unread fields are then reported individually.
     pub fn enter(&self) -> Place<'a> {
         self.marks.borrow_mut().entered.insert(self.path.clone());
         self.clone()
     }
 
-    /// Takes what stands here, with all that is below it.
+    /// Returns the value, and marks it and everything below it as read.
     pub fn take(&self) -> Option<&'a Value> {
         self.marks.borrow_mut().read.insert(self.path.clone());
         self.value
@@ -117,24 +117,24 @@ impl<'a> Place<'a> {
         self.take().and_then(Value::as_str)
     }
 
-    /// Takes a whole number.
+    /// Takes an integer.
     pub fn whole(&self) -> Option<i64> {
         self.take().and_then(Value::as_i64)
     }
 
-    /// Takes true or false.
+    /// Takes a boolean.
     pub fn flag(&self) -> Option<bool> {
         self.take().and_then(Value::as_bool)
     }
 
-    /// Takes an object of plain values as labels or annotations: numbers and booleans become text, as older ages wrote them.
+    /// Takes a map of labels or annotations. Numbers and booleans, which older API versions allowed, become strings.
     pub fn keys(&self) -> Keys {
         let entries = self.take().and_then(Value::as_object).into_iter().flatten();
         entries.filter_map(|(key, value)| Some((key.clone(), plain_text(value)?))).collect()
     }
 }
 
-/// A plain value as text; nothing for null, lists and objects.
+/// Converts a scalar to a string. Returns `None` for null, lists and objects.
 pub fn plain_text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
@@ -144,7 +144,7 @@ pub fn plain_text(value: &Value) -> Option<String> {
     }
 }
 
-/// Collects the highest unread places; whether anything at or below `path` was read.
+/// Collects the topmost unread places. Returns whether anything at or below `path` was read.
 fn collect_unread(path: &Path, value: &Value, marks: &Marks, unread: &mut Vec<Path>) -> bool {
     if marks.read.contains(path) {
         return true;
@@ -170,7 +170,7 @@ fn collect_unread(path: &Path, value: &Value, marks: &Marks, unread: &mut Vec<Pa
     any_read
 }
 
-/// Keys and values of a map as JSON.
+/// Converts a map of strings to JSON.
 pub fn keys_to_value(keys: &BTreeMap<String, String>) -> Value {
     Value::Object(keys.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect())
 }

@@ -1,12 +1,12 @@
-//! Whether a configuration key, with the value that a user gives it, changes anything in our brokers: by the column
-//! `honoured` of the table of all keys (`ottla-config`), which is the truth about the brokers of this release.
+//! Decides whether a configuration value has any effect on our brokers, using the `honoured` column of the key table in
+//! `ottla-config`.
 //!
-//! What changes nothing is said to the user with these words behind the path of the field; who says it is elsewhere.
+//! Callers put the field's path in front of the returned text and report it.
 
 use ottla_config::key::{Honoured, Key};
 use ottla_config::value::Value;
 
-/// Why a value has no effect; nothing when it has one, or when it is what holds anyway.
+/// Returns why a value has no effect. Returns `None` if it has one, or if it is the default.
 pub(crate) fn why_none(key: &Key, value: &Value) -> Option<String> {
     let is_default = *value == key.default_value();
     match key.honoured {

@@ -1,61 +1,61 @@
-//! What validation has to say about a resource: refusals, which stop the plan, warnings, which do not, and notes, which nobody
-//! has to act on. Each names the field by its path, so that a person can mend it without reading our source.
+//! The results of validation: refusals, which stop the plan; warnings, which do not; and notes, which need no action.
+//! Each names the field by its path, so that users can fix it without reading our source.
 
 use core::fmt;
 
 use ottla_crds::Path;
 
-/// Why a condition is what it is; the words are Strimzi's where it has one.
+/// The reason of a condition. The names are Strimzi's where it has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// The resource contradicts its schema or a rule.
+    /// The resource violates its schema or a rule.
     InvalidResource,
-    /// The resource is right, and asks for what this version cannot do yet.
+    /// The resource is valid, but uses a feature that this version does not support yet.
     NotSupported,
-    /// A resource that is referred to does not exist, is not ready, or may not be used.
+    /// A referenced resource does not exist, is not ready, or may not be used.
     MissingResource,
-    /// Something of an expected name belongs to somebody else.
+    /// An object with a name that the operator needs belongs to someone else.
     ForeignObject,
-    /// Something in the resource changes nothing, and says why.
+    /// A field of the resource has no effect.
     UnsupportedFields,
-    /// Fields that no age of the resource has.
+    /// A field does not exist in any version of the resource.
     UnknownFields,
-    /// A listener that is asked for is not opened.
+    /// A declared listener is not opened.
     ListenerNotOpened,
-    /// Something of a listener that is open is not as it is asked for.
+    /// An open listener does not fully match its spec.
     ListenerIncomplete,
-    /// Keys of the configuration that the operator sets itself.
+    /// The configuration has keys that the operator sets itself.
     ForbiddenConfiguration,
-    /// Keys of the configuration that brokers do not know, or do not act on.
+    /// The configuration has keys that brokers do not know or do not act on.
     Configuration,
-    /// A change of storage that cannot be made, or storage that loses data.
+    /// A storage change is impossible, or the storage can lose data.
     KafkaStorage,
-    /// A version that is not known.
+    /// The Kafka version is unknown.
     KafkaVersion,
-    /// A metadata version other than the one that clusters are made with.
+    /// The metadata version differs from the one that clusters are created with.
     KafkaMetadataVersion,
-    /// An annotation whose value cannot be read.
+    /// An annotation has an invalid value.
     InvalidAnnotation,
-    /// A webhook or policy changes an object on its way.
+    /// A webhook or policy mutates an object.
     ChangedOnAdmission,
     /// A certificate authority cannot be used.
     CertificateAuthority,
-    /// A broker does not learn its rack.
+    /// A broker cannot learn its rack.
     Rack,
     /// New topics have a single replica, although there are several brokers.
     DefaultReplicationFactor,
-    /// Records are acknowledged that only one of several brokers has.
+    /// Records are acknowledged while only one of several brokers has them.
     MinInSyncReplicas,
-    /// A node stays because its partitions have nowhere to go.
+    /// A node cannot be removed, because its partitions have nowhere to go.
     ScaleDown,
-    /// Brokers let everybody do everything.
+    /// Brokers do not check access rights.
     NoAuthorization,
     /// Brokers cannot use an identity provider or a policy engine.
     ServiceUnavailable,
 }
 
 impl Reason {
-    /// The reason as a condition carries it.
+    /// Returns the name used in conditions.
     pub const fn name(self) -> &'static str {
         match self {
             Reason::InvalidResource => "InvalidResourceException",
@@ -91,51 +91,51 @@ pub enum Subject {
     Kafka,
     /// The pool of this name.
     Pool(String),
-    /// A KafkaUser, each of which is read by itself.
+    /// A KafkaUser. Users are validated one at a time.
     User,
     /// A KafkaAccess.
     Access,
 }
 
-/// One finding.
+/// A refusal, warning or note.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
-    /// Which resource.
+    /// The resource that it is about.
     pub subject: Subject,
-    /// Of which sort.
+    /// The reason of the condition.
     pub reason: Reason,
-    /// In words, with the path.
+    /// The message, including the field's path.
     pub message: String,
 }
 
-/// Everything found while a resource was read.
+/// All findings about a resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Findings {
-    /// What stops the plan.
+    /// Errors that stop the plan.
     pub refusals: Vec<Finding>,
-    /// What does not, and is worth somebody's attention.
+    /// Problems that need attention but do not stop the plan.
     pub warnings: Vec<Finding>,
-    /// What has no effect because nothing needs it. Only a plan on paper says so.
+    /// Settings that are unnecessary here. They appear only in a printed plan.
     pub notes: Vec<Finding>,
 }
 
 impl Findings {
-    /// Refuses because of what stands at a path.
+    /// Refuses the resource because of the value at `path`.
     pub fn refuse(&mut self, subject: &Subject, path: &Path, why: impl fmt::Display) {
         self.refuse_as(subject, Reason::InvalidResource, format!("{path} {why}"));
     }
 
-    /// Refuses with a reason of its own.
+    /// Refuses the resource with the given reason.
     pub fn refuse_as(&mut self, subject: &Subject, reason: Reason, message: String) {
         self.refusals.push(Finding { subject: subject.clone(), reason, message });
     }
 
-    /// Notes that something is not needed.
+    /// Notes that a setting is not needed.
     pub fn note(&mut self, subject: &Subject, message: String) {
         self.notes.push(Finding { subject: subject.clone(), reason: Reason::UnsupportedFields, message });
     }
 
-    /// Warns.
+    /// Adds a warning.
     pub fn warn(&mut self, subject: &Subject, reason: Reason, message: String) {
         self.warnings.push(Finding { subject: subject.clone(), reason, message });
     }

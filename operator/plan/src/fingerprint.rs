@@ -1,21 +1,21 @@
-//! Short texts that differ when two documents differ. They are compared with what an older operator wrote, so the function
-//! must never change: a change would restart every broker everywhere.
+//! Short hashes that detect changes in documents. They are compared with values that earlier releases wrote, so the
+//! function must never change: that would restart every broker.
 
 use serde_json::Value;
 
-/// The fingerprint of a document: FNV-1a over its JSON with sorted keys, 128 bits, in 32 hexadecimal digits.
+/// Returns the fingerprint of a document: 128-bit FNV-1a over its JSON with sorted keys, as 32 hexadecimal digits.
 ///
-/// It tells changes apart, not forgeries; whoever could forge one could as well write the object.
+/// It is not cryptographic. Anyone who could forge it could also write the object.
 pub(crate) fn of_value(value: &Value) -> String {
     of_text(&value.to_string())
 }
 
-/// The fingerprint of a text.
+/// Returns the fingerprint of a string.
 pub(crate) fn of_text(text: &str) -> String {
     format!("{:032x}", number(text))
 }
 
-/// The fingerprint as a number.
+/// Returns the fingerprint as a number.
 pub(crate) fn number(text: &str) -> u128 {
     const OFFSET: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
     const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;

@@ -1,14 +1,16 @@
-//! Who may found the cluster. The first controller formats its disk as the only voter of a new metadata log. That happens once in
-//! the life of a cluster: a controller that lost its disk and did it again would found a second cluster beside the first.
+//! Decides which controller may found the cluster, that is, format its disk as the only voter of a new metadata log.
+//! This happens once in the life of a cluster: a controller that lost its disk and did it again would create a second
+//! cluster next to the first.
 //!
-//! Pods learn at each start whether they may, from the configuration of their pool. The permission is written there before the
-//! first pod exists, and withdrawn once that pod has used it; until the withdrawal stands, no other node is started and the
-//! cluster is not told to be ready. A configuration that was lost is made up from the claims, which outlive it and say whether they
-//! hold a metadata log.
+//! At each start, a pod reads the permission from its pool's ConfigMap. The permission is written before the first pod
+//! exists, and withdrawn once that pod has used it. Until the withdrawal is stored, no other node starts and the
+//! cluster is not reported as ready. A lost ConfigMap is reconstructed from the claims, which record whether they hold
+//! a metadata log.
 //!
-//! Several controllers without any disk have the log as long as one of their pods lives. When all have gone at once, there is nothing
-//! beside which a new log could be begun, so the cluster is founded anew, empty. A single controller without a disk keeps the
-//! permission while it is alone. When its pool is deleted, the permission is withdrawn before the nodes that replace it start.
+//! Several ephemeral controllers keep the log as long as one of their pods lives. If all pods are lost at once, no old
+//! log remains to conflict with a new one, so the cluster is founded again, empty. A single ephemeral controller keeps
+//! the permission while it is alone. When its pool is deleted, the permission is withdrawn before the replacement nodes
+//! start.
 
 use std::collections::BTreeSet;
 
@@ -24,14 +26,14 @@ use crate::render;
 use crate::validate;
 use crate::world::{self, World};
 
-/// Stands for a volume without a claim.
+/// Replaces the claim's uid in the record if the volume has no claim.
 const NO_CLAIM: &str = "ephemeral";
-/// Begins the record of a cluster without disks: the uids of the pods that have the metadata log follow.
+/// The prefix of the record of an ephemeral cluster. The uids of the pods that have the metadata log follow it.
 const PODS: &str = "pods:";
-/// The value of [`names::FOUNDED`] until the first start on a volume of Strimzi's.
+/// The value of [`names::FOUNDED`] until the first start on a volume from Strimzi.
 const BY_STRIMZI: &str = "by-strimzi";
 
-/// Whether a cluster is founded, and on which claim. Also says how many nodes of each pool are started now.
+/// Decides whether the cluster is founded, and on which claim. Also limits how many nodes of each pool run now.
 pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings: &mut Findings) -> Founding {
     let controllers = pools.iter().filter(|pool| pool.is_controller);
     let controllers: Vec<(&Pool, &Node)> =
@@ -54,7 +56,7 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message.to_owned());
     }
     if controllers.len() == 1 && claims.is_empty() && departing(kafka, pools, world).is_empty() {
-        // Its metadata goes with its pod, so there is none beside which a new log could be begun.
+        // Its metadata is lost with its pod, so a new log cannot conflict with an old one.
         return Founding { is_allowed: true, is_alone: true, founder, ..Founding::default() };
     }
     if !has_disks {
@@ -76,7 +78,7 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let pod = world.named(ObjectKind::Pod, &founder);
     let has_founded = pod.is_some_and(has_formatted) && !disk.is_some_and(world::is_terminating);
     let founded_on = match &recorded {
-        // Others have voted beside it, and may leave. Since it is ready it has the log, too.
+        // Other voters have joined and may leave later. The founder is ready, so it has the log too.
         Some(_) if (1 < controllers.len() || inherited.is_some()) && pod.is_some_and(world::is_ready) => disk
             .filter(|disk| !world::is_terminating(disk))
             .map(|disk| world::uid(disk).to_owned())
@@ -123,7 +125,7 @@ fn permits_founding(config: &Value) -> bool {
     config["data"][names::QUORUM_KEY] == names::STANDALONE
 }
 
-/// The controller that founds the cluster, or did: a pool that is added later must not begin a second one beside the first.
+/// Returns the controller that founds or founded the cluster. A pool that is added later must not found a second one.
 fn find_founder<'a>(
     cluster: &str,
     controllers: &[(&'a Pool, &'a Node)],
@@ -143,7 +145,7 @@ pub(crate) fn has_disk(pool: &Pool) -> bool {
     pool.storage.volumes.iter().any(|volume| matches!(volume.source, VolumeSource::Claim { .. }))
 }
 
-/// The same for several controllers whose data goes with their pods.
+/// Does the work of [`decide`] for several ephemeral controllers.
 fn decide_without_disks(
     kafka: &Kafka,
     pools: &mut [Pool],
@@ -159,14 +161,14 @@ fn decide_without_disks(
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
     let config = configs.filter(|config| world::is_marked_ours(config, kafka.name())).find(is_of_founder);
     let annotated = |key: &str| config.and_then(|config| world::annotation(config, key));
-    // Nobody updates the record of a deleted pool, so it counts only while one of its pods lives.
+    // The record of a deleted pool is no longer updated, so it counts only while one of its pods lives.
     let inherited = inherited(kafka, pools, world).filter(|record| pods.iter().any(|(_, pod)| is_listed(record, pod)));
     let recorded = annotated(names::FOUNDED_ON).or(inherited.as_deref());
     let present = pods.iter().find(|(pod, _)| *pod == founder).map(|(_, pod)| *pod);
     let outdated = annotated(names::OUTDATED_FOUNDER);
     let has_founded = |pod: &&Value| has_formatted(pod) && Some(world::uid(pod)) != outdated;
     let has_log = |pod: &Value| match recorded {
-        // Whoever is ready has joined the others and has the log, too.
+        // A ready controller has joined the others and has the log too.
         _ if world::is_ready(pod) => true,
         Some(record) => is_listed(record, pod) || inherited.as_deref().is_some_and(|record| is_listed(record, pod)),
         None => present.filter(has_founded).is_some_and(|founder| world::uid(founder) == world::uid(pod)),
@@ -175,7 +177,7 @@ fn decide_without_disks(
     let holders: BTreeSet<&str> = with_log.iter().map(|(_, pod)| world::uid(pod)).collect();
     let count = pods.len();
     let has_been_ready = kafka.status["operatorLastSuccessfulVersion"].is_string();
-    // The nodes that replace a pool have not lost the log: they have yet to get it.
+    // Nodes that replace a pool have not lost the log: they have yet to fetch it.
     let is_minority = departing.is_empty() && !holders.is_empty() && holders.len() * 2 <= count;
     if has_been_ready && is_minority && !without.is_empty() {
         let names: Vec<&str> = with_log.iter().map(|(pod, _)| *pod).collect();
@@ -188,7 +190,7 @@ fn decide_without_disks(
     }
     let outdated = match recorded {
         _ if !holders.is_empty() => None,
-        // The founder that is there now has formatted its disk to join others.
+        // The current founder pod has formatted its disk to join an existing quorum.
         Some(_) => present.map(|pod| world::uid(pod).to_owned()),
         None => outdated.map(str::to_owned),
     };
@@ -203,12 +205,12 @@ fn decide_without_disks(
     Founding { is_allowed, founder: founder.to_owned(), founded_on, outdated, ..Founding::default() }
 }
 
-/// Returns whether the record of a cluster without disks lists this pod.
+/// Returns whether the record of an ephemeral cluster lists this pod.
 fn is_listed(record: &str, pod: &Value) -> bool {
     record.strip_prefix(PODS).unwrap_or(record).split(',').any(|uid| uid == world::uid(pod))
 }
 
-/// What a claim with a metadata log says of the founding, should the configuration be lost.
+/// Returns the value of [`names::FOUNDED`] for a claim with a metadata log. It is needed if the ConfigMap is lost.
 pub(crate) fn mark(founding: &Founding) -> &'static str {
     match founding.founded_on {
         _ if founding.has_static_voter => BY_STRIMZI,
@@ -222,8 +224,8 @@ fn is_of_strimzi(claim: &Value) -> bool {
         || world::annotation(claim, names::FOUNDED) == Some(BY_STRIMZI)
 }
 
-/// The uid of the claim on which the cluster was founded. Where a deleted resource of the same name has left its configuration behind
-/// and its claims go, that cluster is gone and this one is another.
+/// Returns the uid of the claim on which the cluster was founded. Returns `None` if the ConfigMap is left over from a
+/// deleted resource of the same name whose claims are being deleted, because that was a different cluster.
 fn record(kafka: &Kafka, config: &Value, claims: &[&Value]) -> Option<String> {
     let owner = kafka.metadata.uid.as_deref().unwrap_or_default();
     let founded_on = world::annotation(config, names::FOUNDED_ON)?;
@@ -235,10 +237,10 @@ fn record(kafka: &Kafka, config: &Value, claims: &[&Value]) -> Option<String> {
         .then(|| founded_on.to_owned())
 }
 
-/// Returns the record of the founding from the configuration of a pool that was deleted or has no nodes any more. Other nodes take over
-/// the metadata log before the nodes of that pool leave.
+/// Returns the founding record from the ConfigMap of a deleted or empty pool. Other nodes take over the metadata log
+/// before the nodes of that pool leave.
 ///
-/// A single controller without a disk keeps no record. Its pod stands for one once it has begun a log.
+/// A single ephemeral controller keeps no record. Once its pod has started a log, that pod serves as the record.
 fn inherited(kafka: &Kafka, pools: &[Pool], world: &World) -> Option<String> {
     let deleted = deleted_configs(kafka, pools, world);
     let recorded = deleted.iter().find_map(|config| world::annotation(config, names::FOUNDED_ON));
@@ -256,7 +258,7 @@ fn departing<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<(&'a st
     deleted_configs(kafka, pools, world).into_iter().flat_map(|config| controllers_of(config, world)).collect()
 }
 
-/// Returns the configurations of pools that were deleted or have no nodes any more.
+/// Returns the ConfigMaps of pools that were deleted or have no nodes left.
 fn deleted_configs<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<&'a Value> {
     let owner = kafka.metadata.uid.as_deref().unwrap_or_default();
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
@@ -269,15 +271,15 @@ fn deleted_configs<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<&
     deleted.collect()
 }
 
-/// Returns the pods of controllers that a pool's configuration lists, with their names.
+/// Returns the controller pods that a pool's ConfigMap lists, with their names.
 fn controllers_of<'a>(config: &Value, world: &'a World) -> Vec<(&'a str, &'a Value)> {
     let configured = validate::configured_pods(config);
     let pods = world.of_kind(ObjectKind::Pod).filter(|(name, _)| configured.iter().any(|(pod, _)| pod == name));
     pods.filter(|(_, pod)| world::label(pod, names::CONTROLLER_ROLE) == Some("true")).collect()
 }
 
-/// Whether a cluster without a record was founded long ago: its configuration was lost and its claims hold data, or an earlier
-/// operator kept no record, but said when the cluster had been ready.
+/// Returns whether a cluster without a record was already founded: either its ConfigMap was lost and its claims hold
+/// data, or an earlier release kept no record but reported the cluster as ready.
 fn is_older_than_record(kafka: &Kafka, config: Option<&Value>, claims: &[&Value]) -> bool {
     match config {
         None => claims.iter().any(|claim| world::annotation(claim, names::FOUNDED) != Some("false")),
@@ -306,8 +308,8 @@ fn warn_of_lost_metadata(claim: &str, founder: &str, findings: &mut Findings) {
     findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
 }
 
-/// Until it is recorded that the cluster is founded, only the founder runs; and until nodes of an earlier operator have been
-/// restarted, which speak no TLS, nobody could join them. Nodes that run are never stopped for that.
+/// Holds back all nodes but the founder until the founding is recorded, and until pods of a release without TLS have
+/// been restarted, because new nodes could not join those. Never stops a running node.
 fn start_others(cluster: &str, pools: &mut [Pool], founder: &str, is_recorded: bool, world: &World) {
     let mut pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
     let is_plaintext = pods.any(|(_, pod)| !render::has_certificates(pod));
@@ -318,11 +320,11 @@ fn start_others(cluster: &str, pools: &mut [Pool], founder: &str, is_recorded: b
     }
 }
 
-/// How many nodes of a pool were started, from the first.
+/// Returns how many nodes of a pool have been started, counting from the first.
 pub(crate) fn running(cluster: &str, pool: &Pool, world: &World) -> usize {
     match world.named(ObjectKind::StatefulSet, &names::pool(cluster, &pool.name)) {
         Some(set) => usize::try_from(set["spec"]["replicas"].as_u64().unwrap_or(0)).unwrap_or(usize::MAX),
-        // It is being made anew, and its pods run.
+        // The StatefulSet is being recreated, and its pods are still running.
         None => {
             let last = pool.nodes.iter().rposition(|node| world.named(ObjectKind::Pod, &node.pod).is_some());
             last.map_or(0, |last| last + 1)
@@ -330,13 +332,13 @@ pub(crate) fn running(cluster: &str, pool: &Pool, world: &World) -> usize {
     }
 }
 
-/// The claim that holds a controller's metadata log; nothing where that goes with the pod.
+/// Returns the claim that holds a controller's metadata log, or `None` if the log is ephemeral.
 fn metadata_claim(pool: &Pool, node: &Node) -> Option<String> {
     let volume = &pool.storage.volumes[pool.storage.metadata];
     matches!(volume.source, VolumeSource::Claim { .. }).then(|| names::claim(&names::volume(volume.id), &node.pod))
 }
 
-/// Whether the container that formats has done its work.
+/// Returns whether the init container has finished formatting.
 fn has_formatted(pod: &Value) -> bool {
     let containers = pod["status"]["initContainerStatuses"].as_array().into_iter().flatten();
     let done: BTreeSet<&str> = containers

@@ -1,5 +1,5 @@
-//! Where nodes run, and so what their configurations say of addresses and paths. A pod has an address and volumes of its own; the
-//! processes of one machine share its ports and its disk.
+//! Where nodes run, which determines the addresses and paths in their configuration. A pod has its own address and
+//! volumes; processes on one machine share its ports and disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -7,9 +7,9 @@ use std::net::{IpAddr, Ipv4Addr};
 use crate::model::Cluster;
 use crate::names;
 
-/// Where the certificates of a pool are mounted into its pods: whole, since a part of a volume is never brought up to date.
+/// The mount path of a pool's certificates. The whole Secret is mounted, because `subPath` mounts are never updated.
 pub(crate) const CERTIFICATES_PATH: &str = "/etc/ottla-certificates";
-/// Where the volumes of data are mounted.
+/// The mount path of the data volumes.
 pub(crate) const DATA_PATH: &str = "/var/lib/kafka";
 
 /// Where nodes run.
@@ -22,7 +22,8 @@ pub enum Ground {
     Machine(Machine),
 }
 
-/// Where nodes of one machine reach each other. It never changes: controllers write down where the others are.
+/// The address at which nodes on one machine reach each other. It must not change, because controllers persist their
+/// peers' addresses.
 pub const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// A machine that runs nodes as processes.
@@ -30,9 +31,9 @@ pub const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 pub struct Machine {
     /// The address for clients.
     pub host: IpAddr,
-    /// The folder for everything of theirs.
+    /// The directory for all files of the nodes.
     pub folder: String,
-    /// The port that a node has in the place of the one which it would have in a pod.
+    /// The machine port that replaces each port that a node would have in a pod.
     pub ports: BTreeMap<Socket, u16>,
 }
 
@@ -46,26 +47,26 @@ pub struct Socket {
 }
 
 impl Socket {
-    /// Whether other controllers have written down where it is, so that it can never be another.
+    /// Returns whether other controllers persist this port, so that it must never change.
     pub fn is_remembered(&self) -> bool {
         self.port == names::CONTROL_PLANE_PORT
     }
 
-    /// Whether only other nodes connect to it.
+    /// Returns whether only other nodes connect to this port.
     pub fn is_internal(&self) -> bool {
         self.port == names::CONTROL_PLANE_PORT || self.port == names::REPLICATION_PORT
     }
 }
 
 impl Machine {
-    /// Whether programs on other machines may reach its nodes.
+    /// Returns whether other machines can reach the nodes.
     pub fn is_exposed(&self) -> bool {
         !self.host.is_loopback()
     }
 }
 
 impl Ground {
-    /// The machine, if that is where nodes run.
+    /// Returns the machine, or `None` on Kubernetes.
     pub fn machine(&self) -> Option<&Machine> {
         match self {
             Ground::Kubernetes => None,
@@ -73,7 +74,7 @@ impl Ground {
         }
     }
 
-    /// The host by which nodes reach each other.
+    /// Returns the host by which other nodes reach a node.
     pub(crate) fn host(&self, cluster: &str, namespace: &str, pod: &str) -> String {
         match self {
             Ground::Kubernetes => format!("{pod}.{}.{namespace}.svc", names::brokers_service(cluster)),
@@ -81,13 +82,14 @@ impl Ground {
         }
     }
 
-    /// The port of a node. While a machine has not assigned one it is that of a pod, and the plan is provisional.
+    /// Returns the port of a node. Until a machine has assigned one, this is the pod's port, and the plan is
+    /// provisional.
     pub(crate) fn port(&self, pod: &str, port: u16) -> u16 {
         let socket = Socket { pod: pod.to_owned(), port };
         self.machine().and_then(|machine| machine.ports.get(&socket)).copied().unwrap_or(port)
     }
 
-    /// The address that listeners for other nodes are bound to, and the one for clients.
+    /// Returns the bind addresses of inter-node listeners and of client listeners.
     pub(crate) fn bind(&self) -> [String; 2] {
         match self {
             Ground::Kubernetes => ["0.0.0.0", "0.0.0.0"].map(str::to_owned),
@@ -95,7 +97,7 @@ impl Ground {
         }
     }
 
-    /// The folder of a volume.
+    /// Returns the directory of a volume.
     pub(crate) fn volume(&self, pod: &str, volume: Option<i64>) -> String {
         let volume = names::volume(volume);
         match self {
@@ -104,12 +106,12 @@ impl Ground {
         }
     }
 
-    /// The log directory of a node on a volume.
+    /// Returns the log directory of a node on a volume.
     pub(crate) fn log_directory(&self, pod: &str, volume: Option<i64>, node: &str) -> String {
         format!("{}/kafka-log{node}", self.volume(pod, volume))
     }
 
-    /// The folder with the key and certificates of a node.
+    /// Returns the directory with the key and certificates of a node.
     pub(crate) fn certificates(&self, pod: &str) -> String {
         match self {
             Ground::Kubernetes => CERTIFICATES_PATH.to_owned(),
@@ -118,7 +120,7 @@ impl Ground {
     }
 }
 
-/// An address as it stands before a port.
+/// Formats an address for use in `host:port`, with brackets around IPv6.
 pub(crate) fn as_host(address: IpAddr) -> String {
     match address {
         IpAddr::V4(address) => address.to_string(),
@@ -126,12 +128,12 @@ pub(crate) fn as_host(address: IpAddr) -> String {
     }
 }
 
-/// A host as it stands before a port.
+/// Formats a host name or address for use in `host:port`.
 pub(crate) fn host_text(host: &str) -> String {
     host.parse().map_or_else(|_| host.to_owned(), as_host)
 }
 
-/// The ports of a cluster's nodes that their machine has not assigned yet.
+/// Returns the ports of a cluster's nodes that the machine has not assigned yet.
 pub(crate) fn missing_ports(cluster: &Cluster) -> BTreeSet<Socket> {
     let Some(machine) = cluster.ground.machine() else { return BTreeSet::new() };
     let mut sockets = BTreeSet::new();

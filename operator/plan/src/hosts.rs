@@ -1,5 +1,5 @@
-//! Tells pods an address of the machine that they run on, which brokers give to clients of node ports. A broker waits for it a moment, see
-//! `render/host.rs`: it gets no access to the API server.
+//! Annotates pods with an address of their machine, which brokers advertise on node port listeners. Brokers have no
+//! access to the API server, so they wait briefly for the annotation; see `render/host.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,10 +14,10 @@ use crate::question::Inquiry;
 use crate::render;
 use crate::world::{self, World};
 
-/// The types of addresses that Kubernetes knows of a machine, those first that most clients reach.
+/// Kubernetes' node address types, ordered by how widely they are reachable.
 const TYPES: [&str; 5] = ["ExternalDNS", "ExternalIP", "InternalDNS", "InternalIP", "Hostname"];
 
-/// The annotation with the address that clients of a listener are told.
+/// Returns the annotation that holds the advertised address for a listener.
 pub(crate) fn annotation(listener: &Listener) -> String {
     match &listener.exposure.machine_address {
         Some(kind) => format!("{}-{}", names::MACHINE_ADDRESS, kind.to_lowercase()),
@@ -25,7 +25,7 @@ pub(crate) fn annotation(listener: &Listener) -> String {
     }
 }
 
-/// Decides which pods are told an address.
+/// Annotates the pods that wait for an address.
 pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
     let mut actions = Vec::new();
     let pods = inquiry.world.of_kind(ObjectKind::Pod);
@@ -55,19 +55,19 @@ pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findin
     actions
 }
 
-/// The address that an annotation asks for: of its type, or else of the first that there is.
+/// Returns the address of the type that an annotation names, or else the first available one.
 fn choose(annotation: &str, addresses: &BTreeMap<String, String>) -> Option<String> {
     let preferred = annotation.strip_prefix(names::MACHINE_ADDRESS).unwrap_or_default().trim_start_matches('-');
     let own = TYPES.iter().find(|kind| kind.eq_ignore_ascii_case(preferred));
     own.into_iter().chain(&TYPES).find_map(|kind| addresses.get(*kind)).cloned()
 }
 
-/// The address that a pod was told for a listener.
+/// Returns the address that a pod was given for a listener.
 pub(crate) fn of_pod<'a>(listener: &Listener, pod: &'a Value) -> Option<&'a str> {
     world::annotation(pod, &annotation(listener))
 }
 
-/// Whether some broker is about to be told an address.
+/// Returns whether any broker has yet to get its address.
 pub(crate) fn is_awaited(cluster: &Cluster, world: &World) -> bool {
     let is_told = |listener: &Listener, node: &Node| {
         listener.advertised.get(&node.id).is_some_and(|told| told.host.is_some())
@@ -78,7 +78,7 @@ pub(crate) fn is_awaited(cluster: &Cluster, world: &World) -> bool {
     listeners.any(|listener| brokers().any(|node| !is_told(listener, node)))
 }
 
-/// The addresses that the pods of a cluster were told for a listener.
+/// Returns the addresses that the pods of a cluster were given for a listener.
 pub(crate) fn known(cluster: &str, listener: &Listener, world: &World) -> BTreeSet<String> {
     let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
     pods.filter_map(|(_, pod)| of_pod(listener, pod).map(str::to_owned)).collect()

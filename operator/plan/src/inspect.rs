@@ -1,5 +1,5 @@
-//! A linter for our own output, run over every plan before anything of it is done: what Kubernetes would refuse, or would
-//! take and never make work, becomes a refusal with words instead.
+//! Lints the rendered objects before anything is applied. Objects that Kubernetes would reject, or would accept but
+//! never get working, cause a refusal with an explanation.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +8,14 @@ use serde_json::Value;
 use crate::names;
 use crate::object::{Object, ObjectKind};
 
-/// Names that become part of host names, and values of labels.
+/// The length limit of DNS labels and label values.
 const LABEL_LENGTH_MAX: usize = 63;
-/// A stateful set's name with a hash behind it is the value of a label of its pods.
+/// The name of a StatefulSet, followed by a hash, must fit into a label value of its pods.
 const STATEFUL_SET_LENGTH_MAX: usize = 52;
-/// Names of ports.
+/// The length limit of port names.
 const PORT_NAME_LENGTH_MAX: usize = 15;
 
-/// Everything that is wrong with the objects of a plan.
+/// Returns all faults in the objects of a plan.
 pub fn inspect(objects: &[Object]) -> Vec<String> {
     let mut faults = Vec::new();
     let mut keys = BTreeSet::new();
@@ -140,12 +140,12 @@ fn check_ports<'a>(object: &Object, ports: impl Iterator<Item = (&'a Value, &'a 
     }
 }
 
-/// Whether an object that selects pods selects any that is planned.
+/// Checks that an object's selector matches at least one planned pod.
 fn check_selects(object: &Object, field: &str, objects: &[Object], faults: &mut Vec<String>) {
     let selector = &object.body["spec"][field];
     let mut labels =
         if selector["matchLabels"].is_object() { selector["matchLabels"].clone() } else { selector.clone() };
-    // Each pod gets this one from its StatefulSet, whose name its own begins with.
+    // The StatefulSet controller adds this label. A pod's name starts with that of its StatefulSet.
     let pod = labels.as_object_mut().and_then(|labels| labels.remove(names::POD_NAME));
     let is_of = |set: &Object| pod.as_ref().and_then(Value::as_str).is_none_or(|pod| pod.starts_with(&set.key.name));
     let mut sets = objects.iter().filter(|object| object.key.kind == ObjectKind::StatefulSet && is_of(object));

@@ -1,5 +1,5 @@
-//! From a Kafka resource, its pools and the world to the [`Plan`]: validate, render, inspect, compare, decide the next
-//! restart, report. This is the order in which everything else in this crate is used.
+//! The pipeline from a Kafka resource, its pools and the world to a [`Plan`]: validate, render, inspect, compare,
+//! decide the next restart, report. It shows the order in which the rest of this crate is used.
 
 use std::collections::BTreeSet;
 
@@ -39,11 +39,13 @@ use crate::status::{self, Report};
 use crate::validate;
 use crate::world::{self, World};
 
-/// Brokers that did not answer are asked again after so long: soon enough for whoever waits for a setting, and not in every pass.
+/// The retry interval for brokers that did not answer: short enough for a user who waits for a setting, but not every
+/// pass.
 const SILENCE_MS: i64 = 30_000;
 
-/// Plans for one Kafka resource. `pools` may hold the pools of other clusters too. While the plan has questions it has no
-/// actions: answer them by [`World::learn`] and plan again.
+/// Plans for one Kafka resource. `pools` may include the pools of other clusters.
+///
+/// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
 pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, settings: &Settings, now: Timestamp) -> Plan {
     let inquiry = Inquiry::new(world);
     let mut plan = plan(kafka, &validate::pools_of(kafka, pools), &inquiry, settings, now);
@@ -63,14 +65,14 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         return Plan { status: status::paused(kafka, now), ..standing::plan(kafka, inquiry, settings) };
     }
     let (mut cluster, mut findings) = validate::validate(kafka, pools, inquiry.world, settings);
-    // Run in full even after a refusal, so that everything that is wrong is said at once.
+    // Runs in full even after a refusal, so that all errors are reported at once.
     let mut decided = match &mut cluster {
         Some(cluster) => decide(kafka, cluster, inquiry, settings, now, &mut findings),
         None => Plan::default(),
     };
     let mut renewal = None;
     if !findings.refusals.is_empty() {
-        // What runs goes on as it is.
+        // The running cluster is left as it is.
         inquiry.need_no_keys();
         renewal = standing::decide_renewal(kafka, inquiry, settings, now, &mut findings);
         if renewal.is_none() {
@@ -104,7 +106,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         return plan;
     };
     Plan {
-        // A restart that takes too long is an outage from then on.
+        // After its deadline, a restart counts as an outage.
         again_at: decided.again_at.into_iter().chain(status::restart_deadline(&status)).min(),
         notes,
         status,
@@ -116,7 +118,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
     }
 }
 
-/// Everything of a plan but the statuses.
+/// Builds the plan, except for the statuses.
 fn decide(
     kafka: &Kafka,
     cluster: &mut Cluster,
@@ -172,8 +174,8 @@ fn decide(
     Plan { issued: certificates.issued, ..plan }
 }
 
-/// Adds the steps for running pods to a plan that has those for all other objects: changes in place, and the next restart. `moves` and
-/// `occupied` are those of volumes that are being emptied.
+/// Adds the steps for running pods to a plan that has the steps for all other objects: in-place changes and the next
+/// restart. `moves` and `occupied` come from volumes that are being drained.
 fn decide_for_pods(
     plan: &mut Plan,
     cluster: &Cluster,
@@ -195,7 +197,7 @@ fn decide_for_pods(
     restarts.extend(outdated.clone());
     let circumstances = roll::Circumstances { pending, restarts, occupied, new_keys: loaded.restarts, outdated, now };
     let roll = roll::decide_step(cluster, &plan.objects, &circumstances, inquiry);
-    // A pod that goes has it all from its next start.
+    // A pod that restarts gets all of these changes at its next start.
     let restarted = roll.step.as_ref().map(Action::target);
     let racks = racks::decide(&cluster.name, inquiry, findings);
     let hosts = hosts::decide(&cluster.name, inquiry, findings);
@@ -212,7 +214,7 @@ fn decide_for_pods(
     plan.restart_at = roll.restart_at;
 }
 
-/// Checks the rendered objects against each other, against the rules of brokers, and against the world.
+/// Checks the rendered objects against each other, against the brokers' configuration rules, and against the world.
 fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'_>, findings: &mut Findings) {
     refuse_foreign(cluster, objects, inquiry, findings);
     for (pool, node) in cluster.pools.iter().filter_map(|pool| Some((pool, pool.nodes.first()?))) {
@@ -231,7 +233,8 @@ fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry
     }
 }
 
-/// Two operators over one set of nodes would be worse than none.
+/// Refuses the resource if foreign objects are in the way. Two operators managing the same nodes would be worse than
+/// none.
 fn refuse_foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'_>, findings: &mut Findings) {
     for key in ownership::foreign(cluster, objects, inquiry) {
         let message =

@@ -1,15 +1,21 @@
 //! The operator as a function: custom resources and the observed world in, a [`Plan`] out.
 //!
-//! Deliberately not here: any client of Kubernetes or Kafka, any clock, thread or randomness. The shell
-//! (`operator/process`) observes, carries out the plan's actions in their order, and writes the statuses.
+//! This crate has no Kubernetes or Kafka client, clock, thread or randomness. The shell (`operator/process`) observes,
+//! carries out the plan's actions in order, and writes the statuses.
 //!
-//! Reading order: [`kafka`] is the whole pipeline on one page; [`document`], `validate` and [`model`] are the way in;
-//! [`names`], `render` and [`inspect`] the objects; `ownership`, `difference` and [`roll`] what of them is done now,
-//! `founding`, `removal`, `widen` and `narrow` where the order matters most, `reconfigure`, `relabel` and `racks` what changes without a restart;
-//! `addresses` finds where clients from outside reach brokers, and `hosts` the machines of node ports; `certificates` issues what nodes need
-//! to trust each other, and [`window`] says when it may be renewed;
-//! `status` what is reported; [`plan`] what comes out, [`question`] what it may have to ask first, and [`progress`]
-//! what becomes of it. [`topics`] is the same for one KafkaTopic, [`users`] for one KafkaUser, and [`binding`] for one KafkaAccess.
+//! Reading order:
+//!
+//! - [`kafka`] is the whole pipeline on one page.
+//! - [`document`], `validate` and [`model`] read the resources.
+//! - [`names`], `render` and [`inspect`] build and check the objects.
+//! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
+//! - `founding`, `removal`, `widen` and `narrow` handle the changes whose order matters most.
+//! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
+//! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
+//! - `certificates` issues certificates, and [`window`] decides when they may be renewed.
+//! - `status` builds the statuses. [`plan`] is the output, [`question`] lists the facts that it may need first, and
+//!   [`progress`] tracks its execution.
+//! - [`topics`], [`users`] and [`binding`] plan for one KafkaTopic, KafkaUser and KafkaAccess.
 //!
 //! ```
 //! use ottla_plan::{Settings, World, plan_kafka};

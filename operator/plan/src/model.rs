@@ -1,5 +1,5 @@
-//! The cluster that is wanted, checked: only what `validate` lets through exists in this form, and everything after it
-//! reads nothing else.
+//! The validated description of the wanted cluster. `validate` builds it, and the later stages read it instead of the
+//! resources.
 
 mod authority;
 mod copied_file;
@@ -31,36 +31,37 @@ use crate::window::Window;
 pub struct Cluster {
     /// The name of its Kafka resource.
     pub name: String,
-    /// The namespace of everything.
+    /// The namespace of all its objects.
     pub namespace: String,
-    /// The Kafka resource as the owner of everything, that of pools too: were a pool's nodes owned by the pool, deleting it
-    /// would take them away before anybody had asked whether they still hold data.
+    /// The Kafka resource, which owns all objects, including those of pools. If a pool owned its nodes, deleting it
+    /// would remove them before their data had been moved.
     pub owner: OwnerReference,
     /// The labels of the Kafka resource that its objects inherit.
     pub inherited_labels: Keys,
-    /// Kafka's id of the cluster.
+    /// The Kafka cluster id.
     pub cluster_id: Uuid,
-    /// Whether claims that Strimzi has made are taken over.
+    /// Whether claims created by Strimzi are adopted.
     pub adopts_claims: bool,
     /// Where its nodes run.
     pub ground: Ground,
-    /// The domain of Kubernetes' services.
+    /// The DNS domain of Kubernetes Services.
     pub service_domain: String,
-    /// The nodes, pool by pool, in the order of the pools' names.
+    /// The pools, sorted by name.
     pub pools: Vec<Pool>,
-    /// The nodes of deleted pools while they run. They have data and votes until others have taken them over.
+    /// The running nodes of deleted pools. They hold data and votes until other nodes have taken over.
     pub departing: Vec<Departing>,
-    /// The listeners that are opened.
+    /// The open listeners.
     pub listeners: Vec<Listener>,
-    /// Those that will be once their brokers have what they lack, such as addresses. What leads to them is made already.
+    /// The listeners that stay closed until something arrives, such as addresses. Their Services and routes are already
+    /// created.
     pub awaited: Vec<Listener>,
-    /// The routes that lead to listeners, and those that did and are still there.
+    /// The wanted routes, and earlier ones that still exist.
     pub routes: BTreeSet<ObjectKey>,
-    /// Who may do what; everybody may do everything without it.
+    /// The authorization settings. Without them, every request is allowed.
     pub authorization: Option<Authorization>,
-    /// Configuration of every broker, without what differs from node to node.
+    /// The configuration that all nodes share.
     pub config: BTreeMap<String, String>,
-    /// Keys of it that the user does not set, and whose values follow from the number of brokers.
+    /// The keys of `config` that the user does not set, and whose values are derived from the number of brokers.
     pub derived: BTreeSet<String>,
     /// The number of replicas that every partition of `__consumer_offsets` is known to have.
     pub offsets_copies: usize,
@@ -72,37 +73,37 @@ pub struct Cluster {
     pub may_have_default_quotas: bool,
     /// The image of every pod.
     pub image: String,
-    /// What is laid over the objects of the whole cluster.
+    /// The user's templates for cluster-wide objects.
     pub templates: Templates,
-    /// From where brokers learn their rack; they are in none without it.
+    /// The source of the brokers' racks, if they have any.
     pub rack: Option<Rack>,
-    /// How many nodes may be down at once for the sake of maintenance.
+    /// How many nodes may be down at once for maintenance.
     pub nodes_down_max: i32,
-    /// What the Kafka resource says of probes.
+    /// The probe settings from the Kafka resource.
     pub probes: Probes,
-    /// The authority of nodes and of the operator.
+    /// The CA for nodes and the operator.
     pub cluster_ca: Authority,
-    /// The authority of users.
+    /// The CA for users.
     pub clients_ca: Authority,
     /// The algorithm of new keys, if the resource names one.
     pub key_algorithm: Option<KeyAlgorithm>,
-    /// The certificates by which clients know brokers, as PEM texts.
+    /// The CA certificates that clients must trust, in PEM format.
     pub trusted: Vec<String>,
-    /// When certificates may be renewed; at any time when there is none.
+    /// The windows in which certificates may be renewed. Empty means any time.
     pub maintenance: Vec<Window>,
-    /// The controller of topics, where one is asked for.
+    /// The topic controller, if enabled.
     pub topics: Option<TopicController>,
-    /// The controller of users, where one is asked for.
+    /// The user controller, if enabled.
     pub users: Option<UserController>,
-    /// Fingerprint of what the user asks for.
+    /// The fingerprint of the specs and labels of the resources.
     pub asked_for: String,
-    /// The resources as text, kept for the time when a later version is refused.
+    /// The serialized resources, kept in case a later version is refused.
     pub record: Option<String>,
     /// Whether and how the cluster is founded.
     pub founding: Founding,
 }
 
-/// From where a broker learns its rack.
+/// The source of a broker's rack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Rack {
     /// A label of the machine that it runs on.
@@ -111,40 +112,41 @@ pub enum Rack {
     Variable(String),
 }
 
-/// That requests need rights, which users get by ACLs.
+/// The authorization settings of a cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Authorization {
-    /// The names of users that may do everything.
+    /// The names of the super users.
     pub super_users: Vec<String>,
-    /// The class and the settings of another authorizer than the one for ACLs.
+    /// The class and settings of the authorizer, if it is not the standard ACL authorizer.
     pub settings: BTreeMap<String, String>,
-    /// The files that the settings name.
+    /// The files that the settings refer to.
     pub files: Vec<CopiedFile>,
 }
 
-/// The beginning of a cluster's metadata log.
+/// The state of the creation of a cluster's metadata log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Founding {
-    /// Whether the founder may begin a new metadata log.
+    /// Whether the founder may start a new metadata log.
     pub is_allowed: bool,
-    /// Whether the founder is the only controller and has no disk, so that each of its pods begins a new log.
+    /// Whether the founder is the only controller and has no disk, so that each of its pods starts a new log.
     pub is_alone: bool,
-    /// The pod that may begin a log.
+    /// The name of the pod that may start a log.
     pub founder: String,
-    /// The uid of the claim on which it did, or of the pods that have the log where there are no claims.
+    /// The uid of the claim on which the log was started or, without claims, the uids of the pods that have the log.
     pub founded_on: Option<String>,
-    /// Whether the metadata log is Strimzi's and does not say who votes. The founder's configuration says it then.
+    /// Whether the metadata log comes from Strimzi and lists no voters. The founder's configuration lists the voter
+    /// then.
     pub has_static_voter: bool,
-    /// The uid of a founder that did not found the cluster and has to be replaced by one that does.
+    /// The uid of a founder pod that started without the permission to found, and must be replaced.
     pub outdated: Option<String>,
 }
 
-/// Nodes that are alike.
+/// A group of nodes with the same roles and settings.
 #[derive(Clone, Debug)]
 pub struct Pool {
     /// Its name; `kafka` for a cluster without pools.
     pub name: String,
-    /// Labels of the resource that its objects inherit.
+    /// The resource labels that its objects inherit.
     pub inherited_labels: Keys,
     /// Whether its nodes are brokers.
     pub is_broker: bool,
@@ -152,21 +154,21 @@ pub struct Pool {
     pub is_controller: bool,
     /// Its nodes in the order of their ordinals, which are consecutive.
     pub nodes: Vec<Node>,
-    /// The number of nodes that the resource asks for. Those after them are leaving the cluster.
+    /// The number of nodes that the resource asks for. Any further nodes are leaving the cluster.
     pub wanted: usize,
-    /// How many of its nodes run now, from the first: fewer than all until the cluster is founded.
+    /// How many of its nodes run now, counting from the first. This is less than all until the cluster is founded.
     pub started: usize,
-    /// Where its nodes keep data.
+    /// The storage of its nodes.
     pub storage: Storage,
-    /// The volumes of it that are no longer asked for, and stay until they are empty.
+    /// The volumes in `storage` that are no longer wanted, and stay until they are empty.
     pub leaving: BTreeSet<Option<i64>>,
-    /// Volumes that the nodes had, and whose claims may still be there.
+    /// The removed volumes whose claims may still exist.
     pub removed: BTreeSet<Option<i64>>,
-    /// The storage of pods that are made now, which is less while a volume is being added.
+    /// The storage of pods that are created now. It can lack a volume that is being added.
     pub storage_now: Storage,
     /// CPU and memory of a node.
     pub resources: Option<core::ResourceRequirements>,
-    /// What is laid over its objects.
+    /// The user's templates for its objects.
     pub templates: PoolTemplates,
 }
 
@@ -192,39 +194,39 @@ pub struct Departing {
     pub is_controller: bool,
 }
 
-/// The data of a node.
+/// The storage of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Storage {
-    /// Its volumes by id; one without an id, or several (or one) with.
+    /// The volumes, sorted by id: either one without an id, or one or more with ids (JBOD).
     pub volumes: Vec<Volume>,
-    /// The place in `volumes` of the one that holds the metadata log.
+    /// The index in `volumes` of the volume that holds the metadata log.
     pub metadata: usize,
 }
 
 /// One volume of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Volume {
-    /// Its id among several.
+    /// Its JBOD id.
     pub id: Option<i64>,
-    /// What it is made of.
+    /// The storage that backs it.
     pub source: VolumeSource,
 }
 
-/// What a volume is made of.
+/// The storage that backs a volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum VolumeSource {
-    /// Gone with the pod.
+    /// An `emptyDir`, which is deleted with the pod.
     Ephemeral {
-        /// Its largest size.
+        /// The size limit.
         size_limit: Option<String>,
     },
     /// A claim that outlives the pod.
     Claim {
-        /// How much is claimed.
+        /// The requested size.
         size: String,
-        /// The class of storage.
+        /// The storage class.
         class: Option<String>,
-        /// The class of attributes.
+        /// The volume attributes class.
         attributes_class: Option<String>,
         /// Labels of the volumes that may be bound.
         selector: Keys,
@@ -233,47 +235,47 @@ pub enum VolumeSource {
     },
 }
 
-/// What users lay over the objects of a cluster.
+/// The user's templates for cluster-wide objects.
 #[derive(Clone, Debug, Default)]
 pub struct Templates {
-    /// Over the bootstrap service.
+    /// For the bootstrap Service.
     pub bootstrap_service: ServiceTemplate,
-    /// Over the headless service.
+    /// For the headless Service.
     pub brokers_service: ServiceTemplate,
-    /// Over the services that clients from outside begin with.
+    /// For the bootstrap Services of external listeners.
     pub listener_service: Metadata,
-    /// Over the Ingresses to them.
+    /// For their Ingresses.
     pub listener_ingress: Metadata,
-    /// Over other routes to them.
+    /// For their other routes.
     pub listener_route: Metadata,
-    /// Over the service account.
+    /// For the ServiceAccount.
     pub service_account: Metadata,
-    /// Over the disruption budget.
+    /// For the PodDisruptionBudget.
     pub disruption_budget: Metadata,
-    /// Over the Secret with the certificates of the cluster CA.
+    /// For the Secret with the cluster CA certificates.
     pub cluster_ca_cert: Metadata,
 }
 
-/// What users lay over the objects of a pool.
+/// The user's templates for the objects of a pool.
 #[derive(Clone, Debug, Default)]
 pub struct PoolTemplates {
-    /// Over the stateful set.
+    /// For the StatefulSet.
     pub stateful_set: Metadata,
-    /// Over the pods' metadata.
+    /// For the pods' metadata.
     pub pod: Metadata,
-    /// Over the pods' spec: fields set here win over ours.
+    /// For the pods' spec. Fields set here override the defaults.
     pub pod_spec: PodTemplate,
-    /// Over the broker's container.
+    /// For the broker's container.
     pub container: ContainerTemplate,
-    /// Over the container that prepares the log directories.
+    /// For the init container, which formats the log directories.
     pub init_container: ContainerTemplate,
-    /// Over the claims.
+    /// For the claims.
     pub claim: Metadata,
-    /// Over the services of single brokers.
+    /// For the per-broker Services.
     pub broker_service: Metadata,
-    /// Over the Ingresses to them.
+    /// For their Ingresses.
     pub broker_ingress: Metadata,
-    /// Over other routes to them.
+    /// For their other routes.
     pub broker_route: Metadata,
 }
 
@@ -286,84 +288,84 @@ pub struct Metadata {
     pub annotations: Keys,
 }
 
-/// What users lay over a service.
+/// The user's template for a Service.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServiceTemplate {
     /// Labels and annotations.
     pub metadata: Metadata,
-    /// One IP family or two.
+    /// The IP family policy: single-stack or dual-stack.
     pub ip_family_policy: Option<String>,
-    /// Which.
+    /// The IP families.
     pub ip_families: Vec<String>,
 }
 
-/// What users lay over a pod's spec.
+/// The user's template for a pod's spec.
 #[derive(Clone, Debug, Default)]
 pub struct PodTemplate {
-    /// Fields of Kubernetes' pod spec that are taken over as they are.
+    /// Pod spec fields that are copied unchanged.
     pub spec: core::PodSpec,
-    /// The largest size of `/tmp`.
+    /// The size limit of `/tmp`.
     pub tmp_size_limit: Option<String>,
 }
 
-/// What users lay over a container.
+/// The user's template for a container.
 #[derive(Clone, Debug, Default)]
 pub struct ContainerTemplate {
-    /// Further environment.
+    /// Additional environment variables.
     pub environment: Vec<core::EnvVar>,
-    /// In the place of our own.
+    /// Replaces the default security context.
     pub security_context: Option<core::SecurityContext>,
-    /// Further mounts.
+    /// Additional volume mounts.
     pub volume_mounts: Vec<core::VolumeMount>,
 }
 
-/// When a node counts as alive and as ready; what is absent is ours.
+/// The user's probe settings. Unset fields get defaults.
 #[derive(Clone, Debug, Default)]
 pub struct Probes {
-    /// Alive.
+    /// The liveness probe.
     pub liveness: core::Probe,
-    /// Ready.
+    /// The readiness probe.
     pub readiness: core::Probe,
 }
 
-/// The controller of topics of a cluster.
+/// The topic controller of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicController {
     /// The namespace whose KafkaTopics it serves.
     pub namespace: String,
-    /// How often it looks at every topic even when nothing has changed.
+    /// The interval at which it checks every topic, even if nothing has changed.
     pub interval_ms: i64,
 }
 
-/// The controller of users of a cluster, with what it has to know of the cluster.
+/// The user controller of a cluster, with the cluster settings that it needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UserController {
     /// The namespace whose KafkaUsers it serves.
     pub namespace: String,
-    /// How often it looks at every user even when nothing has changed.
+    /// The interval at which it checks every user, even if nothing has changed.
     pub interval_ms: i64,
-    /// What the names of users' Secrets begin with.
+    /// The prefix of the names of users' Secrets.
     pub secret_prefix: String,
     /// Users that are left alone although they have no KafkaUser.
     pub ignored: Option<KeyPattern>,
-    /// Those who may do everything, by the names that a KafkaUser would have.
+    /// The super users, by the names that their KafkaUsers would have.
     pub super_users: BTreeSet<String>,
-    /// Whether brokers check what users may do.
+    /// Whether brokers check access rights.
     pub has_authorization: bool,
     /// Whether the cluster's authorizer uses the ACLs of KafkaUsers.
     pub manages_acls: bool,
-    /// How long certificates of users are valid, unless they say so themselves.
+    /// The validity of user certificates, unless a KafkaUser sets its own.
     pub term: Term,
     /// The keys of the clients CA that nodes trust.
     pub trust: BTreeSet<Carried>,
-    /// Whether the clients CA is an issuer of cert-manager, whose key the operator does not have.
+    /// Whether the clients CA is a cert-manager issuer, whose key the operator does not have.
     pub has_external_ca: bool,
-    /// When they may be renewed; at any time when there is none.
+    /// The windows in which certificates may be renewed. Empty means any time.
     pub maintenance: Vec<Window>,
 }
 
 impl Cluster {
-    /// What the resource says of an authority.
+    /// Returns the settings of a CA.
     pub fn authority(&self, role: Role) -> &Authority {
         match role {
             Role::Cluster => &self.cluster_ca,
@@ -371,12 +373,13 @@ impl Cluster {
         }
     }
 
-    /// Closes the listeners for which this does not hold. What leads to them stays, so that their addresses do.
+    /// Closes the listeners for which `is_open` returns false. Their Services and routes are kept, so that their
+    /// addresses survive.
     pub(crate) fn keep_open(&mut self, mut is_open: impl FnMut(&mut Listener) -> bool) {
         self.awaited.extend(self.listeners.extract_if(.., |listener| !is_open(listener)));
     }
 
-    /// The settings of single listeners that can change while brokers run, as broker configuration.
+    /// Returns the dynamic settings of all listeners, as broker configuration.
     pub fn listener_settings(&self) -> BTreeMap<String, String> {
         let of_listener = |listener: &Listener| {
             let prefix = listener.prefix();
@@ -386,55 +389,55 @@ impl Cluster {
         self.listeners.iter().flat_map(of_listener).collect()
     }
 
-    /// Whether clients reach some brokers by addresses that do not follow from the names of their pods.
+    /// Returns whether any broker advertises an address that is not derived from its pod name.
     pub fn has_own_addresses(&self) -> bool {
         let has_own = |listener: &Listener| listener.kind != ListenerType::Internal || !listener.advertised.is_empty();
         self.ground.machine().is_none() && self.listeners.iter().any(has_own)
     }
 
-    /// How many nodes are brokers, those that are leaving included.
+    /// Returns the number of brokers, including those that are leaving.
     pub fn broker_count(&self) -> usize {
         let departing = self.departing.iter().filter(|node| node.is_broker).count();
         self.pools.iter().filter(|pool| pool.is_broker).map(|pool| pool.nodes.len()).sum::<usize>() + departing
     }
 
-    /// How many nodes are controllers, those that are leaving included.
+    /// Returns the number of controllers, including those that are leaving.
     pub fn controller_count(&self) -> usize {
         let departing = self.departing.iter().filter(|node| node.is_controller).count();
         self.pools.iter().filter(|pool| pool.is_controller).map(|pool| pool.nodes.len()).sum::<usize>() + departing
     }
 
-    /// How many nodes there are, those that are leaving included.
+    /// Returns the number of nodes, including those that are leaving.
     pub fn node_count(&self) -> usize {
         self.pools.iter().map(|pool| pool.nodes.len()).sum::<usize>() + self.departing.len()
     }
 }
 
 impl Storage {
-    /// Storage of these volumes, of which one holds the metadata log.
+    /// Creates the storage. `metadata` is the id of the volume that holds the metadata log.
     pub(crate) fn new(mut volumes: Vec<Volume>, metadata: Option<i64>) -> Storage {
         volumes.sort_by_key(|volume| volume.id);
         let metadata = volumes.iter().position(|volume| volume.id == metadata).unwrap_or(0);
         Storage { volumes, metadata }
     }
 
-    /// The id of the volume that holds the metadata log.
+    /// Returns the id of the volume that holds the metadata log.
     pub(crate) fn metadata_volume(&self) -> Option<i64> {
         self.volumes[self.metadata].id
     }
 
-    /// The ids of its volumes.
+    /// Returns the ids of the volumes.
     pub fn ids(&self) -> Vec<Option<i64>> {
         self.volumes.iter().map(|volume| volume.id).collect()
     }
 
-    /// The storage as it is remembered on the stateful set.
+    /// Serializes the storage for the [`STORAGE`](crate::names::STORAGE) annotation.
     pub fn to_value(&self) -> Value {
         let volumes: Vec<Value> = self.volumes.iter().map(Volume::to_value).collect();
         serde_json::json!({ "volumes": volumes, "metadata": self.metadata })
     }
 
-    /// The storage that was remembered.
+    /// Parses the result of [`Storage::to_value`].
     pub fn from_value(value: &Value) -> Option<Storage> {
         let volumes: Vec<Volume> =
             value["volumes"].as_array()?.iter().map(Volume::from_value).collect::<Option<_>>()?;

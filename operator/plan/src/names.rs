@@ -1,7 +1,7 @@
-//! Every name, label, annotation and port that the operator gives, in one place. They are Strimzi's: users' scripts,
+//! All names, labels, annotations and ports that the operator uses. They match Strimzi's, because users' scripts,
 //! alerts and dashboards select by them.
 //!
-//! Given the names of a cluster, a pool and a node, these functions give text; what carries it is in `render`.
+//! The functions here build names from those of a cluster, pool and node. The objects are built in `render`.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,13 @@ use ottla_vocabulary::NodeId;
 /// Labels and annotations by key.
 pub type Keys = BTreeMap<String, String>;
 
-/// The prefix of labels and annotations that are the operator's, and that users must not set in templates.
+/// The prefix of Strimzi's labels and annotations. Users must not set them in templates.
 pub const STRIMZI: &str = "strimzi.io/";
 
-/// The prefix of annotations that only this operator knows, and that users must not set in templates either.
+/// The prefix of this operator's own annotations. Users must not set them in templates either.
 pub const OTTLA: &str = "ottla.io/";
 
-/// Label: the kind of the resource that an object was made for.
+/// Label: the kind of the resource that an object was created for.
 pub const KIND: &str = "strimzi.io/kind";
 /// Label: the cluster that an object belongs to.
 pub const CLUSTER: &str = "strimzi.io/cluster";
@@ -31,30 +31,33 @@ pub const POOL_NAME: &str = "strimzi.io/pool-name";
 pub const BROKER_ROLE: &str = "strimzi.io/broker-role";
 /// Label: whether the node is a controller.
 pub const CONTROLLER_ROLE: &str = "strimzi.io/controller-role";
-/// Label and annotation: how a program finds the listeners of a service.
+/// Label and annotation: lets programs discover the listeners of a Service.
 pub const DISCOVERY: &str = "strimzi.io/discovery";
-/// Label of Kubernetes: who makes and changes an object. By it, and by the owner, we know our own.
+/// Kubernetes label: the tool that manages an object. The operator recognizes its objects by this label and by their
+/// owner.
 pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-/// Label of Kubernetes: the installation that an object belongs to. Argo CD finds the objects of an application by it.
+/// Kubernetes label: the installation that an object belongs to. Argo CD finds the objects of an application by it.
 pub const INSTANCE: &str = "app.kubernetes.io/instance";
-/// The value of [`MANAGED_BY`] on what Strimzi has made.
+/// The value of [`MANAGED_BY`] on Strimzi's objects.
 pub const STRIMZI_OPERATOR: &str = "strimzi-cluster-operator";
-/// The value of [`MANAGED_BY`] on what is ours. Strimzi's is another, so neither takes the other's for its own.
+/// The value of [`MANAGED_BY`] on our objects. It differs from Strimzi's, so neither operator mistakes the other's
+/// objects for its own.
 pub const OPERATOR: &str = "ottla-operator";
 
 /// Annotation that users set: stop acting on a resource.
 pub const PAUSE: &str = "strimzi.io/pause-reconciliation";
-/// Annotation that users set on a pod or a stateful set: restart it.
+/// Annotation that users set on a pod or a StatefulSet: restart it.
 pub const MANUAL_ROLLING_UPDATE: &str = "strimzi.io/manual-rolling-update";
-/// Asks, on a pod, for a restart with new and empty disks.
+/// Annotation that users set on a pod: restart it with new, empty disks.
 pub const DELETE_POD_AND_CLAIMS: &str = "strimzi.io/delete-pod-and-pvc";
-/// Annotation that users set on a pool: ids to be given to its next nodes, such as `[0, 1, 10-15]`.
+/// Annotation that users set on a pool: the ids for its next nodes, such as `[0, 1, 10-15]`.
 pub const NEXT_NODE_IDS: &str = "strimzi.io/next-node-ids";
 /// Annotation that users set on a pool: the ids of nodes that leave first.
 pub const REMOVE_NODE_IDS: &str = "strimzi.io/remove-node-ids";
-/// Annotation that users set on a cluster: `enabled` leaves its nodes to pools, whatever the resource itself says.
+/// Annotation that users set on a cluster: `enabled` means that only pools define its nodes, whatever its own spec
+/// says.
 pub const NODE_POOLS: &str = "strimzi.io/node-pools";
-/// On a Kafka resource: nodes are removed without moving their partitions away first.
+/// Annotation that users set on a cluster: remove nodes without moving their partitions first.
 pub const SKIP_SCALE_DOWN_CHECK: &str = "strimzi.io/skip-broker-scaledown-check";
 /// Annotation that users set on a topic: `false` leaves the topic alone.
 pub const MANAGED: &str = "strimzi.io/managed";
@@ -62,116 +65,120 @@ pub const MANAGED: &str = "strimzi.io/managed";
 pub const ALLOW_ACCESS_FROM: &str = "ottla.io/allow-access-from";
 /// Annotation of a user's Secret whose password was copied from another Secret: the [`ALLOW_ACCESS_FROM`] of that Secret, or empty.
 pub const PASSWORD_CONSENT: &str = "ottla.io/password-consent";
-/// Label of the record of a cluster's topics: the cluster. It is not [`CLUSTER`], which marks what a Kafka resource is made of.
+/// Label of a cluster's topic record: the cluster. [`CLUSTER`] is not used, because it marks the objects of the Kafka
+/// resource.
 pub const TOPICS_OF: &str = "ottla.io/topics-of";
-/// Annotation of that record: the Kafka resource and the definition of topics under which it was made.
+/// Annotation of that record: the Kafka resource and the KafkaTopic CRD under which it was created.
 pub const TOPICS_ORIGIN: &str = "ottla.io/topics-origin";
-/// The finalizer that Strimzi's operators put on topics. Ours takes it off: see `docs/decisions/0013`.
+/// The finalizer that Strimzi puts on topics. This operator removes it: see `docs/decisions/0013`.
 pub const TOPIC_FINALIZER: &str = "strimzi.io/topic-operator";
 
 /// Annotation of pods: fingerprint of the configuration that the node was started with.
 pub const CONFIGURATION_HASH: &str = "strimzi.io/configuration-hash";
-/// Annotation of pods: fingerprint of what the pod was made from and what cannot change while it runs.
+/// Annotation of pods: fingerprint of the parts of the pod template that cannot change while the pod runs.
 pub const REVISION: &str = "strimzi.io/revision";
-/// Annotation of pods: the settings that the broker was started with and could change while it runs.
+/// Annotation of pods: the dynamic settings that the broker was started with.
 pub const STARTED_WITH: &str = "ottla.io/started-with";
-/// Annotation of pods: the same settings as the broker has them now, if they were changed or checked since its start.
+/// Annotation of pods: the broker's current dynamic settings, if they were changed or checked since its start.
 pub const CONFIGURED: &str = "ottla.io/configured";
-/// Annotation of pods: the labels and annotations that the pod has from users.
+/// Annotation of pods: the labels and annotations that came from the user's resources.
 pub const GIVEN: &str = "ottla.io/given";
-/// Annotation of a pool's configuration: the keys that were ever changed while brokers ran.
+/// Annotation of a pool's ConfigMap: the keys that were ever changed at run time.
 pub const SET_AT_RUN_TIME: &str = "ottla.io/set-at-run-time";
-/// Annotation of claims that outlive their volume's removal: `true` while nothing lies there.
+/// Annotation of claims that outlive their volume's removal: `true` while the claim holds no data.
 pub const EMPTIED: &str = "ottla.io/emptied";
-/// Annotation of a pool's configuration: the ids of volumes that its nodes had and were emptied.
+/// Annotation of a pool's ConfigMap: the ids of volumes that were drained and removed.
 pub const REMOVED_VOLUMES: &str = "ottla.io/removed-volumes";
-/// Annotation of a pool's configuration: how many replicas the offsets of groups have.
+/// Annotation of a pool's ConfigMap: the replica count of `__consumer_offsets`.
 pub const OFFSETS_COPIES: &str = "ottla.io/offsets-copies";
-/// Annotation of a pool's configuration: how many replicas the state of transactions has, if not as many as the offsets of groups.
+/// Annotation of a pool's ConfigMap: the replica count of `__transaction_state`, if it differs from [`OFFSETS_COPIES`].
 pub const TRANSACTIONS_COPIES: &str = "ottla.io/transactions-copies";
-/// Annotation of a pool's configuration: brokers may have default quotas that the operator has set.
+/// Annotation of a pool's ConfigMap: brokers may have default quotas that the operator has set.
 pub const DEFAULT_QUOTAS: &str = "ottla.io/default-quotas";
-/// Annotation of a pool's configuration: where the template of its pods came from.
+/// Annotation of a pool's ConfigMap: the inputs from which its pod template was rendered.
 pub const ORIGIN: &str = "ottla.io/template-origin";
-/// Annotation of stateful sets: the time, in milliseconds since 1970, before which ready pods are not restarted for the sake of
-/// the latest template.
+/// Annotation of StatefulSets: the time, in milliseconds since 1970, before which ready pods are not restarted for the
+/// latest template.
 pub const RESTART_AFTER: &str = "ottla.io/restart-after";
-/// Annotation of stateful sets, and of a pool's configuration, which outlives them: the storage that the nodes were made with.
+/// Annotation of StatefulSets, and of a pool's ConfigMap, which outlives them: the storage that the nodes were created
+/// with.
 pub const STORAGE: &str = "strimzi.io/storage";
-/// Annotation of claims: whether the claim goes with the cluster.
+/// Annotation of claims: whether the claim is deleted with the cluster.
 pub const DELETE_CLAIM: &str = "strimzi.io/delete-claim";
-/// Annotation of claims: the cluster whose data the volume holds, so that a cluster made again finds its id.
+/// Annotation of claims: the id of the cluster whose data the volume holds, so that a recreated cluster finds its id.
 pub const CLUSTER_ID: &str = "ottla.io/cluster-id";
 /// Annotation of claims: the id of the node whose data the volume holds.
 pub const NODE_ID: &str = "ottla.io/node-id";
-/// Annotation of the claims that hold controllers' metadata logs: whether the cluster is founded. `false` says that nothing needs to
-/// be kept of the volume; claims of earlier operators lack it, and hold data.
+/// Annotation of claims that hold a metadata log: whether the cluster is founded. `false` means that the volume holds
+/// nothing worth keeping. Claims from earlier releases lack the annotation and hold data.
 pub const FOUNDED: &str = "ottla.io/founded";
-/// Annotation that users set on a cluster: take over the claims that Strimzi has made for it. The value is `true`, or the id of
-/// the cluster where the resource's status does not say it.
+/// Annotation that users set on a cluster: adopt the claims that Strimzi created for it. The value is `true`, or the
+/// cluster id if the resource's status does not have it.
 pub const ADOPT_CLAIMS: &str = "ottla.io/adopt-claims";
-/// Annotation of the founder's configuration: the uid of the claim on which the cluster was founded.
+/// Annotation of the founder's ConfigMap: the uid of the claim on which the cluster was founded.
 pub const FOUNDED_ON: &str = "ottla.io/founded-on";
-/// Annotation of the founder's configuration: the uid of a founder's pod that was made before it could found the cluster anew.
+/// Annotation of the founder's ConfigMap: the uid of a founder pod that started before it was allowed to found the
+/// cluster again.
 pub const OUTDATED_FOUNDER: &str = "ottla.io/outdated-founder";
 /// Annotation of brokers' pods in a cluster without disks: the uid of the only controller's pod, or `shared` if there are several.
 pub const METADATA_LOG: &str = "ottla.io/metadata-log";
-/// Annotation that users set on a cluster: `true` lets a controller with an empty disk found the cluster anew.
+/// Annotation that users set on a cluster: `true` lets a controller with an empty disk found the cluster again.
 pub const FOUND_ANEW: &str = "ottla.io/found-anew";
-/// Annotation of the service that clients begin with: the routes that were made for listeners. They are neither listed nor watched, so
-/// nothing else tells which are no longer wanted.
+/// Annotation of the bootstrap Service: the routes that were created for listeners. Routes are neither listed nor
+/// watched, so this is the only way to find unwanted ones.
 pub const ROUTES: &str = "ottla.io/routes";
-/// Begins the annotations of pods with addresses of their machine, which end in the type of the address.
+/// The prefix of pod annotations that hold an address of the pod's machine. The address type may follow it.
 pub const MACHINE_ADDRESS: &str = "ottla.io/machine-address";
-/// Label of Kubernetes: the pod that a StatefulSet has made.
+/// Kubernetes label: the name of a pod that a StatefulSet created.
 pub const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
-/// Entry of a pool's configuration: the option by which its nodes format their disks.
+/// Entry of a pool's ConfigMap: the option with which its nodes format their disks.
 pub const QUORUM_KEY: &str = "quorum";
 /// The value of [`QUORUM_KEY`] that lets a controller found the cluster.
 pub const STANDALONE: &str = "--standalone";
 /// The value of [`QUORUM_KEY`] for nodes that join an existing cluster.
 pub const NO_INITIAL_CONTROLLERS: &str = "--no-initial-controllers";
-/// Annotation of a pool's configuration: which node id each pod has.
+/// Annotation of a pool's ConfigMap: the node id of each pod.
 pub const NODE_IDS: &str = "ottla.io/node-ids";
-/// Annotation of stateful sets: fingerprint of what they were made with and what cannot be changed afterwards.
+/// Annotation of StatefulSets: fingerprint of their immutable fields.
 pub const FIXED: &str = "ottla.io/fixed";
-/// Annotation of stateful sets: fingerprints of what was applied, and of the pods' spec that admission made of it.
+/// Annotation of StatefulSets: fingerprints of the applied object, and of the pod spec after admission control.
 pub const ADMITTED: &str = "ottla.io/admitted";
-/// Annotation of the certificates of a pool: the generation of the cluster CA under which each pod's was issued.
+/// Annotation of a pool's certificate Secret: the cluster CA generation under which each pod's certificate was issued.
 pub const ISSUED_UNDER: &str = "ottla.io/issued-under";
 /// Annotation of a Kafka resource: `RSA` or `ECDSA`, for new keys. The Secrets of nodes and of the operator repeat `ECDSA`, so that its
 /// removal is noticed.
 pub const KEY_ALGORITHM: &str = "ottla.io/key-algorithm";
-/// Annotation of the operator's Secret: the Certificates that were made for cert-manager. They are neither listed nor watched.
+/// Annotation of the operator's Secret: the Certificates that were created for cert-manager. They are neither listed
+/// nor watched.
 pub const REQUESTED_CERTIFICATES: &str = "ottla.io/requested-certificates";
-/// Annotation of everything that is applied: fingerprint of what was applied, by which a removed field is noticed.
+/// Annotation of all applied objects: fingerprint of the applied document, which reveals removed fields.
 pub const APPLIED: &str = "ottla.io/applied";
 
-/// Listener of the controllers.
+/// The port of the controller listener.
 pub const CONTROL_PLANE_PORT: u16 = 9090;
-/// Listener of the brokers among each other, and of the operator.
+/// The port of the inter-broker listener, which the operator also uses.
 pub const REPLICATION_PORT: u16 = 9091;
-/// Health, readiness and metrics.
+/// The port for health, readiness and metrics.
 pub const METRICS_PORT: u16 = 9404;
-/// Ports that no listener may take: metrics, and Java's remote management in Strimzi's pods.
+/// Ports that no listener may use: metrics, and JMX in Strimzi's pods.
 pub const RESERVED_PORTS: [u16; 2] = [9404, 9999];
-/// Name of the port of the metrics.
+/// The name of the metrics port.
 pub const METRICS_PORT_NAME: &str = "tcp-prometheus";
 
-/// The name of the pool that stands for a cluster without pools: its pods are `<cluster>-kafka-<id>`.
+/// The name of the implicit pool of a cluster without pools. Its pods are `<cluster>-kafka-<id>`.
 pub const VIRTUAL_POOL: &str = "kafka";
-/// The container of the broker.
+/// The name of the broker container.
 pub const CONTAINER: &str = "kafka";
-/// The name of the operator in its own certificate, and of the entries with it.
+/// The operator's name in its own certificate, and the base name of the Secret entries that hold it.
 pub const OPERATOR_IDENTITY: &str = "cluster-operator";
-/// The entry with the certificates that are trusted, which is also its file's name.
+/// The Secret entry and file name of the trusted certificates.
 pub const TRUSTSTORE: &str = "ca.crt";
-/// The entry with the authorities of users' certificates, which is also its file's name.
+/// The Secret entry and file name of the clients CA certificates.
 pub const CLIENTS_TRUSTSTORE: &str = "clients-ca.crt";
-/// The container that prepares the log directories.
+/// The name of the init container, which formats the log directories.
 pub const INIT_CONTAINER: &str = "kafka-init";
 
-/// Returns whether Kubernetes accepts a text as the name of an object.
+/// Returns whether Kubernetes accepts a string as an object name.
 pub fn is_valid(name: &str) -> bool {
     let is_inner = |letter: u8| letter.is_ascii_lowercase() || letter.is_ascii_digit();
     let bytes = name.as_bytes();
@@ -180,17 +187,18 @@ pub fn is_valid(name: &str) -> bool {
         && [bytes.first(), bytes.last()].into_iter().all(|end| end.is_some_and(|letter| is_inner(*letter)))
 }
 
-/// The component: also the name of the service account and of the disruption budget.
+/// Returns the component name, which also names the ServiceAccount and the PodDisruptionBudget.
 pub fn component(cluster: &str) -> String {
     format!("{cluster}-kafka")
 }
 
-/// The headless service by which nodes are named.
+/// Returns the name of the headless Service that gives nodes their DNS names.
 pub fn brokers_service(cluster: &str) -> String {
     format!("{cluster}-kafka-brokers")
 }
 
-/// The record of which topics are deleted with their KafkaTopics; further ones are numbered.
+/// Returns the name of a ConfigMap that records which topics are deleted with their KafkaTopics. All but the first are
+/// numbered.
 pub fn topic_record(cluster: &str, number: usize) -> String {
     match number {
         0 => format!("{cluster}-kafka-topics"),
@@ -198,34 +206,35 @@ pub fn topic_record(cluster: &str, number: usize) -> String {
     }
 }
 
-/// The service that clients begin with.
+/// Returns the name of the bootstrap Service.
 pub fn bootstrap_service(cluster: &str) -> String {
     format!("{cluster}-kafka-bootstrap")
 }
 
-/// The network policy.
+/// Returns the name of the NetworkPolicy.
 pub fn network_policy(cluster: &str) -> String {
     format!("{cluster}-network-policy-kafka")
 }
 
-/// The stateful set of a pool; its pods are named after it.
+/// Returns the name of a pool's StatefulSet, which is the prefix of its pods' names.
 pub fn pool(cluster: &str, pool: &str) -> String {
     format!("{cluster}-{pool}")
 }
 
-/// The configuration of a pool's nodes.
+/// Returns the name of a pool's ConfigMap.
 pub fn pool_config(cluster: &str, pool: &str) -> String {
     format!("{cluster}-{pool}-config")
 }
 
-/// The pod of a node.
+/// Returns the name of a node's pod.
 pub fn pod(cluster: &str, pool: &str, ordinal: i32) -> String {
     format!("{cluster}-{pool}-{ordinal}")
 }
 
-/// The entry of a node in its pool's configuration, which is also its file's name. There is one for each set of volumes, so
-/// that a pod which was made before a volume was added goes on finding the configuration that fits it. `tls` tells them from
-/// those of pods that have no certificates, because an earlier operator made them.
+/// Returns the ConfigMap entry and file name of a node's configuration.
+///
+/// There is one for each set of volumes, so that a pod created before a volume was added still finds a matching
+/// configuration. `tls` distinguishes them from the files of pods that an earlier release created without certificates.
 pub fn pod_config(pod: &str, volumes: &[Option<i64>]) -> String {
     let ids: Vec<String> = volumes.iter().flatten().map(ToString::to_string).collect();
     match ids.is_empty() {
@@ -234,34 +243,35 @@ pub fn pod_config(pod: &str, volumes: &[Option<i64>]) -> String {
     }
 }
 
-/// The volume of a storage: `data`, or `data-<id>` of several.
+/// Returns the name of a volume: `data`, or `data-<id>` for JBOD.
 pub fn volume(id: Option<i64>) -> String {
     id.map_or_else(|| "data".to_owned(), |id| format!("data-{id}"))
 }
 
-/// The claim of a volume of a node.
+/// Returns the name of the claim for a node's volume.
 pub fn claim(volume: &str, pod: &str) -> String {
     format!("{volume}-{pod}")
 }
 
-/// Whether a claim is of a volume of this node.
+/// Returns whether a claim belongs to a volume of this node.
 pub fn is_claim_of(claim: &str, pod: &str) -> bool {
     let volume = claim.strip_suffix(pod).and_then(|volume| volume.strip_suffix('-'));
     let id = volume.and_then(|volume| volume.strip_prefix("data"));
     id.is_some_and(|id| id.is_empty() || id.strip_prefix('-').is_some_and(|id| id.parse::<u32>().is_ok()))
 }
 
-/// The name of a listener in the configuration of a broker, such as `PLAIN-9092`.
+/// Returns the name of a listener in the broker configuration, such as `PLAIN-9092`.
 pub fn listener(name: &str, port: u16) -> String {
     format!("{}-{port}", name.to_uppercase())
 }
 
-/// The beginning of the keys that hold for one listener, by its name in the configuration.
+/// Returns the prefix of a listener's keys, given its name in the broker configuration.
 pub fn listener_prefix(listener: &str) -> String {
     format!("listener.name.{}.", listener.to_lowercase())
 }
 
-/// The name of a listener's port in services. Three pairs keep the names that they had before listeners had names.
+/// Returns the name of a listener's port in Services. Three name and port pairs keep their names from before listeners
+/// were named.
 pub fn listener_port(name: &str, port: u16) -> String {
     match (name, port) {
         ("plain", 9092) => "tcp-clients".to_owned(),
@@ -271,17 +281,17 @@ pub fn listener_port(name: &str, port: u16) -> String {
     }
 }
 
-/// The service by which clients begin at a listener that has services of its own.
+/// Returns the name of the bootstrap Service of a listener that has its own Services.
 pub fn listener_bootstrap(cluster: &str, listener: &str) -> String {
     format!("{cluster}-kafka-{listener}-bootstrap")
 }
 
-/// Whether a listener keeps the names of its objects from before listeners had names.
+/// Returns whether a listener's objects keep their names from before listeners were named.
 fn is_unnamed(listener: &str, port: u16) -> bool {
     (listener, port) == ("external", 9094)
 }
 
-/// The service of one broker at a listener, which is also the name of the route that leads there.
+/// Returns the name of one broker's Service for a listener. Its route has the same name.
 pub fn broker_service(cluster: &str, pool: &str, listener: &str, port: u16, node: NodeId) -> String {
     match is_unnamed(listener, port) {
         true => format!("{cluster}-{pool}-{node}"),
@@ -289,7 +299,7 @@ pub fn broker_service(cluster: &str, pool: &str, listener: &str, port: u16, node
     }
 }
 
-/// The route by which clients begin at a listener.
+/// Returns the name of a listener's bootstrap route.
 pub fn bootstrap_route(cluster: &str, listener: &str, port: u16) -> String {
     match is_unnamed(listener, port) {
         true => bootstrap_service(cluster),
@@ -297,26 +307,26 @@ pub fn bootstrap_route(cluster: &str, listener: &str, port: u16) -> String {
     }
 }
 
-/// The entry of a pool's Secret with the authorities of the authorization service.
+/// The entry of a pool's Secret with the CA certificates of the authorization service.
 pub(crate) const AUTHORIZATION_TRUSTSTORE: &str = "authorization-ca.crt";
 
-/// An entry of a pool's Secret for calls to a listener's identity provider.
+/// Returns an entry of a pool's Secret for calls to a listener's identity provider.
 pub(crate) fn oauth_file(listener: &str, file: &str) -> String {
     format!("oauth-{listener}-{file}")
 }
 
-/// The entry with the user's key and certificates for a listener, which is also its file's name. The name of a pod has more than one
-/// hyphen, so no node's entry is named alike.
+/// Returns the Secret entry and file name of a listener's user-provided key and certificates. It cannot collide with a
+/// node's entry, because pod names have more than one hyphen.
 pub fn listener_keystore(listener: &str, port: u16) -> String {
     format!("{listener}-{port}.pem")
 }
 
-/// The Secret into which cert-manager writes a certificate, named as by Strimzi.
+/// Returns the name of the Secret into which cert-manager writes a certificate, as in Strimzi.
 pub fn issued_secret(certificate: &str) -> String {
     format!("{certificate}-cm")
 }
 
-/// The Secrets of an authority: that of its key, and that of its certificates.
+/// Returns the names of a CA's Secrets: the key, then the certificates.
 pub fn authority(cluster: &str, role: Role) -> [String; 2] {
     let authority = match role {
         Role::Cluster => "cluster-ca",
@@ -325,41 +335,42 @@ pub fn authority(cluster: &str, role: Role) -> [String; 2] {
     [format!("{cluster}-{authority}"), format!("{cluster}-{authority}-cert")]
 }
 
-/// The Secret with the certificate by which brokers know the operator.
+/// Returns the name of the Secret with the operator's client certificate.
 pub fn operator_certificates(cluster: &str) -> String {
     format!("{cluster}-{OPERATOR_IDENTITY}-certs")
 }
 
-/// The Secret with the certificates of a pool's nodes. No Secret of Strimzi's ends like this, whatever the pool is named.
+/// Returns the name of the Secret with a pool's node certificates. No Strimzi Secret has this suffix, whatever the
+/// pool's name.
 pub fn pool_certificates(cluster: &str, pool: &str) -> String {
     format!("{cluster}-{pool}-node-certs")
 }
 
-/// The entry with the key and certificates of a node, which is also its file's name.
+/// Returns the Secret entry and file name of a node's key and certificates.
 pub fn keystore(pod: &str) -> String {
     format!("{pod}.pem")
 }
 
-/// Secrets that Strimzi keeps for a cluster: where one stands that is not ours, Strimzi runs the cluster.
+/// Returns the Secrets that Strimzi also keeps for a cluster. If one exists and is not ours, Strimzi runs the cluster.
 pub fn authority_secrets(cluster: &str) -> Vec<String> {
     let mut secrets = [Role::Cluster, Role::Clients].map(|role| authority(cluster, role)).concat();
     secrets.push(operator_certificates(cluster));
     secrets
 }
 
-/// The labels by which everything of a cluster's nodes is selected.
+/// Returns the labels that select all nodes of a cluster.
 pub fn selector(cluster: &str) -> Keys {
     keys([(CLUSTER, cluster), (KIND, "Kafka"), (NAME, &component(cluster))])
 }
 
-/// The labels by which the nodes of one pool are selected.
+/// Returns the labels that select the nodes of one pool.
 pub fn pool_selector(cluster: &str, pool: &str) -> Keys {
     let mut labels = selector(cluster);
     labels.insert(POOL_NAME.to_owned(), pool.to_owned());
     labels
 }
 
-/// The labels of every object of a cluster.
+/// Returns the labels of every object of a cluster.
 pub fn labels(cluster: &str) -> Keys {
     let mut labels = selector(cluster);
     labels.extend(keys([
@@ -372,9 +383,9 @@ pub fn labels(cluster: &str) -> Keys {
     labels
 }
 
-/// The labels of what is made for a user of a cluster.
+/// Returns the labels of objects created for a KafkaUser.
 pub fn user_labels(cluster: &str, user: &str) -> Keys {
-    // Names may be longer than values of labels.
+    // Names can be longer than label values.
     let value = |text: &str| {
         let text: String = text.chars().take(63).collect();
         text.trim_end_matches(|letter: char| !letter.is_ascii_alphanumeric()).to_owned()
@@ -389,19 +400,19 @@ pub fn user_labels(cluster: &str, user: &str) -> Keys {
     ])
 }
 
-/// Whether a tool of GitOps knows by this label or annotation what it manages, and may delete it.
+/// Returns whether a GitOps tool uses this label or annotation to track, and possibly delete, its objects.
 pub fn is_tracking(key: &str) -> bool {
     const PREFIXES: [&str; 4] =
         ["argocd.argoproj.io/", "kustomize.toolkit.fluxcd.io/", "helm.toolkit.fluxcd.io/", "fluxcd.io/"];
     key == INSTANCE || PREFIXES.iter().any(|prefix| key.starts_with(prefix))
 }
 
-/// Labels as a selector in text, as a scale subresource shows it.
+/// Formats labels as a selector string, as in the scale subresource.
 pub fn selector_text(labels: &Keys) -> String {
     labels.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
 }
 
-/// Pairs as a map.
+/// Builds a map from key-value pairs.
 pub fn keys<const N: usize>(pairs: [(&str, &str); N]) -> Keys {
     pairs.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
 }

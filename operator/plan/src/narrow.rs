@@ -1,11 +1,12 @@
-//! Taking a volume away from nodes that run.
+//! Removes a volume from running nodes.
 //!
-//! All nodes of a pool have the volume until it is empty on each of them, since a pod that is made anew meanwhile has to find its
-//! replicas. Their brokers put nothing new on it (`cordoned.log.dirs`, which `reconfigure` sets) and move what they have there to
-//! their other volumes. Then the StatefulSet is made without it, and the pods are restarted one after the other. Last go the claims
-//! that were to be deleted.
+//! All nodes of a pool keep the volume until it is empty on each of them, because a pod that is recreated in the
+//! meantime must find its replicas. The brokers cordon the volume (`cordoned.log.dirs`, set by `reconfigure`) and move
+//! its replicas to their other volumes. Then the StatefulSet is recreated without it, and the pods are restarted one at
+//! a time. Finally, claims with `deleteClaim` are deleted.
 //!
-//! Which step is next is read off the brokers and Kubernetes each time. Until no pod has the volume any more, it cannot be added again.
+//! Each plan derives the next step from the brokers and Kubernetes. The volume cannot be added again while any pod
+//! still has it.
 
 mod moves;
 
@@ -29,22 +30,22 @@ use crate::roll;
 use crate::widen;
 use crate::world::{self, World};
 
-/// The next steps of all volumes that are removed.
+/// The next steps for all volumes that are being removed.
 #[derive(Debug, Default)]
 pub(crate) struct Narrowing {
     /// Commands to brokers to move replicas to their other volumes.
     pub(crate) moves: Vec<Action>,
-    /// Deletions and marks of claims.
+    /// Actions that delete or annotate claims.
     pub(crate) claims: Vec<Action>,
-    /// What is awaited.
+    /// The waits for volumes to drain.
     pub(crate) waits: Vec<Wait>,
     /// Pods whose restart would take away a volume that still has replicas.
     pub(crate) occupied: BTreeSet<String>,
-    /// When to look again.
+    /// When to plan again.
     pub(crate) again_at: Option<Timestamp>,
 }
 
-/// Decides the next steps, and takes volumes out of the storage of pools that are empty on all nodes.
+/// Decides the next steps, and removes volumes from a pool's storage once they are empty on all of its nodes.
 pub(crate) fn decide(
     cluster: &mut Cluster,
     inquiry: &Inquiry<'_>,
@@ -54,7 +55,8 @@ pub(crate) fn decide(
     let mut narrowing = Narrowing::default();
     for place in 0..cluster.pools.len() {
         let pool = &cluster.pools[place];
-        // All nodes are emptied at the same time, so this does not stop at the first full one. Those that do not run count too.
+        // All nodes drain concurrently, so this must not stop at the first one with data. Nodes that are not running
+        // count too.
         let full = pool.nodes.iter().filter(|node| !empty(cluster, pool, node, inquiry, now, &mut narrowing, findings));
         let full = full.count();
         let mut removed = remembered(&cluster.name, pool, inquiry.world);
@@ -69,27 +71,27 @@ pub(crate) fn decide(
     narrowing
 }
 
-/// The log directories of a pod on which its broker puts nothing new, as `cordoned.log.dirs` has them.
+/// Returns the value of `cordoned.log.dirs` for a pod: the directories that must get no new replicas.
 pub(crate) fn cordoned(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value) -> Option<String> {
     let directories: Vec<String> = directories(cluster, pool, node, pod).into_iter().collect();
     (!directories.is_empty()).then(|| directories.join(","))
 }
 
-/// The volumes that the pods of a pool have.
+/// Returns the volumes that the pods of a pool have.
 pub(crate) fn volumes_in_use(cluster: &str, pool: &str, world: &World) -> BTreeSet<Option<i64>> {
     let is_of_pool =
         |pod: &&Value| world::is_marked_ours(pod, cluster) && world::label(pod, names::POOL_NAME) == Some(pool);
     world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).filter(is_of_pool).flat_map(render::volumes_of).collect()
 }
 
-/// The log directories of a pod that it is going to lose.
+/// Returns the log directories that a pod is going to lose.
 fn directories(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value) -> BTreeSet<String> {
     let stays = |id: &Option<i64>| pool.storage.ids().contains(id) && !pool.leaving.contains(id);
     let volumes = render::volumes_of(pod).into_iter().filter(|id| !stays(id));
     volumes.map(|id| cluster.ground.log_directory(&node.pod, id, &node.id.to_string())).collect()
 }
 
-/// Has a broker empty the volumes that its pod is going to lose. Returns whether they are empty.
+/// Drains the volumes that a pod is going to lose. Returns whether they are empty.
 fn empty(
     cluster: &Cluster,
     pool: &Pool,
@@ -112,13 +114,13 @@ fn empty(
     if directories.is_empty() {
         return true;
     }
-    // One that starts is awaited anyway, and one that gets another volume first may need the room.
+    // A starting pod is awaited anyway. A pod that gets another volume first may need that space.
     if (!is_ready && !roll::cannot_start(pod, now)) || widen::lacks_volume(pool, pod) {
         return false;
     }
     let emptied = match is_ready {
         true => relocate(cluster, (pool, node), &directories, inquiry, narrowing, findings),
-        // It may be this very volume that keeps the pod from starting.
+        // This very volume may be what keeps the pod from starting.
         false => new_disks::check_elsewhere(cluster, node, inquiry),
     };
     let Err(awaited) = emptied else { return true };
@@ -130,7 +132,7 @@ fn empty(
     false
 }
 
-/// Whether a node never had a volume, for example because no disk can be had for its claim.
+/// Returns whether a node never had a volume, for example because its claim could not be bound.
 fn was_never_there(pool: &Pool, node: &Node, volume: Option<i64>, world: &World) -> bool {
     let claim = names::claim(&names::volume(volume), &node.pod);
     let is_claimed = |one: &Volume| one.id == volume && matches!(one.source, VolumeSource::Claim { .. });
@@ -140,7 +142,7 @@ fn was_never_there(pool: &Pool, node: &Node, volume: Option<i64>, world: &World)
     }
 }
 
-/// Has a broker move everything out of these directories. Returns what is awaited, if anything is left there.
+/// Moves all replicas out of these directories. If any remain, the error describes what to wait for.
 fn relocate(
     cluster: &Cluster,
     (pool, node): (&Pool, &Node),
@@ -183,7 +185,7 @@ fn relocate(
     Err(Some(format!("{left} partitions have moved to its other volumes")))
 }
 
-/// The volumes that were taken away before and may have left claims.
+/// Returns the previously removed volumes that may still have claims.
 fn remembered(cluster: &str, pool: &Pool, world: &World) -> BTreeSet<Option<i64>> {
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, &pool.name));
     let text = config.and_then(|config| world::annotation(config, names::REMOVED_VOLUMES));
@@ -202,8 +204,8 @@ fn take_leaving(pool: &mut Pool, world: &World) -> BTreeSet<Option<i64>> {
     leaving
 }
 
-/// Deletes the claims of a removed volume that were to go with the cluster, and marks the others as empty, each once its pod is without
-/// it. Returns whether any are left.
+/// Deletes the claims of a removed volume if they have `deleteClaim`, and marks the others as empty. Each claim waits
+/// until its pod no longer uses it. Returns whether any claims remain to be handled.
 fn settle_claims(
     cluster: &Cluster,
     pool: &Pool,

@@ -1,8 +1,8 @@
-//! Gives a node new, empty disks where a user asks for it by `strimzi.io/delete-pod-and-pvc` on its pod.
+//! Gives a node new, empty disks when a user annotates its pod with `strimzi.io/delete-pod-and-pvc`.
 //!
-//! First the claims are deleted, which Kubernetes puts off until nobody uses them, then the pod restarts, and its StatefulSet makes
-//! both anew. The other nodes copy everything to it, so it must have nothing that they lack. The same holds for any restart of a pod whose
-//! claims somebody has deleted by hand.
+//! First the claims are deleted, which Kubernetes defers while they are in use. Then the pod is deleted, and its
+//! StatefulSet recreates both. The node replicates everything from the other nodes, so it must hold nothing that they
+//! lack. The same check applies to any restart of a pod whose claims were deleted by hand.
 
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
@@ -34,7 +34,8 @@ fn claims<'a>(node: &'a Node, world: &'a World) -> impl Iterator<Item = (&'a str
     world.of_kind(ObjectKind::PersistentVolumeClaim).filter(|(name, _)| names::is_claim_of(name, &node.pod))
 }
 
-/// Checks that others have what a node loses when its pod goes now; otherwise returns what has to happen first.
+/// Checks that other nodes have everything that this node would lose with its pod. The error is the condition to wait
+/// for.
 pub(crate) fn check_copies(
     cluster: &Cluster,
     pool: &Pool,
@@ -42,7 +43,7 @@ pub(crate) fn check_copies(
     pod: &Value,
     inquiry: &Inquiry<'_>,
 ) -> Result<(), Option<Wait>> {
-    // A removed volume was emptied before, so its claim does not count.
+    // A removed volume has already been drained, so its claim does not count.
     let is_kept = |name: &str| pool.storage.ids().iter().any(|id| names::claim(&names::volume(*id), &node.pod) == name);
     let mut claims = claims(node, inquiry.world).filter(|(name, _)| is_kept(name));
     if !are_asked_for(pod) && !claims.any(|(_, claim)| world::is_terminating(claim)) {
@@ -69,7 +70,8 @@ pub(crate) fn check_copies(
     }
 }
 
-/// Checks that other brokers have every partition of this one in sync; otherwise returns what has to happen first, if that is known.
+/// Checks that each partition of this broker is in sync on another broker. The error is the condition to wait for, if
+/// known.
 pub(crate) fn check_elsewhere(cluster: &Cluster, node: &Node, inquiry: &Inquiry<'_>) -> Result<(), Option<String>> {
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
     let partitions = match inquiry.partitions(access) {

@@ -1,17 +1,17 @@
-//! An object of Kubernetes as the plan writes it and as the world shows it: a key and a document.
+//! A Kubernetes object, planned or observed: a key and a document.
 //!
-//! Documents are untyped here so that one comparison, one printer and one apply serve all kinds; `render` builds them from
-//! Kubernetes' own types, so that no field name is spelled by hand.
+//! Documents are untyped, so that one comparison, one printer and one apply serve all kinds. `render` builds them from
+//! the Kubernetes types, so that no field name is spelled by hand.
 
 use core::fmt;
 
 use serde::Serialize;
 use serde_json::Value;
 
-/// The kinds that the operator makes, or looks at.
+/// The kinds that the operator creates or reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ObjectKind {
-    /// Whom pods are.
+    /// The identity of pods.
     ServiceAccount,
     /// Configuration.
     ConfigMap,
@@ -19,29 +19,29 @@ pub enum ObjectKind {
     Secret,
     /// A request to cert-manager for a certificate.
     Certificate,
-    /// Names and addresses.
+    /// DNS names and addresses.
     Service,
-    /// The way from outside to a service.
+    /// External access to a Service.
     Ingress,
-    /// The same in OpenShift.
+    /// External access on OpenShift.
     Route,
-    /// The same by a gateway.
+    /// External access through a Gateway.
     TlsRoute,
-    /// Who may connect.
+    /// Limits who may connect.
     NetworkPolicy,
-    /// How many nodes may be down.
+    /// Limits how many nodes may be down.
     PodDisruptionBudget,
-    /// Storage; made by the stateful set, grown and labelled by us.
+    /// Storage. The StatefulSet creates claims, and the operator resizes and labels them.
     PersistentVolumeClaim,
     /// The nodes of a pool.
     StatefulSet,
-    /// Made by the stateful set, deleted by us to restart it.
+    /// A node. The StatefulSet creates pods, and the operator deletes them to restart them.
     Pod,
-    /// Only looked at: Strimzi's own kind of stateful set.
+    /// Strimzi's replacement for StatefulSets. It is only read.
     StrimziPodSet,
 }
 
-/// An object within the namespace of the resource that it was made for.
+/// Identifies an object within the namespace of its resource.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectKey {
     /// Its kind.
@@ -50,17 +50,17 @@ pub struct ObjectKey {
     pub name: String,
 }
 
-/// A whole object. Its `Debug` form does not show what a Secret holds.
+/// An object with its document. Its `Debug` output hides the contents of Secrets.
 #[derive(Clone, PartialEq)]
 pub struct Object {
-    /// Which one.
+    /// The kind and name.
     pub key: ObjectKey,
-    /// All of it.
+    /// The whole document.
     pub body: Value,
 }
 
 impl ObjectKind {
-    /// All kinds, in the order in which a plan applies them: what a pod needs comes before what makes pods.
+    /// All kinds, in the order in which a plan applies them: a pod's dependencies come before its StatefulSet.
     pub const ALL: [ObjectKind; 14] = [
         ObjectKind::ServiceAccount,
         ObjectKind::ConfigMap,
@@ -78,7 +78,7 @@ impl ObjectKind {
         ObjectKind::StrimziPodSet,
     ];
 
-    /// The kind's name.
+    /// Returns the name of the kind.
     pub const fn name(self) -> &'static str {
         match self {
             ObjectKind::ServiceAccount => "ServiceAccount",
@@ -98,7 +98,7 @@ impl ObjectKind {
         }
     }
 
-    /// Group and version in which the plan writes and reads the kind.
+    /// Returns the API group and version in which the kind is read and written.
     pub const fn api_version(self) -> &'static str {
         match self {
             ObjectKind::NetworkPolicy | ObjectKind::Ingress => "networking.k8s.io/v1",
@@ -107,13 +107,14 @@ impl ObjectKind {
             ObjectKind::PodDisruptionBudget => "policy/v1",
             ObjectKind::StatefulSet => "apps/v1",
             ObjectKind::Certificate => "cert-manager.io/v1",
-            // The one version that every release since 0.28 up to 0.51 served; 1.0 serves v1 alone, so both are asked for.
+            // The version that all Strimzi releases from 0.28 to 0.51 serve. Strimzi 1.0 serves only v1, so the shell
+            // tries both.
             ObjectKind::StrimziPodSet => "core.strimzi.io/v1beta2",
             _ => "v1",
         }
     }
 
-    /// The plural that URLs carry.
+    /// Returns the plural used in URLs.
     pub const fn plural(self) -> &'static str {
         match self {
             ObjectKind::ServiceAccount => "serviceaccounts",
@@ -133,40 +134,41 @@ impl ObjectKind {
         }
     }
 
-    /// The kind of a name.
+    /// Parses the name of a kind.
     pub fn from_name(name: &str) -> Option<ObjectKind> {
         ObjectKind::ALL.into_iter().find(|kind| kind.name() == name)
     }
 
-    /// Whether a cluster serves its clients without the latest change of such an object.
+    /// Returns whether a cluster can serve clients while a change to such an object is still pending.
     pub(crate) const fn is_optional(self) -> bool {
         matches!(self, ObjectKind::PersistentVolumeClaim | ObjectKind::PodDisruptionBudget) || self.is_route()
     }
 
-    /// Whether it leads from outside to a service. Not every Kubernetes has all of these kinds.
+    /// Returns whether the kind routes external traffic to a Service. Not every Kubernetes cluster has all of these
+    /// kinds.
     pub const fn is_route(self) -> bool {
         matches!(self, ObjectKind::Ingress | ObjectKind::Route | ObjectKind::TlsRoute)
     }
 
-    /// Whether a Kubernetes may lack the kind, or the operator the right to it.
+    /// Returns whether the kind may be missing from the Kubernetes cluster, or forbidden to the operator.
     pub const fn may_be_unavailable(self) -> bool {
         matches!(self, ObjectKind::Certificate) || self.is_route()
     }
 
-    /// Whether objects of the kind are asked for by their names alone, and neither listed nor watched: the right to list Secrets is the
-    /// right to read them all, and few clusters have routes or use cert-manager.
+    /// Returns whether objects of the kind are only fetched by name, and never listed or watched. The right to list
+    /// Secrets is the right to read them all, and few clusters have routes or use cert-manager.
     pub const fn is_asked_for(self) -> bool {
         matches!(self, ObjectKind::Secret) || self.may_be_unavailable()
     }
 
-    /// The key of an object of this kind.
+    /// Returns the key of an object of this kind.
     pub fn named(self, name: impl Into<String>) -> ObjectKey {
         ObjectKey { kind: self, name: name.into() }
     }
 }
 
 impl ObjectKey {
-    /// Reads the text that it is shown as.
+    /// Parses the `Display` form of a key.
     pub(crate) fn from_text(text: &str) -> Option<ObjectKey> {
         let (kind, name) = text.split_once(' ')?;
         Some(ObjectKind::from_name(kind)?.named(name))
@@ -180,7 +182,7 @@ impl fmt::Display for ObjectKey {
 }
 
 impl Object {
-    /// An object of one of Kubernetes' own types.
+    /// Creates an object from a typed Kubernetes resource.
     pub fn new(kind: ObjectKind, typed: &impl Serialize) -> Object {
         let mut body = serde_json::to_value(typed).expect("Kubernetes' types are trees of plain values");
         body["apiVersion"] = kind.api_version().into();
@@ -189,7 +191,7 @@ impl Object {
         Object { key: kind.named(name), body }
     }
 
-    /// The document as people may see it: of a Secret only which entries it has.
+    /// Returns the document with the values of a Secret hidden.
     pub fn shown(&self) -> Value {
         let mut body = self.body.clone();
         if self.key.kind == ObjectKind::Secret {
@@ -202,8 +204,8 @@ impl Object {
         body
     }
 
-    /// A document that an API server gave, if it is of a kind that we know. Items of lists lack the kind, so it may be
-    /// given beside it.
+    /// Wraps a document from the API server. Returns `None` unless it has a name and a known `kind`; items of a list
+    /// lack the kind, so the caller must add it.
     pub fn observed(body: Value) -> Option<Object> {
         let kind = ObjectKind::from_name(body["kind"].as_str()?)?;
         let name = body["metadata"]["name"].as_str()?.to_owned();

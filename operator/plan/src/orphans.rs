@@ -2,8 +2,8 @@
 //! controllers have gone (see `founding`). A broker of another pool still has a copy of the old log, which contradicts the new one,
 //! and only a new pod has an empty volume.
 //!
-//! Each broker's pod notes which log it follows. Creation times would not tell: a controller can also be younger than the brokers
-//! because it has taken the log over from another one.
+//! Each broker's pod records which log it follows. Creation times would not show this: a controller can also be younger
+//! than the brokers because it has taken the log over from another one.
 
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ use crate::world::{self, World};
 /// The value of [`names::METADATA_LOG`] while the log does not depend on a single pod.
 const SHARED: &str = "shared";
 
-/// Notes the current metadata log on the pods of brokers, and deletes those that follow a lost one.
+/// Records the current metadata log on the pods of brokers, and deletes those that follow a lost one.
 pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
     // On one machine, ephemeral volumes outlive restarts.
     if cluster.ground.machine().is_some() || cluster.pools.iter().any(founding::has_disk) {

@@ -1,5 +1,5 @@
-//! Whose the objects of expected names are. Another operator, Strimzi above all, may run a cluster of the same name; then
-//! nothing is written at all, for two operators over one set of nodes would be worse than none.
+//! Checks who owns the objects whose names the cluster needs. Another operator, usually Strimzi, may run a cluster of
+//! the same name. Nothing is written then, because two operators managing the same nodes would be worse than none.
 
 use ottla_pki::Role;
 use serde_json::Value;
@@ -10,7 +10,7 @@ use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::question::Inquiry;
 use crate::world::{self, World};
 
-/// The keys under which something of another's would be in the way, whether or not it carries the cluster's label.
+/// Returns the keys at which a foreign object would conflict, whether or not it has the cluster's label.
 fn expected(cluster: &str, pools: &[&str]) -> Vec<ObjectKey> {
     let mut keys = vec![
         ObjectKind::ServiceAccount.named(names::component(cluster)),
@@ -20,7 +20,7 @@ fn expected(cluster: &str, pools: &[&str]) -> Vec<ObjectKey> {
         ObjectKind::PodDisruptionBudget.named(names::component(cluster)),
     ];
     keys.extend(names::authority_secrets(cluster).into_iter().map(|secret| ObjectKind::Secret.named(secret)));
-    // Whatever pools there are, a cluster of an older age stands under these names.
+    // Older Strimzi releases use these names, whatever the pools are called.
     let mut sets: Vec<String> = ["kafka", "zookeeper"].map(|part| names::pool(cluster, part)).to_vec();
     sets.extend(pools.iter().map(|pool| names::pool(cluster, pool)));
     sets.sort();
@@ -34,7 +34,7 @@ fn expected(cluster: &str, pools: &[&str]) -> Vec<ObjectKey> {
     keys
 }
 
-/// The keys of the nodes themselves, which are known once their ids are.
+/// Returns the keys of the nodes' pods and claims, which are known once their ids are.
 fn of_nodes(cluster: &Cluster) -> Vec<ObjectKey> {
     let mut keys = Vec::new();
     for pool in &cluster.pools {
@@ -47,24 +47,27 @@ fn of_nodes(cluster: &Cluster) -> Vec<ObjectKey> {
     keys
 }
 
-/// What stands in the way. Objects without the cluster's label are asked for only while something is about to be created:
-/// where everything stands, nothing can be in its way. Secrets are asked for in every pass, and nothing is said by that.
+/// Returns the foreign objects that conflict with the cluster.
+///
+/// Objects without the cluster's label are looked up only while something is about to be created, because an existing
+/// object cannot conflict with another. Secrets are looked up in every pass, so a Secret that has not been read yet
+/// does not count as missing.
 pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<ObjectKey> {
     let is_missing =
         |key: &ObjectKey| inquiry.world.get(key).is_none() && (!key.kind.is_asked_for() || inquiry.world.knows(key));
     let is_creating = objects.iter().any(|object| is_missing(&object.key));
-    // Whoever brings an authority of their own makes its Secrets themselves.
+    // Users who provide a CA create its Secrets themselves.
     let brought = [Role::Cluster, Role::Clients].into_iter().filter(|role| !cluster.authority(*role).is_kept);
     let brought: Vec<String> = brought.flat_map(|role| names::authority(&cluster.name, role)).collect();
     let find = |key: &ObjectKey| if is_creating { inquiry.object(key) } else { inquiry.world.get(key) };
     let pools: Vec<&str> = cluster.pools.iter().map(|pool| pool.name.as_str()).collect();
     let mut keys = expected(&cluster.name, &pools);
     keys.extend(of_nodes(cluster));
-    // What leads to listeners is named after them.
+    // The names of Services and routes depend on the listeners.
     let is_way = |object: &&Object| object.key.kind == ObjectKind::Service || object.key.kind.is_route();
     keys.extend(objects.iter().filter(is_way).map(|object| object.key.clone()));
     keys.extend(objects.iter().map(|object| &object.key).filter(|key| key.kind == ObjectKind::Certificate).cloned());
-    // Of Strimzi's own kind, any that says it is of this cluster is a sign, whatever its name.
+    // Any StrimziPodSet with this cluster's label shows that Strimzi runs it, whatever its name.
     let pod_sets = inquiry.world.of_kind(ObjectKind::StrimziPodSet);
     let is_of_kafka = |body: &Value| world::label(body, names::KIND).is_none_or(|kind| kind == "Kafka");
     let pod_sets = pod_sets
@@ -81,8 +84,8 @@ pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'
     keys
 }
 
-/// Whether this operator has already made something for the Kafka resource. What Strimzi made for it before, such as the Secrets
-/// of its authorities, is then a remnant.
+/// Returns whether this operator has already created an object for the Kafka resource. Strimzi's earlier objects, such
+/// as the CA Secrets, are leftovers then.
 fn has_begun(cluster: &Cluster, world: &World) -> bool {
     let is_of_resource =
         |body| world::is_marked_ours(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
@@ -91,14 +94,14 @@ fn has_begun(cluster: &Cluster, world: &World) -> bool {
 
 fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -> bool {
     match key.kind {
-        // Made by a stateful set, and for a while by one that is gone: known by their labels.
+        // These are created by a StatefulSet, which may be gone for a while, so they are recognized by their labels.
         ObjectKind::Pod => world::is_marked_ours(body, &cluster.name),
         ObjectKind::PersistentVolumeClaim => is_claim_of(&cluster.name, cluster.adopts_claims, body),
         ObjectKind::StrimziPodSet => false,
-        // Strimzi makes the same Kafka resource the owner of what it makes.
+        // Strimzi's objects are owned by the same Kafka resource as ours.
         _ => {
             let is_strimzis = world::label(body, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR);
-            // Secrets of an authority may have no owner, so that they outlive the resource.
+            // CA Secrets may have no owner, so that they outlive the resource.
             let is_of_cluster =
                 key.kind == ObjectKind::Secret && world::label(body, names::CLUSTER) == Some(&cluster.name);
             let is_owned = world::is_owned_by(body, &cluster.owner.uid) || (is_strimzis && is_of_cluster);
@@ -107,7 +110,7 @@ fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Va
     }
 }
 
-/// Whether a claim holds data of this cluster.
+/// Returns whether a claim holds data of this cluster.
 pub(crate) fn is_claim_of(cluster: &str, adopts_claims: bool, claim: &Value) -> bool {
     let is_of_strimzi = || {
         world::label(claim, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
@@ -116,8 +119,8 @@ pub(crate) fn is_claim_of(cluster: &str, adopts_claims: bool, claim: &Value) -> 
     world::is_marked_ours(claim, cluster) || (adopts_claims && is_of_strimzi())
 }
 
-/// Whether an object of ours belongs to nobody, or to a Kafka resource of this name that was deleted: the one that is there now
-/// takes it over. Should the garbage collector be faster, the object is made anew.
+/// Returns whether one of our objects has no owner, or is owned by a deleted Kafka resource of this name. The current
+/// resource adopts it. If the garbage collector is faster, the object is recreated.
 fn is_left_behind(cluster: &str, body: &Value) -> bool {
     let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
     world::is_marked_ours(body, cluster) && owners.all(|owner| owner["kind"] == "Kafka" && owner["name"] == cluster)

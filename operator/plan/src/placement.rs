@@ -1,4 +1,5 @@
-//! Which brokers hold a partition: those in racks that have no replica of it yet, and among them the broker with the fewest replicas.
+//! Chooses brokers for replicas. It prefers racks without a replica of the partition, then the broker with the fewest
+//! replicas.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,7 @@ use ottla_vocabulary::NodeId;
 
 use crate::question::ObservedBroker;
 
-/// The brokers that may take replicas, with the replicas that they have.
+/// The brokers that may take replicas, with their racks and replica counts.
 #[derive(Debug)]
 pub struct Placement<'a> {
     racks: BTreeMap<NodeId, Option<&'a str>>,
@@ -14,7 +15,7 @@ pub struct Placement<'a> {
 }
 
 impl<'a> Placement<'a> {
-    /// Takes the brokers that are up. `replicas` are those of all partitions.
+    /// Creates a placement over the unfenced brokers. `replicas` are those of all partitions.
     pub fn new<'r>(
         brokers: impl Iterator<Item = &'a ObservedBroker>,
         replicas: impl Iterator<Item = &'r NodeId>,
@@ -28,13 +29,13 @@ impl<'a> Placement<'a> {
         Placement { racks, loads }
     }
 
-    /// The number of brokers that are up.
+    /// Returns the number of unfenced brokers.
     #[must_use]
     pub fn broker_count(&self) -> usize {
         self.racks.len()
     }
 
-    /// Chooses brokers beside those that have the partition, until `count` have it. Returns nothing when too few are up.
+    /// Chooses additional brokers until the partition has `count` replicas. Returns `None` if too few brokers are up.
     pub(crate) fn add(&mut self, present: &[NodeId], count: usize) -> Option<Vec<NodeId>> {
         let mut taken = present.to_vec();
         while taken.len() < count {
@@ -47,8 +48,8 @@ impl<'a> Placement<'a> {
         Some(added)
     }
 
-    /// Gives a partition another number of replicas. The preferred leader stays; of the others, those that are down and those that share
-    /// a rack go first. Returns nothing when too few brokers are up.
+    /// Changes the number of replicas of a partition. The preferred leader stays. Replicas that are down or share a
+    /// rack are removed first. Returns `None` if too few brokers are up.
     pub fn resize(&mut self, replicas: &[NodeId], count: usize) -> Option<Vec<NodeId>> {
         let mut resized = replicas.to_vec();
         while count.max(1) < resized.len() {

@@ -1,8 +1,8 @@
-//! What is to be done for a cluster: a plan leaves no choices, and says why of every step and every wait.
+//! The plan for a cluster. It leaves no choices to the shell, and gives the reason for every step and every wait.
 //!
-//! The shell answers [`Plan::questions`] first, and plans again until there are none. Then it carries out [`Plan::actions`]
-//! in their order, leaves out those that depend on one that failed ([`crate::progress`]), writes the statuses, and plans again
-//! when the world has changed. [`Plan::waits`] say what the plan waits for before it can go on.
+//! The shell answers [`Plan::questions`] first, and plans again until there are none. Then it carries out
+//! [`Plan::actions`] in order, skips those that depend on a failed one ([`crate::progress`]), writes the statuses, and
+//! plans again when the world changes. [`Plan::waits`] lists the conditions that block further progress.
 
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,72 +20,71 @@ use crate::render::WantedNode;
 use crate::roll::RestartReason;
 use crate::status;
 
-/// What is to be done for one Kafka resource and its pools.
+/// The plan for one Kafka resource and its pools.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     /// Facts that the plan needs. While there are any, the rest is provisional and there are no actions.
     pub questions: Vec<Question>,
-    /// Every object that ought to be, whether or not it is there already.
+    /// All wanted objects, including those that already exist.
     pub objects: Vec<Object>,
-    /// The nodes that ought to run as processes of the machine; none in Kubernetes, where a stateful set makes them. Those of a cluster
-    /// that is paused or refused go on as they are.
+    /// The nodes that should run as local processes. `None` on Kubernetes, where StatefulSets create them, and for a
+    /// paused or refused cluster, whose nodes are left as they are.
     pub nodes: Option<Vec<WantedNode>>,
-    /// What to do now, in this order.
+    /// The actions to carry out now, in order.
     pub actions: Vec<Action>,
-    /// What is awaited.
+    /// The conditions that block further progress.
     pub waits: Vec<Wait>,
-    /// Which certificates are issued by the actions, and why.
+    /// The certificates that the actions issue, with the reasons.
     pub issued: Vec<String>,
-    /// Settings that are not needed, in words.
+    /// Messages about settings that are not needed.
     pub notes: Vec<String>,
-    /// When pods are restarted whose cluster has its turn later.
+    /// The time of restarts that are deferred after an operator upgrade.
     pub restart_at: Option<Timestamp>,
-    /// When to plan again, even if nothing was seen to change by then.
+    /// When to plan again, even if no change has been observed.
     pub again_at: Option<Timestamp>,
     /// The status of the Kafka resource.
     pub status: Value,
-    /// The statuses of its pools, by their names.
+    /// The statuses of its pools, by name.
     pub pool_statuses: BTreeMap<String, Value>,
-    /// How the operator reaches the brokers, whose topics and users it serves: not those of a cluster that it refuses and has never
-    /// run.
+    /// How the operator reaches the brokers to serve topics and users. `None` for a refused cluster that has never run.
     pub access: Option<Access>,
-    /// The controller of topics, where one is asked for.
+    /// The topic controller, if enabled.
     pub topics: Option<crate::model::TopicController>,
-    /// The controller of users, where one is asked for.
+    /// The user controller, if enabled.
     pub users: Option<crate::model::UserController>,
 }
 
-/// One change of the world.
+/// One change to Kubernetes or to the brokers.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Action {
     /// Server-side apply of a whole object, taking fields from other managers.
     Apply(Object),
-    /// Delete what is ours and no longer wanted.
+    /// Delete an object of ours that is no longer wanted.
     Delete {
-        /// Which object.
+        /// The object.
         key: ObjectKey,
-        /// The uid that was seen: a precondition.
+        /// The observed uid, used as a precondition.
         uid: String,
     },
-    /// Delete a stateful set and leave its pods and claims: fields of it cannot be changed, so it is made anew.
+    /// Delete a StatefulSet but keep its pods and claims, so that it can be recreated with other immutable fields.
     Replace {
-        /// Which object.
+        /// The StatefulSet.
         key: ObjectKey,
-        /// The uid that was seen: a precondition.
+        /// The observed uid, used as a precondition.
         uid: String,
         /// The fields that cannot be changed.
         because: String,
     },
-    /// Set an annotation of an object, or take it away; nothing else of the object is touched.
+    /// Set or remove one annotation, leaving the rest of the object untouched.
     Annotate {
-        /// Which object.
+        /// The object.
         key: ObjectKey,
         /// The annotation.
         annotation: &'static str,
-        /// Its value; `None` takes it away.
+        /// Its value; `None` removes it.
         value: Option<String>,
     },
-    /// Change labels and annotations of a running pod; values that are `None` take a key away.
+    /// Change labels and annotations of a running pod. A value of `None` removes the key.
     Relabel {
         /// The pod.
         pod: String,
@@ -94,15 +93,15 @@ pub enum Action {
         /// Annotations.
         annotations: BTreeMap<String, Option<String>>,
     },
-    /// Have a broker change settings while it runs.
+    /// Change settings of a running broker.
     Configure {
         /// Its pod.
         pod: String,
         /// Where it is reached.
         access: Access,
-        /// For whom the settings are.
+        /// The scope of the settings.
         scope: Scope,
-        /// The settings; those without a value are set no more.
+        /// The settings; `None` removes one.
         settings: BTreeMap<String, Option<String>>,
     },
     /// Change the quotas of users that have none of their own.
@@ -114,7 +113,7 @@ pub enum Action {
         /// The changes.
         quotas: crate::quotas::QuotaChanges,
     },
-    /// Have partitions copied to other brokers, and deleted where they are no longer wanted.
+    /// Reassign partitions away from a broker that is leaving.
     Reassign {
         /// The pod of the broker that they leave.
         pod: String,
@@ -123,7 +122,7 @@ pub enum Action {
         /// The new replicas by partition, such as `orders-3`.
         partitions: BTreeMap<String, Vec<NodeId>>,
     },
-    /// Create a topic of coordinators, unless a broker has done so in the meantime.
+    /// Create an internal topic, unless a broker has done so in the meantime.
     CreateTopic {
         /// The pod of a broker.
         pod: String,
@@ -131,14 +130,14 @@ pub enum Action {
         access: Access,
         /// The topic.
         name: &'static str,
-        /// The number of its partitions.
+        /// The number of partitions.
         partitions: usize,
-        /// The number of their replicas.
+        /// The replication factor.
         replicas: usize,
-        /// Its own settings.
+        /// The topic configuration.
         config: BTreeMap<String, String>,
     },
-    /// Have partitions copied to more brokers.
+    /// Add replicas to partitions.
     Replicate {
         /// The pod of a broker.
         pod: String,
@@ -147,16 +146,16 @@ pub enum Action {
         /// The new replicas by partition.
         partitions: BTreeMap<String, Vec<NodeId>>,
     },
-    /// Have a broker move replicas between its own log directories.
+    /// Move replicas between the log directories of a broker.
     Relocate {
         /// Its pod.
         pod: String,
         /// Where it is reached.
         access: Access,
-        /// The partitions by the directories that they move to.
+        /// The partitions by target directory.
         partitions: BTreeMap<String, BTreeSet<String>>,
     },
-    /// Take a controller's vote on the metadata log away.
+    /// Remove a controller from the voters of the metadata quorum.
     RemoveVoter {
         /// Its pod.
         pod: String,
@@ -164,10 +163,10 @@ pub enum Action {
         access: Access,
         /// Its id.
         node: NodeId,
-        /// The directory by which it votes.
+        /// The directory id with which it votes.
         directory: Uuid,
     },
-    /// Have the cluster forget a node whose pod is gone.
+    /// Unregister a node whose pod is gone.
     Unregister {
         /// The node's pod.
         pod: String,
@@ -175,37 +174,37 @@ pub enum Action {
         access: Access,
         /// Its id.
         node: NodeId,
-        /// The configuration that remembers the node, and does so until this has succeeded.
+        /// The ConfigMap that lists the node. It keeps doing so until this action has succeeded.
         config: ObjectKey,
     },
-    /// Delete one pod, so that its stateful set makes it anew from the present template.
+    /// Delete one pod, so that its StatefulSet recreates it from the current template.
     RestartPod {
         /// The pod.
         pod: String,
-        /// The uid that was seen: a precondition.
+        /// The observed uid, used as a precondition.
         uid: String,
-        /// Why; never empty.
+        /// The reasons; never empty.
         reasons: Vec<RestartReason>,
     },
 }
 
-/// For whom settings are that change at run time.
+/// The scope of dynamic settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
-    /// For every broker of the cluster.
+    /// All brokers of the cluster.
     Cluster,
-    /// For one broker.
+    /// One broker.
     Broker(NodeId),
-    /// For a topic of coordinators.
+    /// An internal topic.
     Topic(&'static str),
 }
 
 /// Something that has to happen before the plan can go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Wait {
-    /// The stateful set controller has not seen the latest change.
+    /// The StatefulSet controller has not observed the latest change.
     StatefulSetObserved(String),
-    /// The object is being deleted and will be made anew.
+    /// The object is being deleted and will be recreated.
     Gone(ObjectKey),
     /// The pod does not exist yet.
     PodCreated(String),
@@ -213,28 +212,28 @@ pub enum Wait {
     Address(String, ObjectKey),
     /// The pod is being deleted.
     PodGone(String),
-    /// The pod is not ready, and why as far as Kubernetes says.
+    /// The pod is not ready, with the reason that Kubernetes gives, if any.
     PodReady(String, String),
-    /// The pod is leaving the cluster, and what has to happen first.
+    /// The pod is leaving the cluster once the given condition holds.
     Removal(String, String),
-    /// The pod is to lose a volume, and what has to happen first.
+    /// The pod loses a volume once the given condition holds.
     Volume(String, String),
-    /// The pod has to be restarted, and the partition would have too few replicas in sync without it.
+    /// The pod needs a restart, but the partition would have too few in-sync replicas without it.
     InSync(String, String),
-    /// The pod of a controller has to be restarted, and too few others would be left without this one, which is behind them.
+    /// The controller's pod needs a restart, but that would lose the quorum, because the given voter is behind.
     Quorum(String, NodeId),
-    /// The pod is to get new disks, and what has to happen first.
+    /// The pod gets new disks once the given condition holds.
     Disks(String, String),
-    /// The pod has to be restarted, and the brokers do not say whether they can do without it.
+    /// The pod needs a restart, but the brokers cannot be asked whether that is safe.
     Brokers(String, String),
-    /// The node of the pod has not reported its new certificates yet; with the reason if it does not answer.
+    /// The pod's node has not reported its new certificates yet. Includes the reason if it does not answer.
     Loaded(String, Option<String>),
-    /// cert-manager has not issued the first certificate of a pod, or of the operator, and what is known about it.
+    /// cert-manager has not issued a certificate for a pod or for the operator. Includes any known reason.
     Issued(String, String),
 }
 
 impl Wait {
-    /// The pod that is awaited.
+    /// Returns the pod that the wait is about.
     pub(crate) fn pod(&self) -> Option<&str> {
         match self {
             Wait::PodCreated(pod) | Wait::PodGone(pod) | Wait::PodReady(pod, _) | Wait::Address(pod, _) => Some(pod),
@@ -249,7 +248,7 @@ impl Wait {
         }
     }
 
-    /// Whether something is missing meanwhile that clients may need.
+    /// Returns whether clients may be affected during the wait.
     pub(crate) fn is_outage(&self) -> bool {
         match self {
             Wait::PodCreated(_) | Wait::PodGone(_) | Wait::PodReady(..) | Wait::Address(..) => true,
@@ -268,7 +267,7 @@ impl Wait {
 }
 
 impl Action {
-    /// The object that the step changes.
+    /// Returns the object that the action changes.
     pub fn target(&self) -> ObjectKey {
         match self {
             Action::Apply(object) => object.key.clone(),
@@ -288,7 +287,7 @@ impl Action {
 }
 
 impl Plan {
-    /// Takes into the statuses what became of the steps.
+    /// Updates the statuses with the outcome of the actions.
     pub fn conclude(&mut self, kafka: &Kafka, pools: &[KafkaNodePool], progress: &Progress, now: Timestamp) {
         let is_rest_done = self.actions.len() <= progress.missing();
         let conclude = |status: &mut Value, old: &Value, generation: Option<i64>| {
@@ -305,7 +304,7 @@ impl Plan {
         }
     }
 
-    /// Whether nothing is to be done, asked or awaited.
+    /// Returns whether the plan has no questions, actions or waits.
     pub fn is_settled(&self) -> bool {
         self.questions.is_empty() && self.actions.is_empty() && self.waits.is_empty()
     }
@@ -389,7 +388,7 @@ impl fmt::Display for Action {
     }
 }
 
-/// Values that are set, and keys that are set no more.
+/// Formats the keys that are set or removed.
 fn listed<'a, T: fmt::Display + 'a>(changes: impl Iterator<Item = (&'a String, &'a Option<T>)>) -> String {
     let change = |(key, value): (&String, &Option<T>)| match value {
         Some(value) => format!("{key}={value}"),
@@ -398,7 +397,7 @@ fn listed<'a, T: fmt::Display + 'a>(changes: impl Iterator<Item = (&'a String, &
     changes.map(change).collect::<Vec<_>>().join(", ")
 }
 
-/// A summary for people, then the objects as YAML.
+/// Prints a readable summary, followed by the objects as YAML.
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "# Conditions")?;

@@ -1,9 +1,9 @@
-//! How far the shell gets with a plan. A step that fails delays only those that depend on it, and each failure is remembered
-//! with its object and reason, for the status.
+//! Tracks the execution of a plan. A failed step delays only the steps that depend on it, and each failure is recorded
+//! with its object and reason for the status.
 //!
-//! Further steps on the same object wait too. What else depends on it is read off the objects: a StatefulSet needs
-//! whatever its pods name, a pod that is restarted needs its StatefulSet, and a certificate needs the one that signed it, whose
-//! own Secret needs that of its key. Everything else stands by itself.
+//! Later steps on the same object are delayed too. Other dependencies are derived from the objects: a StatefulSet
+//! depends on everything that its pods refer to, a pod on its StatefulSet, a certificate on its CA certificate, and
+//! that on the CA's key. All other objects are independent.
 
 use std::collections::BTreeSet;
 
@@ -15,20 +15,20 @@ use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::world;
 
-/// An object that is not as it should be, because the API server refused a step.
+/// A step that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The object.
     pub object: ObjectKey,
-    /// What the API server said; nothing where the next try is expected to succeed, such as after a conflict.
+    /// The error message. `None` if the next attempt is expected to succeed, such as after a conflict.
     pub reason: Option<String>,
-    /// Objects whose steps were not tried, since they depend on this one.
+    /// The objects whose steps were skipped because they depend on this one.
     pub delayed: Vec<ObjectKey>,
-    /// How many steps were not carried out for it, its own included.
+    /// The number of steps that were not carried out, including the failed one.
     pub steps: usize,
 }
 
-/// What has happened to the steps of a plan so far.
+/// The outcome of a plan's steps so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// The steps that failed.
@@ -36,12 +36,12 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Whether a step may be tried. One that may not is noted as delayed.
+    /// Returns whether a step may be tried. Otherwise records it as delayed.
     pub fn may(&mut self, objects: &[Object], action: &Action) -> bool {
         let (target, mut needed) = (action.target(), needs(objects, &action.target()));
         let is_fact = |key: &String| key.starts_with(names::MACHINE_ADDRESS);
         if matches!(action, Action::Relabel { annotations, .. } if annotations.keys().all(is_fact)) {
-            // Its rack or the address of its machine, which a pod needs to start, whatever else is refused.
+            // A pod needs its rack and its machine's address to start, whatever else has failed.
             needed.clear();
         }
         let is_in_the_way = |failure: &&mut Failure| {
@@ -60,32 +60,32 @@ impl Progress {
         }
     }
 
-    /// Notes that a step failed.
+    /// Records that a step failed.
     pub fn failed(&mut self, action: &Action, reason: Option<String>) {
         self.failures.push(Failure { object: action.target(), reason, delayed: Vec::new(), steps: 1 });
     }
 
-    /// How many steps were not carried out.
+    /// Returns the number of steps that were not carried out.
     pub(crate) fn missing(&self) -> usize {
         self.failures.iter().map(|failure| failure.steps).sum()
     }
 }
 
-/// The objects that have to be as planned before anything is done to this one.
+/// Returns the objects that must be up to date before this one is changed.
 pub(crate) fn needs(objects: &[Object], key: &ObjectKey) -> BTreeSet<ObjectKey> {
     let set = match key.kind {
         ObjectKind::StatefulSet => key.clone(),
-        // A pod carries the name of its StatefulSet and its ordinal.
+        // A pod's name consists of its StatefulSet's name and its ordinal.
         ObjectKind::Pod => match key.name.rsplit_once('-') {
             Some((set, _)) => ObjectKind::StatefulSet.named(set),
             None => return BTreeSet::new(),
         },
         ObjectKind::Secret => return signed_by(objects, &key.name),
-        // It remembers which Certificates were made.
+        // That Secret records which Certificates were created.
         ObjectKind::Certificate => {
             return BTreeSet::from([ObjectKind::Secret.named(names::operator_certificates(cluster_of(objects)))]);
         }
-        // It remembers which routes were made.
+        // That Service records which routes were created.
         kind if kind.is_route() => {
             let service = ObjectKind::Service.named(names::bootstrap_service(cluster_of(objects)));
             return BTreeSet::from([service]);
@@ -94,7 +94,7 @@ pub(crate) fn needs(objects: &[Object], key: &ObjectKey) -> BTreeSet<ObjectKey> 
     };
     let Some(planned) = objects.iter().find(|object| object.key == set) else { return BTreeSet::new() };
     let mut needed = named_by(&planned.body["spec"]);
-    // Nobody may connect before the rules stand that keep others out.
+    // Pods must not start before the policy that keeps others out exists.
     needed
         .extend(objects.iter().map(|object| &object.key).filter(|key| key.kind == ObjectKind::NetworkPolicy).cloned());
     if key.kind == ObjectKind::Pod {
@@ -107,8 +107,8 @@ fn cluster_of(objects: &[Object]) -> &str {
     objects.iter().find_map(|object| world::label(&object.body, names::CLUSTER)).unwrap_or_default()
 }
 
-/// The Secret that has to be written before this one: a key before its certificate, and that before what it signs. Who signs for a
-/// cluster is known by the names of its Secrets.
+/// Returns the Secret that must be written before this one: a CA's key before its certificate, and that before the
+/// certificates it signs. CA Secrets are recognized by their names.
 fn signed_by(objects: &[Object], secret: &str) -> BTreeSet<ObjectKey> {
     let authorities = [Role::Cluster, Role::Clients].map(|role| names::authority(cluster_of(objects), role));
     let [[_, signer], _] = &authorities;
@@ -120,7 +120,7 @@ fn signed_by(objects: &[Object], secret: &str) -> BTreeSet<ObjectKey> {
     (needed != secret).then(|| ObjectKind::Secret.named(needed)).into_iter().collect()
 }
 
-/// The objects that a StatefulSet names, itself or in its pods.
+/// Returns the objects that a StatefulSet or its pods refer to.
 fn named_by(spec: &Value) -> BTreeSet<ObjectKey> {
     let pod = &spec["template"]["spec"];
     let volumes = pod["volumes"].as_array().into_iter().flatten();

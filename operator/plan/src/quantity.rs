@@ -1,9 +1,9 @@
-//! Kubernetes' quantities: `10Gi`, `0.5`, `500m`. Users write them in many ways and the API server rewrites them, so they
-//! are compared by what they mean.
+//! Kubernetes quantities such as `10Gi`, `0.5` and `500m`. Users write them in many forms and the API server normalizes
+//! them, so they are compared by value.
 
 use serde_json::Value;
 
-/// A quantity as a number of its unit; nothing when the text is none.
+/// Parses a quantity into its base unit. Returns `None` if the text is not a quantity.
 pub(crate) fn parse(text: &str) -> Option<f64> {
     const SUFFIXES: [(&str, f64); 16] = [
         ("Ki", 1024.0),
@@ -23,7 +23,7 @@ pub(crate) fn parse(text: &str) -> Option<f64> {
         ("E", 1e18),
         ("", 1.0),
     ];
-    // `1e3` ends in no suffix and is read by the last row; `1E` ends in one.
+    // `1e3` has no suffix and matches the last row; `1E` has the suffix `E`.
     let (digits, factor) = SUFFIXES.iter().find_map(|(suffix, factor)| Some((text.strip_suffix(suffix)?, *factor)))?;
     let plain = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | '+' | '-' | 'e' | 'E');
     if digits.is_empty() || !digits.chars().all(plain) {
@@ -32,7 +32,7 @@ pub(crate) fn parse(text: &str) -> Option<f64> {
     digits.parse::<f64>().ok().map(|number| number * factor).filter(|number| number.is_finite())
 }
 
-/// Whether two texts are quantities of the same worth. The API server rounds up to thousandths, and so does this.
+/// Returns whether two strings are equal quantities. Like the API server, it rounds up to thousandths.
 pub(crate) fn same(left: &str, right: &str) -> bool {
     match (parse(left), parse(right)) {
         (Some(left), Some(right)) => {
@@ -42,13 +42,13 @@ pub(crate) fn same(left: &str, right: &str) -> bool {
     }
 }
 
-/// The larger of two quantities, the first where they are the same.
+/// Returns the larger of two quantities, or the first if they are equal.
 pub(crate) fn larger<'a>(one: &'a str, other: &'a str) -> &'a str {
     if parse(one) < parse(other) && !same(one, other) { other } else { one }
 }
 
-/// A quantity of a resource in what that resource is counted in: CPU in thousandths, all else (bytes) in whole ones. What
-/// is finer is rounded up, as Kubernetes would do behind our back; what is not stays as it was written.
+/// Rounds a quantity up to the resource's resolution, as Kubernetes would: thousandths for CPU, whole numbers
+/// otherwise. A quantity that needs no rounding is returned as written.
 pub(crate) fn rounded(resource: &str, text: &str) -> String {
     let (parts, suffix) = if resource == "cpu" { (1000.0, "m") } else { (1.0, "") };
     match parse(text).map(|number| number * parts) {
@@ -57,12 +57,12 @@ pub(crate) fn rounded(resource: &str, text: &str) -> String {
     }
 }
 
-/// The next whole number; what lies above one by no more than a double's own fault is that one.
+/// Rounds up, ignoring floating-point error just above an integer.
 fn up(number: f64) -> f64 {
     (number - 1e-6).ceil()
 }
 
-/// A quantity as manifests of all ages write it: a text or a number.
+/// Returns a quantity as a string. Manifests may write it as a string or as a number.
 pub(crate) fn text(value: &Value) -> Option<String> {
     let text = crate::document::plain_text(value)?;
     parse(&text).map(|_| text)

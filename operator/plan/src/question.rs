@@ -1,11 +1,11 @@
 //! Questions: facts that a rule needs and that the shell has not read yet.
 //!
-//! New private keys come in the same way: they are random, so the shell makes them, and a plan that is made again in the same
-//! pass has the same ones.
+//! New private keys are requested in the same way. They are random, so the shell generates them, and planning again in
+//! the same pass uses the same keys.
 //!
-//! A rule looks facts up through an [`Inquiry`]. What the world does not know becomes a [`Question`] of the plan; the shell
-//! answers it ([`World::learn`]) and plans again. A plan with open questions has no actions, so nothing is ever done on a
-//! guess. A further kind of question is a variant here, a method of [`Inquiry`], and an answer in the shell.
+//! A rule looks facts up through an [`Inquiry`]. An unknown fact becomes a [`Question`] of the plan; the shell answers
+//! it ([`World::learn`]) and plans again. A plan with open questions has no actions, so nothing is ever done on a
+//! guess. A new kind of question needs a variant here, a method of [`Inquiry`], and an answer in the shell.
 
 use core::fmt;
 use std::cell::RefCell;
@@ -21,26 +21,27 @@ use crate::object::{Object, ObjectKey};
 use crate::quotas::Quotas;
 use crate::world::World;
 
-/// How often a plan may be made again with new answers. Answers can lead to further questions, but only along the few steps
-/// from a name to what it refers to; more rounds than this are a fault of a rule.
+/// The maximum number of planning rounds in one pass. Answers can lead to further questions, but only along short
+/// chains of references, so more rounds indicate a bug in a rule.
 pub const ROUNDS_MAX: usize = 8;
 
 /// A fact that a plan needs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Question {
-    /// Which object has this name, whatever its labels say?
+    /// The object with this key, whatever its labels.
     Object(ObjectKey),
-    /// Which partitions are there, and which of their replicas are in sync?
+    /// The partitions and their in-sync replicas.
     Partitions(Access),
-    /// Which partitions are there, and which of them are moving? Unlike [`Question::Partitions`], this needs an active controller.
+    /// The partitions and their ongoing reassignments. Unlike [`Question::Partitions`], this needs an active
+    /// controller.
     Assignments(Access),
-    /// Which brokers and voters has the cluster?
+    /// The brokers and voters of the cluster.
     Members(Access),
-    /// Which replicas are in the log directories of the broker at this address?
+    /// The log directories of the broker at this address, with their replicas.
     Directories(Access),
-    /// Which quotas do users have by default?
+    /// The default quotas of users.
     DefaultQuotas(Access),
-    /// Which values of these settings are in force?
+    /// The current values of some settings of a broker.
     Settings {
         /// The broker.
         broker: NodeId,
@@ -49,22 +50,22 @@ pub enum Question {
         /// The keys.
         keys: BTreeSet<String>,
     },
-    /// Which value has this label of a machine?
+    /// The value of a machine's label.
     MachineLabel {
         /// The machine, which Kubernetes calls a node.
         machine: String,
         /// The label.
         key: String,
     },
-    /// Which addresses has a machine?
+    /// The addresses of a machine.
     MachineAddresses(String),
-    /// Which ports does the machine give to these nodes?
+    /// The local ports that the machine assigns to these sockets.
     Ports(BTreeSet<Socket>),
-    /// Which private key is this one given? Only asked when one is about to be written.
+    /// A new private key. It is requested only when it is about to be written.
     PrivateKey {
-        /// Who gets it: a pod, or the Secret of an authority.
+        /// The holder: a pod, or the Secret of a CA.
         holder: String,
-        /// How large it is.
+        /// The key size.
         size: KeySize,
     },
 }
@@ -74,7 +75,7 @@ pub enum Question {
 pub enum Answer {
     /// To [`Question::Object`]: the object, if there is one.
     Object(Option<Object>),
-    /// To [`Question::Object`]: why the API server does not give the object away.
+    /// To [`Question::Object`]: why the object cannot be read.
     Unreadable(String),
     /// To [`Question::Partitions`]: the partitions, or why the brokers gave no answer.
     Partitions(Result<Vec<ObservedPartition>, String>),
@@ -92,9 +93,9 @@ pub enum Answer {
     MachineLabel(Result<Option<String>, String>),
     /// To [`Question::MachineAddresses`]: the first address of each type, such as `InternalIP`, or why the machine cannot be read.
     MachineAddresses(Result<BTreeMap<String, String>, String>),
-    /// To [`Question::Ports`]: a port for each.
+    /// To [`Question::Ports`]: a port for each socket.
     Ports(BTreeMap<Socket, u16>),
-    /// To [`Question::PrivateKey`]: a new key, which nobody else has.
+    /// To [`Question::PrivateKey`]: a newly generated key.
     PrivateKey(PrivateKey),
 }
 
@@ -112,14 +113,14 @@ pub struct ObservedPartition {
 }
 
 impl ObservedPartition {
-    /// The name of its topic.
+    /// Returns the name of its topic.
     pub(crate) fn topic(&self) -> &str {
         self.name.rsplit_once('-').map_or(&self.name, |(topic, _)| topic)
     }
 }
 
-/// The partitions of a cluster and their moves, as one observation. A moving partition lists the replicas of both places, so it must not
-/// be taken for a resting one because its move ended between two questions.
+/// The partitions of a cluster and their reassignments, as one observation. A moving partition lists both its old and
+/// new replicas, so it must not be mistaken for a stable one because its move ended between two questions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Assignments {
     /// All partitions.
@@ -153,9 +154,9 @@ pub struct ObservedBroker {
 /// A controller that votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ObservedVoter {
-    /// The directory by which it votes.
+    /// The directory id with which it votes.
     pub directory: Uuid,
-    /// Whether it has the metadata that the active one has, but for the last moments.
+    /// Whether it is caught up with the active controller, apart from a small lag.
     pub is_caught_up: bool,
 }
 
@@ -164,41 +165,41 @@ pub struct ObservedVoter {
 pub struct ObservedDirectory {
     /// Its path.
     pub path: String,
-    /// Whether its disk has failed, so that nobody knows what lies in it.
+    /// Whether its disk has failed, so that its contents are unknown.
     pub is_offline: bool,
     /// Whether it gets no new replicas.
     pub is_cordoned: bool,
-    /// The size of its file system in bytes, and how much of that is free.
+    /// The total and free bytes of its file system.
     pub space: Option<(u64, u64)>,
-    /// The replicas that are in service here, by the names of their partitions, with their bytes.
+    /// The current replicas, by partition name, with their sizes in bytes.
     pub replicas: BTreeMap<String, u64>,
-    /// Copies of replicas that are on their way here, with the bytes that have arrived.
+    /// The replicas that are moving here, with the bytes copied so far.
     pub arriving: BTreeMap<String, u64>,
 }
 
 /// A setting as a broker has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
-    /// Its value; nothing when it is not set and has no default.
+    /// Its value, or `None` if it is unset and has no default.
     pub value: Option<String>,
-    /// Whether it was changed while a broker ran, and not read from a file.
+    /// Whether it was set at run time rather than read from a file.
     pub is_dynamic: bool,
 }
 
-/// Looks facts up for one plan, and notes those that are missing.
+/// Looks facts up for one plan, and collects questions for the missing ones.
 pub(crate) struct Inquiry<'a> {
-    /// What is known so far.
+    /// The facts known so far.
     pub(crate) world: &'a World,
     open: RefCell<BTreeSet<Question>>,
 }
 
 impl<'a> Inquiry<'a> {
-    /// An inquiry without open questions.
+    /// Creates an inquiry without open questions.
     pub(crate) fn new(world: &'a World) -> Inquiry<'a> {
         Inquiry { world, open: RefCell::default() }
     }
 
-    /// The object of this name, also one that carries no label of the cluster.
+    /// Returns an object, even if it lacks the cluster's label.
     pub(crate) fn object(&self, key: &ObjectKey) -> Option<&'a Value> {
         if !self.world.knows(key) {
             self.ask(Question::Object(key.clone()));
@@ -206,7 +207,7 @@ impl<'a> Inquiry<'a> {
         self.world.get(key)
     }
 
-    /// The partitions of a cluster, or why they cannot be known; nothing while the question is open.
+    /// Returns the partitions of a cluster, or the error. Returns `None` while the question is open.
     pub(crate) fn partitions(&self, access: Access) -> Option<Result<&'a [ObservedPartition], &'a str>> {
         let question = Question::Partitions(access);
         let Some(Answer::Partitions(answer)) = self.world.answer(&question) else {
@@ -216,7 +217,8 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_deref().map_err(String::as_str))
     }
 
-    /// The partitions of a cluster with their moves, or why they cannot be known; nothing while the question is open.
+    /// Returns the partitions of a cluster with their reassignments, or the error. Returns `None` while the question is
+    /// open.
     pub(crate) fn assignments(&self, access: Access) -> Option<Result<&'a Assignments, &'a str>> {
         let question = Question::Assignments(access);
         let Some(Answer::Assignments(answer)) = self.world.answer(&question) else {
@@ -226,7 +228,7 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
-    /// The members of a cluster, or why they cannot be known; nothing while the question is open.
+    /// Returns the members of a cluster, or the error. Returns `None` while the question is open.
     pub(crate) fn members(&self, access: Access) -> Option<Result<&'a Members, &'a str>> {
         let question = Question::Members(access);
         let Some(Answer::Members(answer)) = self.world.answer(&question) else {
@@ -236,7 +238,7 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
-    /// The log directories of a broker, or why they cannot be known; nothing while the question is open.
+    /// Returns the log directories of a broker, or the error. Returns `None` while the question is open.
     pub(crate) fn directories(&self, access: Access) -> Option<Result<&'a [ObservedDirectory], &'a str>> {
         let question = Question::Directories(access);
         let Some(Answer::Directories(answer)) = self.world.answer(&question) else {
@@ -246,7 +248,7 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_deref().map_err(String::as_str))
     }
 
-    /// The default quotas of users, or why they cannot be known; nothing while the question is open.
+    /// Returns the default quotas of users, or the error. Returns `None` while the question is open.
     pub(crate) fn default_quotas(&self, access: Access) -> Option<Result<&'a Quotas, &'a str>> {
         let question = Question::DefaultQuotas(access);
         let Some(Answer::DefaultQuotas(answer)) = self.world.answer(&question) else {
@@ -256,7 +258,7 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
-    /// The settings of a broker, or why they cannot be known; nothing while the question is open.
+    /// Returns settings of a broker, or the error. Returns `None` while the question is open.
     pub(crate) fn settings(
         &self,
         broker: NodeId,
@@ -271,7 +273,7 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
-    /// The label of a machine, if it has one, or why that cannot be known; nothing while the question is open.
+    /// Returns a machine's label if it has one, or the error. Returns `None` while the question is open.
     pub(crate) fn machine_label(&self, machine: &str, key: &str) -> Option<Result<Option<&'a str>, &'a str>> {
         let question = Question::MachineLabel { machine: machine.to_owned(), key: key.to_owned() };
         let Some(Answer::MachineLabel(answer)) = self.world.answer(&question) else {
@@ -281,7 +283,7 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map(Option::as_deref).map_err(String::as_str))
     }
 
-    /// The addresses of a machine by type, or why they cannot be known; nothing while the question is open.
+    /// Returns a machine's addresses by type, or the error. Returns `None` while the question is open.
     pub(crate) fn machine_addresses(&self, machine: &str) -> Option<Result<&'a BTreeMap<String, String>, &'a str>> {
         let question = Question::MachineAddresses(machine.to_owned());
         let Some(Answer::MachineAddresses(answer)) = self.world.answer(&question) else {
@@ -291,14 +293,14 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
-    /// Asks for ports. The answer becomes part of the ground that nodes run on.
+    /// Requests ports. The answer is stored in [`World::ground`].
     pub(crate) fn need_ports(&self, sockets: BTreeSet<Socket>) {
         if !sockets.is_empty() {
             self.ask(Question::Ports(sockets));
         }
     }
 
-    /// A new private key for somebody; nothing while the question is open.
+    /// Returns a new private key for `holder`, or `None` while the question is open.
     pub(crate) fn private_key(&self, holder: &str, size: KeySize) -> Option<PrivateKey> {
         let question = Question::PrivateKey { holder: holder.to_owned(), size };
         let Some(Answer::PrivateKey(key)) = self.world.answer(&question) else {
@@ -308,13 +310,13 @@ impl<'a> Inquiry<'a> {
         Some(key.clone())
     }
 
-    /// Takes back what was asked for new keys: nothing is going to be written.
+    /// Withdraws all requests for keys, because nothing will be written.
     pub(crate) fn need_no_keys(&self) {
         self.open.borrow_mut().retain(|question| !matches!(question, Question::PrivateKey { .. }));
     }
 
-    /// The questions that are open. Brokers are asked after all objects are read: the certificates by which they are reached may
-    /// be among those.
+    /// Returns the open questions. Questions for brokers are deferred until all objects are read, because those may
+    /// include the certificates needed to connect.
     pub(crate) fn questions(self) -> Vec<Question> {
         let mut open = self.open.into_inner();
         if open.iter().any(|question| matches!(question, Question::Object(_))) {
@@ -328,9 +330,9 @@ impl<'a> Inquiry<'a> {
     }
 }
 
-/// Why a broker does not answer where there is none.
+/// The error for questions to brokers when none is available.
 const SILENCE: &str = "no broker can be asked";
-/// Why nothing is known of machines where there are none.
+/// The error for questions about machines when there is no Kubernetes.
 const ABSENCE: &str = "there is no Kubernetes that could be asked";
 
 impl Question {
@@ -346,8 +348,8 @@ impl Question {
         )
     }
 
-    /// The answer where nobody can be asked: there is nothing, and the brokers are silent. There are none for ports and
-    /// private keys, which have to be found and made.
+    /// Returns the answer to use offline: objects do not exist, and brokers do not answer. Returns `None` for ports and
+    /// private keys, which must be allocated or generated.
     pub fn unanswered(&self) -> Option<Answer> {
         match self {
             Question::Object(_) => Some(Answer::Object(None)),

@@ -1,7 +1,7 @@
 //! Client quotas: reads those of a KafkaUser and the defaults of `spec.kafka.quotas`, and compares them with what brokers have.
 //!
-//! The configurations of the pools record that default quotas may be set. So brokers are asked only in clusters that use the field, the
-//! quotas are removed with it, and other clusters keep defaults that were set by hand.
+//! The pools' ConfigMaps record that default quotas may be set. So brokers are asked only in clusters that use the
+//! field, the quotas are removed with the field, and other clusters keep defaults that were set by hand.
 
 use std::collections::BTreeMap;
 
@@ -31,17 +31,17 @@ const KEYS: [(&str, &str); 4] = [
     ("controllerMutationRate", "controller_mutation_rate"),
 ];
 
-/// Brokers that did not answer are asked again after this time.
+/// The retry interval for brokers that did not answer.
 const RETRY_MS: i64 = 10_000;
 
-/// What is done for the default quotas of a cluster.
+/// The next step for the default quotas of a cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Defaults {
     /// Whether brokers may have default quotas that the operator has set.
     pub(crate) may_be_set: bool,
     /// The change that brokers need.
     pub(crate) action: Option<Action>,
-    /// When to look again.
+    /// When to plan again.
     pub(crate) again_at: Option<Timestamp>,
 }
 

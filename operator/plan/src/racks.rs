@@ -1,8 +1,8 @@
 //! Labels pods with their rack. Brokers wait for this label before they register, see `render/rack.rs`.
 //!
-//! Since version 1.35, Kubernetes copies a machine's zone and region to its pods. The operator does it for other labels and for older
-//! versions, because a broker gets no access to the API server. It does so for clusters that are paused or refused, too: their pods
-//! may be evicted like others, and would not come back.
+//! Since version 1.35, Kubernetes copies a machine's zone and region to its pods. The operator does this for other
+//! labels and for older versions, because brokers have no access to the API server. It also does so for paused and
+//! refused clusters, whose pods can still be evicted and would otherwise not come back.
 
 use std::collections::BTreeMap;
 

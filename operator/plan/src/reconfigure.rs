@@ -1,9 +1,10 @@
-//! Settings that brokers take up while they run. A restart takes a broker away from its clients and empties ephemeral storage, so
-//! it is made only for settings that Kafka reads at its start; the table of all keys (`ottla-config`) says which.
+//! Applies dynamic settings to running brokers. A restart interrupts clients and erases ephemeral storage, so it is
+//! reserved for settings that Kafka reads only at startup. The key table in `ottla-config` says which those are.
 //!
-//! A pod is annotated with the settings that it was started with, and with those that it was given since. Where they are not the
-//! wanted ones, the broker is asked what is in force and told the difference. What was ever changed like this stays in the
-//! metadata log and would win over the configuration of a later start, so those keys are remembered and checked after each start.
+//! A pod is annotated with the settings that it started with, and with those that it was given since. If they differ
+//! from the wanted ones, the broker is asked for its current values and sent the difference. A dynamic change stays in
+//! the metadata log and would override the configuration file of a later start, so those keys are recorded and checked
+//! after each start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,38 +26,38 @@ use crate::world::{self, World};
 /// Settings by key.
 pub(crate) type Settings = BTreeMap<String, String>;
 
-/// What is to be done for the settings of running brokers.
+/// The steps that update the settings of running brokers.
 #[derive(Debug, Default)]
 pub(crate) struct Changes {
-    /// Commands to brokers, and the notes that they were carried out.
+    /// Commands to brokers, and the annotations that record them.
     pub(crate) actions: Vec<Action>,
-    /// Pods whose brokers have to be restarted after all.
+    /// The pods that need a restart after all.
     pub(crate) restarts: BTreeSet<String>,
     /// Whether a broker did not answer and should be asked again.
     pub(crate) is_unanswered: bool,
 }
 
-/// Whether a change of this key is no reason for a restart: brokers take it up while they run, or never act on it.
+/// Returns whether a change of this key needs no restart, because brokers apply it dynamically or ignore it.
 pub(crate) fn is_without_restart(key: &str) -> bool {
-    // The authorizer reads its keys at the start. They are in no table.
+    // The authorizer reads its keys at startup. They are not in the key table.
     !ottla_config::broker::authorization::is_known(key)
         && !providers::is_declaration(key)
         && row(key).is_none_or(|row| row.update != Update::ReadOnly || !matches!(row.honoured, Honoured::By(_)))
 }
 
-/// Returns whether running brokers are told a change of this key.
+/// Returns whether a change of this key is sent to running brokers.
 pub(crate) fn is_changeable(key: &str) -> bool {
     !providers::is_declaration(key)
         && row(key).is_some_and(|row| row.update != Update::ReadOnly && matches!(row.honoured, Honoured::By(_)))
 }
 
-/// The settings of a cluster that can change while its brokers run.
+/// Returns the dynamic settings of a cluster.
 pub(crate) fn changeable(cluster: &Cluster) -> Settings {
     let of_listeners = cluster.listener_settings().into_iter();
     cluster.config.clone().into_iter().chain(of_listeners).filter(|(key, _)| is_changeable(key)).collect()
 }
 
-/// Adds to the settings of the cluster which directories of a running broker get no new replicas.
+/// Adds a broker's own settings to those of the cluster: its cordoned directories and its advertised listeners.
 fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, pod: &Value) -> Settings {
     let mut settings = of_cluster.clone();
     let cordoned = narrow::cordoned(cluster, pool, node, pod).filter(|_| pool.is_broker);
@@ -69,17 +70,18 @@ fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, p
     settings
 }
 
-/// Where clients reach a broker. It reads that at its start alone; but addresses are each broker's own, and those of one must not restart the
-/// others.
+/// A broker reads this key only at startup. It is compared per broker, so that a change of one broker's address does
+/// not restart the others.
 const ADVERTISED: &str = "advertised.listeners";
 
 /// The log directories of a broker that get no new replicas.
 const CORDONED: &str = "cordoned.log.dirs";
 
-/// Every metadata log has this from its beginning (KIP-966), and it wins over the configuration of later starts.
+/// Every metadata log sets this key from the beginning (KIP-966), which overrides the configuration file of later
+/// starts.
 const ALWAYS_SET: &str = "min.insync.replicas";
 
-/// The keys that were ever changed at run time, those of this plan included.
+/// Returns the keys that were ever changed at run time, including those that this plan changes.
 pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
     let of_cluster = changeable(cluster);
     let mut keys = remembered(cluster, pool, world);
@@ -98,7 +100,7 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     keys
 }
 
-/// Decides what running brokers are told.
+/// Decides which settings to send to running brokers.
 pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Changes {
     let mut changes = Changes::default();
     let of_cluster = changeable(cluster);
@@ -107,7 +109,7 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
         for node in &pool.nodes {
             let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
             let Some(pod) = pod.filter(|pod| world::is_ready(pod) && !world::is_terminating(pod)) else { continue };
-            // A pod of an earlier operator is restarted once anyway.
+            // A pod from an earlier release is restarted once anyway.
             let Some(present) = in_force(pod) else { continue };
             let wanted = of_node(cluster, &of_cluster, pool, node, pod);
             let is_checked = remembered.is_empty() || annotated(pod, names::CONFIGURED).is_some();
@@ -139,7 +141,7 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
     changes
 }
 
-/// Tells a broker what is not in force as it should be.
+/// Sends a broker the settings that differ from the wanted values.
 fn tell(
     node: &Node,
     access: &Access,
@@ -157,7 +159,7 @@ fn tell(
         }
         let is_unset = target.is_none() && (!setting.is_dynamic || started_with.contains_key(name));
         if is_unset || name == ADVERTISED {
-            // Only a start without the setting brings back "not set": there is no value that means it.
+            // No value means "unset", so only a restart without the setting can restore that state.
             changes.restarts.insert(node.pod.clone());
             return;
         }
@@ -178,7 +180,7 @@ fn tell(
     });
 }
 
-/// The settings that are in force in a pod's broker, as far as the operator knows.
+/// Returns the current settings of a pod's broker, according to its annotations.
 fn in_force(pod: &Value) -> Option<Settings> {
     annotated(pod, names::CONFIGURED).or_else(|| annotated(pod, names::STARTED_WITH))
 }
@@ -187,7 +189,7 @@ fn annotated(pod: &Value, annotation: &str) -> Option<Settings> {
     serde_json::from_str(world::annotation(pod, annotation)?).ok()
 }
 
-/// Settings as an annotation carries them.
+/// Serializes settings for an annotation.
 pub(crate) fn text(settings: &Settings) -> String {
     serde_json::to_string(settings).expect("a map of texts is plain JSON")
 }
@@ -202,14 +204,14 @@ fn row(key: &str) -> Option<&'static Key> {
     catalogue::broker_key(layers::listener_key(key).map_or(key, |(_, base)| base))
 }
 
-/// Whether two texts are the same value of a key.
+/// Returns whether two strings are the same value of a key.
 fn is_same(row: &Key, one: Option<&str>, other: Option<&str>) -> bool {
     match (one, other) {
         (Some(one), Some(other)) => {
             one == other || matches!((row.parse(one), row.parse(other)), (Ok(one), Ok(other)) if one == other)
         }
         (None, None) => true,
-        // A key without a default may be described as an empty text.
+        // Brokers may describe a key without a default as an empty string.
         (None, Some(text)) | (Some(text), None) => text.is_empty() && row.default == Default::Null,
     }
 }

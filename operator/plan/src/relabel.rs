@@ -1,7 +1,8 @@
-//! Labels and annotations that users give to pods. They change on running pods: a restart would take the broker away from its
-//! clients, and delete ephemeral storage, for the sake of a label.
+//! Updates the user's labels and annotations on running pods. A restart would interrupt clients and erase ephemeral
+//! storage just for a label.
 //!
-//! A pod remembers what it was given, by which a key that is no longer wanted is told from one that somebody else has added.
+//! Each pod records the keys that it was given. This distinguishes a key that is no longer wanted from one that someone
+//! else added.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::world::{self, World};
 
-/// What users give to the pods of a pool: by the labels of their resources, and by its template.
+/// Returns the user's metadata for a pool's pods, from the resources' labels and the pod template.
 pub(crate) fn given(cluster: &Cluster, pool: &Pool) -> Metadata {
     let mut labels = cluster.inherited_labels.clone();
     labels.extend(pool.inherited_labels.clone());
@@ -21,12 +22,12 @@ pub(crate) fn given(cluster: &Cluster, pool: &Pool) -> Metadata {
     Metadata { labels, annotations: pool.templates.pod.annotations.clone() }
 }
 
-/// The annotation by which a pod remembers what it was given; none for nothing.
+/// Returns the value of the annotation that records this metadata, or `None` if it is empty.
 pub(crate) fn memory(given: &Metadata) -> Option<String> {
     (*given != Metadata::default()).then(|| serde_json::json!(given).to_string())
 }
 
-/// Gives running pods what they lack, and takes away what they were given and should no longer have.
+/// Adds missing keys to running pods, and removes recorded keys that are no longer wanted.
 pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
     let mut actions = Vec::new();
     for pool in &cluster.pools {

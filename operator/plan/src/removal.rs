@@ -1,8 +1,8 @@
-//! Takes nodes out of a cluster: those beyond the replicas of their pool, and those of a pool that was deleted.
+//! Removes nodes from a cluster: those beyond their pool's replica count, and those of a deleted pool.
 //!
-//! A node leaves in steps. Its partitions move to other brokers, its controller stops voting, its pod goes, and the cluster forgets
-//! it. Which step is next is read off the brokers and Kubernetes each time, so any step can be interrupted, and a node that is wanted
-//! again stays. Until the last step the configuration of the pool remembers the node.
+//! A node leaves in steps: its partitions move to other brokers, it stops voting, its pod is deleted, and it is
+//! unregistered. Each plan derives the next step from the brokers and Kubernetes, so any step can be interrupted, and a
+//! node that is wanted again stays. The pool's ConfigMap lists the node until the last step.
 
 mod moves;
 
@@ -24,23 +24,23 @@ use crate::question::{Assignments, Inquiry, Members};
 use crate::validate;
 use crate::world::{self, World};
 
-/// Interval at which brokers are asked how far they have moved partitions, because no watch reports it.
+/// The interval at which brokers are polled for the progress of moves, which no watch reports.
 pub(crate) const INTERVAL_MS: i64 = 5_000;
 
 /// The next steps of all nodes that are leaving.
 #[derive(Debug, Default)]
 pub(crate) struct Removal {
-    /// What to do. It comes before everything else of the plan, which may forget a node only after the cluster has.
+    /// The actions. They come first in the plan, because a node may leave its ConfigMap only after it was unregistered.
     pub(crate) actions: Vec<Action>,
-    /// What is awaited.
+    /// The conditions that leaving nodes wait for.
     pub(crate) waits: Vec<Wait>,
     /// Objects of deleted pools that their nodes still need.
     pub(crate) held: BTreeSet<ObjectKey>,
-    /// When to look again.
+    /// When to plan again.
     pub(crate) again_at: Option<Timestamp>,
 }
 
-/// Decides the next steps, and takes nodes out of the pools of `cluster` as far as nothing holds them.
+/// Decides the next steps, and removes nodes from the pools of `cluster` once they have left.
 pub(crate) fn decide(
     kafka: &Kafka,
     cluster: &mut Cluster,
@@ -73,7 +73,7 @@ pub(crate) fn decide(
         (Some(Ok(assignments)), Some(Ok(members))) => {
             departure(assignments, members).decide(is_forced, &mut removal, findings)
         }
-        // Whoever gives up replicas does not give up the votes of controllers, without which nobody decides any more.
+        // Forcing gives up replicas but never votes, because the quorum depends on them.
         (Some(Err(_)), Some(Ok(members))) if is_forced => {
             departure(&unknown, members).decide(true, &mut removal, findings)
         }
@@ -95,7 +95,7 @@ pub(crate) fn decide(
     removal
 }
 
-/// The nodes of pools that have no resource any more, by pool.
+/// Returns the nodes of deleted pools, by pool.
 fn deleted_pools(cluster: &Cluster, world: &World) -> BTreeMap<String, Vec<Node>> {
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
     let sets = world.of_kind(ObjectKind::StatefulSet).map(|(_, set)| set);
@@ -105,7 +105,7 @@ fn deleted_pools(cluster: &Cluster, world: &World) -> BTreeMap<String, Vec<Node>
     deleted.map(|name| (name.to_owned(), validate::started_nodes(&cluster.name, name, world))).collect()
 }
 
-/// The nodes of deleted pools while something tells of their roles.
+/// Returns the nodes of deleted pools whose roles are still known.
 fn departing(cluster: &Cluster, deleted: &BTreeMap<String, Vec<Node>>, world: &World) -> Vec<Departing> {
     let mut departing = Vec::new();
     for (pool, nodes) in deleted {
@@ -115,7 +115,7 @@ fn departing(cluster: &Cluster, deleted: &BTreeMap<String, Vec<Node>>, world: &W
     departing
 }
 
-/// Nodes that are leaving, and what the brokers say of them.
+/// The leaving nodes, and the brokers' view of the cluster.
 struct Departure<'a> {
     cluster: &'a Cluster,
     leaving: &'a BTreeMap<NodeId, String>,
@@ -148,11 +148,11 @@ impl Departure<'_> {
         needed
     }
 
-    /// Returns the controller whose vote goes next: one whose pod can stop right after that. The others vote, and run, until it is their
-    /// turn, because a controller without a vote is not ready, and soon asks for it again.
+    /// Returns the next voter to remove: one whose pod can stop right afterwards. The others keep voting until their
+    /// turn, because a controller without a vote is not ready and soon asks to rejoin.
     fn next_to_retire(&self, hosting: &BTreeSet<NodeId>, voting: &BTreeSet<NodeId>) -> Option<NodeId> {
         let is_empty = |node: &&Node| !hosting.contains(&node.id);
-        // A StatefulSet takes its last pods away first, and a deleted one all of them.
+        // A StatefulSet removes its last pods first, and a deleted one removes all of them.
         let of_pools = self.cluster.pools.iter().map(|pool| &pool.nodes[pool.wanted..]);
         let last = of_pools.flat_map(|leaving| leaving.iter().rev().take_while(is_empty));
         let of_deleted = self.deleted.values().filter(|nodes| nodes.iter().all(|node| is_empty(&node)));
@@ -196,7 +196,8 @@ impl Departure<'_> {
         }
     }
 
-    /// Takes the vote of one controller away, if all others are there: without it each of them counts more.
+    /// Removes one voter, provided that all remaining controllers vote and are ready. In a smaller quorum, each of them
+    /// matters more.
     fn remove_voter(&self, node: NodeId, removal: &mut Removal) {
         let pod = &self.leaving[&node];
         let controllers = self.cluster.pools.iter().filter(|pool| pool.is_controller);
@@ -215,7 +216,7 @@ impl Departure<'_> {
     }
 }
 
-/// What users are told of the way by which replicas are lost.
+/// Returns the hint on how to force a removal, at the cost of replicas.
 fn giving_up() -> String {
     format!(
         "The annotation {}: \"true\" removes the node at once. Partitions that no other broker has are lost then",
@@ -223,7 +224,8 @@ fn giving_up() -> String {
     )
 }
 
-/// Keeps everything as it is. A pod that was stopped a moment ago is not started again because no broker answers now.
+/// Keeps everything as it is while brokers do not answer. In particular, a pod that was just stopped is not started
+/// again.
 fn stand_still<'a>(
     cluster: &mut Cluster,
     deleted: impl Iterator<Item = &'a String>,
@@ -243,7 +245,7 @@ fn stand_still<'a>(
     }
 }
 
-/// Stops the last nodes of pools as far as nobody needs them, and forgets those that have stopped.
+/// Stops the last nodes of each pool once they are no longer needed, and unregisters those that have stopped.
 fn take_from_pools(
     cluster: &mut Cluster,
     needed: &BTreeSet<NodeId>,
@@ -271,7 +273,7 @@ fn take_from_pools(
     }
 }
 
-/// Does the same for the nodes of a deleted pool, which go together: their StatefulSet is deleted once nobody needs any of them.
+/// Removes the nodes of a deleted pool. They leave together: their StatefulSet is deleted once none of them is needed.
 fn release(
     cluster: &Cluster,
     pool: &str,
@@ -304,7 +306,7 @@ fn release(
         removal.held.insert(config);
         return;
     }
-    // Nothing but the configuration tells of the pool, so it is the last to go.
+    // The ConfigMap is the only record of the pool, so it is deleted last.
     let certificates = ObjectKind::Secret.named(names::pool_certificates(&cluster.name, pool));
     if let Some(secret) = inquiry.object(&certificates).filter(|secret| world::is_marked_ours(secret, &cluster.name)) {
         removal.actions.push(Action::Delete { key: certificates, uid: world::uid(secret).to_owned() });
@@ -312,7 +314,7 @@ fn release(
         return;
     }
     let has_claims = |node: &&Node| delete_claims(&cluster.name, &cluster.owner.uid, node, world, removal);
-    // Of all nodes, and not only of the first that has any.
+    // Unlike `any`, `count` visits every node.
     if 0 < nodes.iter().filter(has_claims).count() {
         removal.held.insert(config);
         return;
@@ -327,8 +329,8 @@ fn has_stopped(set: &str, node: &Node, world: &World) -> bool {
     !is_made && world.named(ObjectKind::Pod, &node.pod).is_none()
 }
 
-/// Deletes the claims of a node that were to go with it. Returns whether there are any: until they go, the node is remembered, since
-/// nothing else would tell of them.
+/// Deletes a node's claims that have `deleteClaim`. Returns whether there are any. The node stays recorded until then,
+/// because nothing else refers to them.
 fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, removal: &mut Removal) -> bool {
     let goes = |claim: &Value| world::is_marked_ours(claim, cluster) && world::is_owned_by(claim, owner);
     let claims = new_disks::delete_claims(node, world, goes);
@@ -340,7 +342,7 @@ fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, removal
     has_any
 }
 
-/// Has the cluster forget a node.
+/// Unregisters a node.
 fn forget(node: &Node, config: &ObjectKey, access: &Access, removal: &mut Removal) {
     let (pod, access, config) = (node.pod.clone(), access.clone(), config.clone());
     removal.actions.push(Action::Unregister { pod, access, node: node.id, config });

@@ -1,6 +1,6 @@
-//! The objects of a cluster, rendered from the checked model alone: one kind, one function, one file.
+//! Renders the objects of a cluster from the validated model. Each kind has its own file.
 //!
-//! Everything a cluster needs is here, so that the plan is whole: what is not rendered is not wanted, and is pruned.
+//! The result is complete: any object of the cluster that is not rendered here is pruned.
 
 mod certificate;
 mod claim;
@@ -41,7 +41,7 @@ use crate::object::{Object, ObjectKind};
 use crate::settings::Settings;
 use crate::world::World;
 
-/// Every object that ought to be, in the order in which they are applied.
+/// Renders all wanted objects, in the order in which they are applied.
 pub(crate) fn objects(
     cluster: &Cluster,
     certificates: &Certificates,
@@ -73,9 +73,11 @@ pub(crate) fn objects(
     objects
 }
 
-/// Notes on an object what of it was applied. Server-side apply takes away what is no longer applied, but only when asked;
-/// from this mark the next plan sees that it has to ask. Of a Secret the mark knows which entries there are: whoever may read
-/// annotations shall learn nothing about a key.
+/// Annotates an object with its own fingerprint. Server-side apply removes dropped fields only when the object is
+/// applied again, and a changed fingerprint tells the next plan to do so.
+///
+/// For a Secret the fingerprint covers the entry names but not their values, so that the annotation reveals nothing
+/// about a key.
 pub(crate) fn mark(object: &mut Object) {
     let fingerprint = fingerprint::of_value(&object.shown());
     object.body["metadata"]["annotations"][names::APPLIED] = fingerprint.into();
@@ -87,8 +89,8 @@ fn service_account(cluster: &Cluster) -> Object {
     Object::new(ObjectKind::ServiceAccount, &ServiceAccount { metadata, ..ServiceAccount::default() })
 }
 
-/// The metadata of an object: inherited labels first, then the template's, then the operator's own, by which it knows
-/// what is its own.
+/// Builds the metadata of an object. Template labels override inherited ones, and the operator's own labels override
+/// both.
 fn metadata(cluster: &Cluster, name: &str, labels: &Keys, template: &Metadata) -> ObjectMeta {
     let mut all = cluster.inherited_labels.clone();
     all.extend(template.labels.clone());

@@ -1,7 +1,7 @@
-//! Restarting nodes, which nothing else ever does: which pods must be restarted and why, and whether one may be now.
+//! Rolling restarts: which pods need a restart and why, and whether one may be restarted now.
 //!
-//! Given the checked cluster and the world, it gives at most one restart, and what is awaited otherwise. The stateful sets
-//! use `OnDelete`, so a pod is made from the present template only after it was deleted here.
+//! Takes the validated cluster and the world, and returns at most one restart, or else the conditions to wait for. The
+//! StatefulSets use `OnDelete`, so a pod gets the current template only after it is deleted.
 
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ use crate::world::{self, World};
 pub enum RestartReason {
     /// Its configuration has changed.
     ConfigChangeRequiresRestart,
-    /// It was made from an older template.
+    /// It was created from an older template.
     PodHasOldRevision,
     /// The cluster CA has a new key, and the pod's node is too old to report whether it has loaded it.
     ClusterCaCertKeyReplaced,
@@ -38,7 +38,7 @@ pub enum RestartReason {
 }
 
 impl RestartReason {
-    /// The reason of the event that announces the restart.
+    /// Returns the reason used in the event that announces the restart.
     pub const fn name(self) -> &'static str {
         match self {
             RestartReason::ConfigChangeRequiresRestart => "ConfigChangeRequiresRestart",
@@ -64,39 +64,39 @@ impl fmt::Display for RestartReason {
     }
 }
 
-/// What restarts depend on besides the cluster and the world.
+/// The inputs of restart decisions besides the cluster and the world.
 pub(crate) struct Circumstances {
     /// Objects that are about to change.
     pub(crate) pending: BTreeSet<ObjectKey>,
-    /// Pods whose brokers cannot take up a changed setting while they run.
+    /// Pods whose brokers cannot apply a changed setting at run time.
     pub(crate) restarts: BTreeSet<String>,
     /// Pods whose restart would take away a volume that still has replicas.
     pub(crate) occupied: BTreeSet<String>,
-    /// Pods for which only a restart proves that they have the new key of an authority.
+    /// Pods for which only a restart proves that they have a CA's new key.
     pub(crate) new_keys: BTreeMap<String, RestartReason>,
-    /// The pod of a founder that waits for a cluster which does not exist.
+    /// The founder's pod, if it is waiting to join a cluster that does not exist.
     pub(crate) outdated: Option<String>,
-    /// The time.
+    /// The current time.
     pub(crate) now: Timestamp,
 }
 
-/// What the nodes need next.
+/// The next step of a rolling restart.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Roll {
     /// The one restart that may be done now.
     pub(crate) step: Option<Action>,
     /// Claims that are deleted before a restart.
     pub(crate) claims: Vec<Action>,
-    /// What is awaited.
+    /// The conditions to wait for.
     pub(crate) waits: Vec<Wait>,
-    /// When a restart is due that is not yet.
+    /// The time of a deferred restart.
     pub(crate) restart_at: Option<Timestamp>,
-    /// When to look again for another reason.
+    /// When to plan again for any other reason.
     pub(crate) again_at: Option<Timestamp>,
 }
 
-/// How long a pod that runs and is not ready is left alone: it may be reading its logs, or only seem to be away. So much is also between
-/// the restarts of two such pods.
+/// How long a running but unready pod is left alone: it may be recovering its logs, or only appear to be down. This is
+/// also the interval between restarts of such pods.
 const RECOVERY_MS: i64 = 300_000;
 
 /// A pod that has to be restarted.
@@ -107,8 +107,8 @@ struct Due<'a> {
     reasons: Vec<RestartReason>,
 }
 
-/// Decides about the next restart. A pool whose StatefulSet, or anything that its pods need, is in `pending` is left for later:
-/// its pods would be made from what is about to change. What is pending elsewhere delays nothing here.
+/// Decides the next restart. A pool is skipped if its StatefulSet or one of its dependencies is in `pending`, because
+/// its pods would be recreated from objects that are about to change. Other pending objects delay nothing.
 pub(crate) fn decide_step(
     cluster: &Cluster,
     objects: &[Object],
@@ -123,8 +123,8 @@ pub(crate) fn decide_step(
             due.extend(look_at_pool(pool, set, objects, circumstances, world, &mut roll));
         }
     }
-    // One at a time. A node that is down comes first, since restarting it takes nothing away from anybody; controllers come
-    // before brokers, which depend on them, and the one that leads the others is the last of them.
+    // One at a time. Nodes that are down come first, because restarting them costs no availability. Controllers come
+    // before the brokers that depend on them, and the active controller is the last of them.
     let active = active_controller(cluster, &due, inquiry);
     let is_active = |due: &Due<'_>| Some(due.node.id) == active;
     due.sort_by_key(|due| (world::is_ready(due.pod), !due.pool.is_controller, is_active(due), due.node.id));
@@ -145,12 +145,12 @@ pub(crate) fn decide_step(
             Ok(()) => {
                 if new_disks::are_asked_for(next.pod) {
                     roll.claims = new_disks::delete_claims(next.node, world, |_| true);
-                    // The restart comes after them, once they are seen to go.
+                    // The restart follows once the claims are seen terminating.
                     if !roll.claims.is_empty() {
                         return roll;
                     }
                 }
-                // What it is restarted for may be what keeps it from being ready, so its readiness is not awaited.
+                // The reason for the restart may be what keeps the pod from being ready, so do not wait for that.
                 roll.waits.retain(|wait| !matches!(wait, Wait::PodReady(name, _) if *name == next.node.pod));
                 let (pod, uid) = (next.node.pod.clone(), world::uid(next.pod).to_owned());
                 roll.step = Some(Action::RestartPod { pod, uid, reasons: next.reasons });
@@ -163,7 +163,7 @@ pub(crate) fn decide_step(
     roll
 }
 
-/// Finds the pods of a pool that have to be restarted, and notes what is awaited.
+/// Returns the pods of a pool that need a restart, and adds the waits to `roll`.
 fn look_at_pool<'a>(
     pool: &'a Pool,
     wanted: &Object,
@@ -189,7 +189,8 @@ fn look_at_pool<'a>(
     let turn = world::annotation(&wanted.body, names::RESTART_AFTER).and_then(|text| text.parse().ok());
     let turn = turn.map(Timestamp).filter(|turn| now < turn);
     let mut due = Vec::new();
-    // Pods get an added volume in their order, and none while the old volumes are needed once more: see `widen`.
+    // Pods get an added volume in ordinal order, and none gets it while the StatefulSet is back on the old volumes; see
+    // `widen`.
     let mut is_behind = pool.storage_now != pool.storage;
     for node in pool.nodes.iter().take(pool.started) {
         let Some(pod) = world.named(ObjectKind::Pod, &node.pod) else {
@@ -232,8 +233,8 @@ fn outage(node: &Node, world: &World) -> Option<Wait> {
     (!world::is_ready(pod)).then(|| Wait::PodReady(node.pod.clone(), why_not_ready(pod)))
 }
 
-/// A request to restart a whole pool is handed on to its pods, and taken back once every pod has it: a pod's request goes with
-/// the pod, so that each is restarted once, however often the operator itself is.
+/// Copies a StatefulSet's restart request to its pods, and removes it once every pod has it. A pod's annotation
+/// disappears with the pod, so each pod is restarted once, however often the operator restarts.
 pub(crate) fn hand_on_requests(cluster: &Cluster, world: &World) -> Vec<Action> {
     let annotation = names::MANUAL_ROLLING_UPDATE;
     let mut actions = Vec::new();
@@ -265,7 +266,7 @@ fn asks_for_restart(object: &Value) -> bool {
     world::annotation(object, names::MANUAL_ROLLING_UPDATE) == Some("true")
 }
 
-/// Returns the active controller, if several could be restarted.
+/// Returns the active controller, if several controllers are due for a restart.
 fn active_controller(cluster: &Cluster, due: &[Due<'_>], inquiry: &Inquiry<'_>) -> Option<NodeId> {
     let controllers = due.iter().filter(|due| due.pool.is_controller && world::is_ready(due.pod));
     if controllers.count() < 2 {
@@ -275,34 +276,34 @@ fn active_controller(cluster: &Cluster, due: &[Due<'_>], inquiry: &Inquiry<'_>) 
     inquiry.members(access)?.ok()?.active
 }
 
-/// Returns since when the pod is not ready that became so last, among those that run.
+/// Returns the latest time at which a running pod became unready.
 fn idle_since(cluster: &Cluster, world: &World) -> Option<Timestamp> {
     let nodes = cluster.pools.iter().flat_map(|pool| &pool.nodes);
     let pods = nodes.filter_map(|node| world.named(ObjectKind::Pod, &node.pod));
     pods.filter(|pod| !world::is_ready(pod) && !is_stuck(pod)).map(world::ready_since).max()
 }
 
-/// Whether a pod's node does not run: the pod cannot be scheduled, or its containers cannot be started or fail again and again. A node
-/// beside a broken sidecar still replicates and serves.
+/// Returns whether a pod's node is not running: the pod cannot be scheduled, or its containers cannot start or keep
+/// crashing. A node next to a broken sidecar still replicates and serves.
 fn is_stuck(pod: &Value) -> bool {
     let mut containers = pod["status"]["containerStatuses"].as_array().into_iter().flatten();
     let is_running = containers.any(|one| one["name"] == names::CONTAINER && one["state"]["running"].is_object());
     !is_running && !why_not_ready(pod).is_empty()
 }
 
-/// Whether a pod is stuck, and not merely starting. Kubernetes gives the same reasons for a normal start as for a volume that cannot be
-/// mounted, so only time tells them apart.
+/// Returns whether a pod is stuck rather than starting. Kubernetes gives the same reasons for a normal start as for a
+/// volume that cannot be mounted, so only time tells them apart.
 pub(crate) fn cannot_start(pod: &Value, now: Timestamp) -> bool {
     let may_be_starting = matches!(why_not_ready(pod).as_str(), "PodInitializing" | "ContainerCreating");
     is_stuck(pod) && !(may_be_starting && now.0 < world::ready_since(pod).0 + RECOVERY_MS)
 }
 
-/// Whether the cluster can do without a node for the time of a restart; otherwise what has to happen first, if that is not
-/// among the waits already.
+/// Checks that the cluster can spare a node during its restart. The error is the condition to wait for, unless `waits`
+/// already has it.
 ///
-/// A pod that is ready is restarted only while every other one is up. One that runs and is not ready may serve all the same. Without either
-/// of them most controllers must remain, and enough replicas of each partition in sync. A cluster of one broker has no second replica to
-/// wait for.
+/// A ready pod is restarted only while all other pods are up. A running but unready pod may still be serving. In both
+/// cases a majority of controllers and enough in-sync replicas of each partition must remain. A single-broker cluster
+/// has no second replica to wait for.
 fn check_availability(
     cluster: &Cluster,
     next: &Due<'_>,
@@ -324,7 +325,7 @@ fn check_availability(
     let pod = next.node.pod.clone();
     match inquiry.partitions(access) {
         None => Err(None),
-        // Where nobody answers, nobody is served either.
+        // If no broker answers, no client is being served either.
         Some(Err(_)) if is_running => Ok(()),
         Some(Err(why)) => Err(Some(Wait::Brokers(pod, why.to_owned()))),
         Some(Ok(partitions)) => match partitions.iter().find(|partition| !can_lose(partition, next.node.id)) {
@@ -334,7 +335,7 @@ fn check_availability(
     }
 }
 
-/// Checks that most controllers are there without this one. A pod that is ready may be cut off from the others.
+/// Checks that a majority of controllers remains without this one. Even a ready pod may be cut off from the others.
 fn check_quorum(
     cluster: &Cluster,
     next: &Due<'_>,
@@ -354,22 +355,23 @@ fn check_quorum(
     };
     let others = members.voters.iter().filter(|(id, _)| **id != next.node.id);
     let left = others.clone().filter(|(_, voter)| voter.is_caught_up).count();
-    // Of two controllers none can ever be spared.
+    // With two controllers no majority ever remains, so only a lagging voter blocks the restart.
     match others.into_iter().find(|(_, voter)| !voter.is_caught_up) {
         Some((lagging, _)) if left <= members.voters.len() / 2 => Err(Some(Wait::Quorum(pod, *lagging))),
         _ => Ok(()),
     }
 }
 
-/// Whether a partition takes writes while a broker is down. One that has no more replicas than it needs in sync can never
-/// spare any, and must not stop a restart for ever; it is restarted while all are in sync.
+/// Returns whether a partition accepts writes while a broker is down. A partition with no more replicas than
+/// `min.insync.replicas` never does, and must not block restarts forever; it allows one while all replicas are in sync.
 fn can_lose(partition: &ObservedPartition, broker: NodeId) -> bool {
     !partition.in_sync.contains(&broker)
         || partition.in_sync_min < partition.in_sync.len()
         || partition.in_sync.len() == partition.replicas.len()
 }
 
-/// The controller of stateful sets makes pods from the template that it has seen last.
+/// Returns whether the StatefulSet controller has observed the latest spec, and so creates pods from the latest
+/// template.
 fn is_observed(stateful_set: &Value) -> bool {
     let generation = stateful_set["metadata"]["generation"].as_i64().unwrap_or(0);
     generation <= stateful_set["status"]["observedGeneration"].as_i64().unwrap_or(-1)
@@ -399,7 +401,7 @@ fn restart_reasons(
     reasons
 }
 
-/// What Kubernetes says of a pod that is not ready: that it cannot be scheduled, or what its containers wait for.
+/// Returns why a pod is not ready: it cannot be scheduled, or one of its containers is waiting.
 fn why_not_ready(pod: &Value) -> String {
     let status = &pod["status"];
     let conditions = status["conditions"].as_array().into_iter().flatten();

@@ -1,40 +1,40 @@
-//! What the operator itself is set to: the same for every resource, known at its start.
+//! The operator's own settings. They apply to all resources and are fixed at startup.
 
 use std::collections::BTreeMap;
 
 use regex_lite::Regex;
 
-/// The variable of [`Settings::watched_namespaces`], which messages name.
+/// The environment variable for [`Settings::watched_namespaces`], for use in messages.
 pub const WATCHED_NAMESPACES: &str = "STRIMZI_ENTITY_OPERATOR_WATCHED_NAMESPACE_ENABLED";
 
-/// Strimzi's own patterns of labels that are not copied, of older and newer releases. They look ahead, which our
-/// expressions cannot, and mean what holds without a pattern.
+/// Strimzi's default label exclusion patterns, from older and newer releases. They use lookahead, which our regular
+/// expressions lack, and are equivalent to having no pattern.
 const OF_STRIMZI: [&str; 2] =
     ["^app.kubernetes.io/(?!part-of).*", "(^app.kubernetes.io/(?!part-of).*|^kustomize.toolkit.fluxcd.io.*)"];
 
-/// The variable of [`Settings::ignored_users`], which a Kafka resource may set for its own user operator.
+/// The environment variable for [`Settings::ignored_users`]. A Kafka resource may override it for its own users.
 pub const IGNORED_USERS: &str = "STRIMZI_IGNORED_USERS_PATTERN";
 
-/// An expression over keys of labels, or over names of users, which is right once it is made.
+/// A valid regular expression over label keys or user names.
 #[derive(Clone, Debug)]
 pub struct KeyPattern(Regex);
 
 impl KeyPattern {
-    /// Reads a pattern; the one that Strimzi documents as its default is none.
+    /// Parses a pattern. Returns `None` for Strimzi's documented defaults.
     ///
     /// # Errors
-    /// When the text is no regular expression.
+    /// If the text is not a regular expression.
     pub fn read(text: &str) -> Result<Option<KeyPattern>, regex_lite::Error> {
         if OF_STRIMZI.contains(&text) {
             return Ok(None);
         }
-        // Checked by itself before it is put in brackets, where half of one could come to mean something.
+        // Check it before wrapping it in a group, where unbalanced parentheses could become valid.
         Regex::new(text)?;
-        // As in Strimzi it has to match a key as a whole.
+        // As in Strimzi, the pattern must match the whole key.
         Regex::new(&format!("^(?:{text})$")).map(KeyPattern).map(Some)
     }
 
-    /// Whether a key is meant.
+    /// Returns whether the pattern matches the whole key.
     pub fn matches(&self, key: &str) -> bool {
         self.0.is_match(key)
     }
@@ -48,42 +48,42 @@ impl PartialEq for KeyPattern {
 
 impl Eq for KeyPattern {}
 
-/// Settings of the operator that change what it plans.
+/// The operator settings that affect plans.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// Image of brokers and controllers, where the resource names none.
+    /// The default image of brokers and controllers.
     pub image: String,
-    /// Whether and when kubelets pull images; Kubernetes' default when absent.
+    /// The image pull policy, or `None` for the Kubernetes default.
     pub image_pull_policy: Option<String>,
-    /// Secrets for pulling images, where the resource names none.
+    /// The default image pull Secrets.
     pub image_pull_secrets: Vec<String>,
-    /// The namespace that the operator runs in, whence it may connect to the brokers.
+    /// The operator's namespace, from which it may connect to the brokers.
     pub operator_namespace: String,
     /// The labels of the operator's own pods.
     pub operator_labels: BTreeMap<String, String>,
-    /// The version that a successful reconciliation is noted with.
+    /// The version that is recorded after a successful reconciliation.
     pub operator_version: String,
     /// The domain of the cluster's services.
     pub service_domain: String,
     /// Whether the platform assigns users and groups to pods and refuses others, as OpenShift does.
     pub assigned_users: bool,
-    /// Whether network policies are made.
+    /// Whether NetworkPolicies are created.
     pub network_policies: bool,
-    /// Whether disruption budgets are made.
+    /// Whether PodDisruptionBudgets are created.
     pub disruption_budgets: bool,
-    /// Whether topics of another namespace than a cluster's own are served where `watchedNamespace` asks for it. Whoever may
-    /// make a cluster could otherwise take over the topics of every namespace that the operator sees.
+    /// Whether `watchedNamespace` may name another namespace than the cluster's own. Without this switch, anyone who
+    /// can create a cluster could take over the topics of every namespace that the operator watches.
     pub watched_namespaces: bool,
-    /// Labels of resources that are not copied to what is made for them.
+    /// The labels that objects do not inherit from their resource.
     pub labels_exclusion: Option<KeyPattern>,
-    /// Users that brokers know and that are left alone although they have no KafkaUser.
+    /// The users that are left alone on the brokers although they have no KafkaUser.
     pub ignored_users: Option<KeyPattern>,
 }
 
 impl Default for Settings {
     fn default() -> Settings {
         Settings {
-            // As `cargo xtask images` names it: the brokers of this very release.
+            // The name that `cargo xtask images` gives to this release's broker image.
             image: concat!("localhost/ottla/broker:", env!("CARGO_PKG_VERSION")).to_owned(),
             image_pull_policy: None,
             image_pull_secrets: Vec::new(),

@@ -27,7 +27,7 @@ use crate::status;
 use crate::validate;
 use crate::world;
 
-/// How long before their expiry a refused cluster tells of its certificates: the default of `renewalDays`.
+/// How long before expiry a refused cluster reports its certificates: the default of `renewalDays`.
 const NOTICE_MS: i64 = 30 * 24 * 60 * 60 * 1000;
 
 /// The certificates of a refused cluster, as its last accepted spec asks for them.
@@ -36,7 +36,7 @@ pub(crate) struct Renewal {
     certificates: Certificates,
 }
 
-/// Decides about the certificates of a refused cluster. Returns `None` if no accepted spec is known, or if that is refused too.
+/// Plans the certificates of a refused cluster. Returns `None` if no accepted spec is known, or if that is refused too.
 pub(crate) fn decide_renewal(
     kafka: &Kafka,
     inquiry: &Inquiry<'_>,
@@ -73,7 +73,7 @@ pub(crate) fn decide_renewal(
 }
 
 impl Renewal {
-    /// Adds the steps that write Secrets and note what pods have loaded. No pod is restarted.
+    /// Adds the steps that write Secrets and record what pods have loaded. No pod is restarted.
     pub(crate) fn add_to(self, plan: &mut Plan, inquiry: &Inquiry<'_>) {
         let Renewal { cluster, certificates } = self;
         let writes = difference::changes(&certificates.secrets, inquiry.world).actions;
@@ -91,7 +91,7 @@ impl Renewal {
     }
 }
 
-/// Adds to a refusal that the cluster's certificates expire soon, for a cluster that has no [`Renewal`].
+/// Adds a refusal if the cluster's certificates expire soon. It is for a cluster that has no [`Renewal`].
 pub(crate) fn tell_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) {
     if inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name())).is_none() {
         return;
@@ -108,8 +108,8 @@ pub(crate) fn tell_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp, 
     }
 }
 
-/// A plan that changes nothing but the labels and annotations without which pods do not start. It has the address of the brokers and the
-/// controllers of topics and users if the cluster stands.
+/// Returns a plan that sets only the labels and annotations that pods need to start. If the cluster exists, the plan
+/// includes the access to its brokers and its topic and user controllers.
 pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) -> Plan {
     if !is_standing(kafka, inquiry) {
         return Plan::default();
@@ -126,16 +126,17 @@ pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) ->
     }
 }
 
-/// Returns whether this operator has made the bootstrap Service for this very resource.
+/// Returns whether this operator has created the bootstrap Service for this very resource.
 fn is_standing(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
     let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
     let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
-    // Strimzi's has the same name and the same owner.
+    // Strimzi's Service has the same name and the same owner.
     let is_ours = |body: &Value| world::is_marked_ours(body, kafka.name()) && world::is_owned_by(body, uid);
     service.is_some_and(|body| is_ours(body) && !world::is_terminating(body))
 }
 
-/// Returns the controller of users by the last accepted spec. If that is unknown, users are served but none is removed.
+/// Returns the user controller according to the last accepted spec. If that is unknown, users are served but none is
+/// removed.
 fn users(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) -> Option<UserController> {
     let read = |kafka: &Kafka| {
         validate::users(kafka, &Document::new("spec", &kafka.spec).place(), settings, &mut Findings::default())

@@ -1,7 +1,7 @@
-//! The status of a Kafka resource and of its pools, from what was found, what is planned and what is awaited.
+//! Builds the statuses of a Kafka resource and its pools from the findings, actions and waits.
 //!
-//! Scripts wait for `Ready` with `observedGeneration` equal to the generation, so both are only said together of a cluster
-//! on which nothing is left to be done.
+//! Scripts wait for `Ready` with `observedGeneration` equal to the generation, so both hold together only when nothing
+//! is left to do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,31 +21,31 @@ use crate::progress::Failure;
 use crate::validate::{KAFKA_VERSION, METADATA_VERSION};
 use crate::world::{self, World};
 
-/// The reason of a resource for which the API server refuses something: the name that users know from Strimzi.
+/// The reason for a write that the API server rejected. Strimzi uses the same name.
 pub const REFUSED: &str = "KubernetesClientException";
 
 /// The condition of a resource that stays unready until a user changes something.
 const STALLED: &str = "Stalled";
 /// The condition of a resource that is on its way to being ready.
 const RECONCILING: &str = "Reconciling";
-/// The type of the condition that tells of a planned restart.
+/// The condition that announces a planned restart.
 const RESTARTING: &str = "Restarting";
 /// The phase of a cluster that was ready until a node went down.
 const RECOVERING: &str = "Recovering";
-/// A node that is not back after so long did not just restart. Most are within seconds; reading large logs takes minutes.
+/// A restart that takes longer counts as an outage. Most take seconds; recovering large logs takes minutes.
 const RESTART_MS_MAX: i64 = 300_000;
 
-/// What a status is made from.
+/// The inputs of a status.
 pub(crate) struct Report<'a> {
     /// The resource, with its last status.
     pub(crate) kafka: &'a Kafka,
-    /// The checked cluster, where there is one.
+    /// The validated cluster, unless the resource is refused.
     pub(crate) cluster: Option<&'a Cluster>,
-    /// What was found.
+    /// The refusals and warnings.
     pub(crate) findings: &'a Findings,
-    /// What is to be done.
+    /// The plan's actions.
     pub(crate) actions: &'a [Action],
-    /// What is awaited.
+    /// The plan's waits.
     pub(crate) waits: &'a [Wait],
     /// How many brokers are ready, and how many there should be.
     pub(crate) brokers: (usize, usize),
@@ -53,11 +53,11 @@ pub(crate) struct Report<'a> {
     pub(crate) joined: BTreeSet<NodeId>,
     /// Whether each of those nodes that should run is ready.
     pub(crate) are_nodes_up: bool,
-    /// When pods are restarted that still have their turn before them.
+    /// The time of deferred restarts.
     pub(crate) restart_at: Option<Timestamp>,
     /// The operator's version.
     pub(crate) operator_version: &'a str,
-    /// The time of changed conditions.
+    /// The timestamp for conditions that change.
     pub(crate) now: Timestamp,
 }
 
@@ -70,7 +70,7 @@ struct State {
     message: String,
 }
 
-/// The status of the Kafka resource.
+/// Builds the status of the Kafka resource.
 pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     let old = &report.kafka.status;
     let mut status = old.as_object().cloned().unwrap_or_default();
@@ -82,13 +82,13 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     conditions.extend(scaling(report));
     conditions.extend(updating_certificates(report).filter(|_| state.is_ready));
     let of_warnings = warnings(&report.findings.warnings, &Subject::Kafka);
-    // What makes the cluster unready needs no warning beside.
     let phase = phase(report, &state);
     status.insert("phase".to_owned(), json!(phase));
     let (ready, all) = report.brokers;
     status.insert("readyBrokers".to_owned(), json!(format!("{ready}/{all}")));
+    // A warning that is already the reason for `NotReady` is not repeated.
     conditions.extend(of_warnings.into_iter().filter(|warning| warning["reason"] != json!(state.reason)));
-    // A cluster that recovers may be ready again before everything is done.
+    // A recovering cluster may become ready again before all work is done.
     if is_settled || (!state.is_ready && phase != RECOVERING) {
         status.insert("observedGeneration".to_owned(), json!(report.kafka.metadata.generation.unwrap_or(0)));
     }
@@ -102,7 +102,7 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     Value::Object(status)
 }
 
-/// What the cluster is doing, in a word or two for a column.
+/// Returns a short description of the cluster's state for the `Phase` column.
 fn phase(report: &Report<'_>, state: &State) -> &'static str {
     let is_settled = report.actions.is_empty() && report.waits.is_empty();
     let has_been_ready = report.kafka.status["operatorLastSuccessfulVersion"].is_string();
@@ -118,7 +118,8 @@ fn phase(report: &Report<'_>, state: &State) -> &'static str {
     }
 }
 
-/// How many brokers of a cluster are ready, and how many there should be; of a rejected resource, how many there are.
+/// Returns the number of ready brokers and the wanted number. For a refused resource, the latter is the number of
+/// existing pods.
 pub(crate) fn count_brokers(name: &str, cluster: Option<&Cluster>, world: &World) -> (usize, usize) {
     let is_broker =
         |pod: &Value| world::is_marked_ours(pod, name) && world::label(pod, names::BROKER_ROLE) == Some("true");
@@ -127,7 +128,7 @@ pub(crate) fn count_brokers(name: &str, cluster: Option<&Cluster>, world: &World
     (ready, cluster.map_or(pods.len(), Cluster::broker_count))
 }
 
-/// The nodes that have been ready since the resource was made, as far as they are still there.
+/// Returns the current nodes that have been ready at least once since the resource was created.
 pub(crate) fn joined(kafka: &Kafka, cluster: Option<&Cluster>, world: &World) -> BTreeSet<NodeId> {
     let known: Vec<i64> =
         kafka.status["registeredNodeIds"].as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
@@ -145,14 +146,14 @@ pub(crate) fn are_nodes_up(cluster: Option<&Cluster>, joined: &BTreeSet<NodeId>,
     nodes.all(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(is_up))
 }
 
-/// Whether a node that has yet to join the cluster is awaited. Nobody relies on it.
+/// Returns whether a wait is for a node that has yet to join the cluster, and that no client relies on.
 fn is_of_joining(report: &Report<'_>, wait: &Wait) -> bool {
     let nodes = report.cluster.into_iter().flat_map(|cluster| &cluster.pools).flat_map(|pool| &pool.nodes);
     let mut awaited = nodes.filter(|node| Some(node.pod.as_str()) == wait.pod()).map(|node| node.id);
     awaited.next().is_some_and(|node| !report.joined.contains(&node))
 }
 
-/// The condition of a cluster that nodes or volumes are joining or leaving.
+/// Returns the `Scaling` condition while nodes or volumes are joining or leaving.
 fn scaling(report: &Report<'_>) -> Option<Value> {
     let leaving = report.waits.iter().filter(|wait| matches!(wait, Wait::Removal(..)));
     let joining = report.waits.iter().filter(|wait| wait.is_outage() && is_of_joining(report, wait));
@@ -168,7 +169,7 @@ fn scaling(report: &Report<'_>) -> Option<Value> {
         .then(|| json!({"type": "Scaling", "status": "True", "reason": reason, "message": message}))
 }
 
-/// The condition of a cluster whose certificates are on their way to its nodes.
+/// Returns the `UpdatingCertificates` condition while certificates are being issued or loaded.
 fn updating_certificates(report: &Report<'_>) -> Option<Value> {
     let waits: Vec<&Wait> =
         report.waits.iter().filter(|wait| matches!(wait, Wait::Loaded(..) | Wait::Issued(..))).collect();
@@ -177,8 +178,8 @@ fn updating_certificates(report: &Report<'_>) -> Option<Value> {
     Some(json!({"type": "UpdatingCertificates", "status": "True", "reason": reason, "message": message}))
 }
 
-/// The condition of a planned restart: of one that begins now, or of the last one while its pod is not back. After a while it
-/// is an outage like any other.
+/// Returns the condition for a planned restart that begins now, or whose pod is not back yet. After [`RESTART_MS_MAX`]
+/// the restart counts as an ordinary outage.
 fn restarting(report: &Report<'_>) -> Option<Value> {
     let begins = report.actions.iter().find_map(|action| match action {
         Action::RestartPod { pod, reasons, .. } => Some((pod, reasons)),
@@ -197,7 +198,7 @@ fn restarting(report: &Report<'_>) -> Option<Value> {
     (is_awaited && !is_late).then(|| last.clone())
 }
 
-/// The condition of a restart that has to wait: for replicas, or for the cluster's turn after an upgrade of the operator.
+/// Returns the condition for a restart that waits for replicas, or for the cluster's turn after an operator upgrade.
 fn postponed(report: &Report<'_>) -> Option<Value> {
     let waits = report
         .waits
@@ -214,13 +215,13 @@ fn postponed(report: &Report<'_>) -> Option<Value> {
     Some(json!({"type": "RestartPending", "status": "True", "reason": reason, "message": message}))
 }
 
-/// A time as conditions show it.
+/// Formats a time as in conditions.
 pub(crate) fn text_of(time: Timestamp) -> String {
     let time = jiff::Timestamp::from_millisecond(time.0).unwrap_or_default();
     time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-/// When the restart that a status tells of has taken too long.
+/// Returns the time after which the restart in a status has taken too long.
 pub(crate) fn restart_deadline(status: &Value) -> Option<Timestamp> {
     let begin: jiff::Timestamp = condition(status, RESTARTING)?["lastTransitionTime"].as_str()?.parse().ok()?;
     Some(Timestamp(begin.as_millisecond() + RESTART_MS_MAX))
@@ -234,7 +235,7 @@ pub(crate) fn condition<'a>(status: &'a Value, kind: &str) -> Option<&'a Value> 
     status["conditions"].as_array()?.iter().find(|condition| condition["type"] == kind)
 }
 
-/// The statuses of the pools, by name.
+/// Builds the statuses of the pools, by name.
 pub(crate) fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMap<String, Value> {
     let of_pool = |pool: &&KafkaNodePool| {
         let subject = Subject::Pool(pool.name().to_owned());
@@ -260,7 +261,7 @@ pub(crate) fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMa
     pools.iter().map(of_pool).collect()
 }
 
-/// The status of a resource on which nothing is done.
+/// Builds the status of a paused resource.
 pub(crate) fn paused(kafka: &Kafka, now: Timestamp) -> Value {
     let mut status = kafka.status.as_object().cloned().unwrap_or_default();
     let condition = json!({"type": "ReconciliationPaused", "status": "True"});
@@ -270,8 +271,8 @@ pub(crate) fn paused(kafka: &Kafka, now: Timestamp) -> Value {
     Value::Object(status)
 }
 
-/// A status after some steps failed. One that the cluster can do without for a while, such as a claim that does not grow, is a
-/// warning; any other leaves the resource not ready.
+/// Adds failed steps to a status. A failure that the cluster can tolerate for a while, such as a claim that cannot
+/// grow, is a warning. Any other makes the resource not ready.
 pub(crate) fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Timestamp) -> Value {
     let (mut grave, mut warnings) = (Vec::new(), Vec::new());
     for failure in failures {
@@ -281,7 +282,7 @@ pub(crate) fn with_failures(planned: &Value, old: &Value, failures: &[Failure], 
         let message = format!("{}: {reason}{delayed}", failure.object);
         match failure.object.kind {
             ObjectKind::PersistentVolumeClaim => warnings.push(("PvcResizingWarning", message)),
-            // The pod runs on as it is.
+            // The pod keeps running unchanged.
             kind if kind.is_optional() || kind == ObjectKind::Pod => warnings.push((REFUSED, message)),
             _ => grave.push(message),
         }
@@ -307,7 +308,7 @@ pub(crate) fn with_failures(planned: &Value, old: &Value, failures: &[Failure], 
     status
 }
 
-/// A status, but not ready: as a cluster, a pool and a user say it, and as a topic does not.
+/// Marks a status as not ready, in the form used by clusters, pools and users. Topics use `Ready=False` instead.
 pub fn not_ready(planned: &Value, old: &Value, reason: &str, message: &str, now: Timestamp) -> Value {
     let others = planned["conditions"].as_array().into_iter().flatten();
     let is_of_state =
@@ -318,7 +319,8 @@ pub fn not_ready(planned: &Value, old: &Value, reason: &str, message: &str, now:
     status
 }
 
-/// Gives conditions their times: an unchanged one keeps its own, so that an unchanged status is written as it was.
+/// Sets `lastTransitionTime` on conditions. An unchanged condition keeps its time, so that an unchanged status needs no
+/// write.
 pub(crate) fn dated(conditions: Vec<Value>, old: &Value, now: Timestamp) -> Value {
     let now = text_of(now);
     let old: Vec<&Value> = old["conditions"].as_array().into_iter().flatten().collect();
@@ -350,7 +352,7 @@ fn state(report: &Report<'_>) -> State {
     let is_serving = is_ready(old) || (was_serving(old) && report.are_nodes_up);
     let restarting = restarting(report);
     let is_planned = |wait: &Wait| restarting.as_ref().is_some_and(|condition| wait.pod() == restarted_pod(condition));
-    // A cluster that serves goes on serving while something about it changes. One that is being made is ready at the end.
+    // A serving cluster stays ready during changes. A new cluster becomes ready only when it is complete.
     let is_ready = match is_serving {
         true => !report.waits.iter().any(|wait| wait.is_outage() && !is_planned(wait) && !is_of_joining(report, wait)),
         false => report.waits.is_empty() && report.actions.iter().all(|action| action.target().kind.is_optional()),
@@ -391,14 +393,14 @@ fn state_conditions(state: &State) -> Vec<Value> {
     }
 }
 
-/// Strimzi says `NotReady=True`, not `Ready=False`. Tools that read any resource by the rules of kstatus, such as Flux, know neither that nor
-/// the reasons, but `Stalled` and `Reconciling`.
+/// Returns the conditions of a resource that is not ready. Strimzi uses `NotReady=True` rather than `Ready=False`.
+/// Tools that follow kstatus, such as Flux, understand only `Stalled` and `Reconciling`, so one of those is added.
 pub(crate) fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
     let types = ["NotReady", if is_stalled { STALLED } else { RECONCILING }];
     types.map(|kind| json!({"type": kind, "status": "True", "reason": reason, "message": message})).into()
 }
 
-/// A condition for each warning.
+/// Returns a condition for each warning about `subject`.
 pub(crate) fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Value> {
     let mut conditions = Vec::new();
     for finding in warnings.iter().filter(|finding| finding.subject == *subject) {
@@ -420,7 +422,7 @@ fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<String, Val
             "addresses": addresses.collect::<Vec<_>>(),
             "bootstrapServers": texts.join(","),
         });
-        // Scripts from the time of the object form select a listener by this field.
+        // Scripts written for the object form of `listeners` select a listener by this field.
         if report.kafka.spec["kafka"]["listeners"].is_object() {
             shown["type"] = json!(listener.name);
         }
@@ -456,7 +458,7 @@ pub(crate) fn update_certificates(status: &mut Value, cluster: &Cluster) {
     }
 }
 
-/// The certificates by which clients know the brokers at a listener: those of authorities, or the user's own.
+/// Returns the certificates that clients of a listener must trust: the CA's, or the user-provided chain.
 fn certificates(cluster: &Cluster, listener: &Listener) -> Vec<String> {
     match listener.own_certificate.as_ref().and_then(|own| own.identity.as_ref()) {
         Some(identity) => vec![identity.chain.iter().map(Certificate::pem).collect()],

@@ -1,16 +1,17 @@
-//! One KafkaTopic: the difference between the resource and the topic, as commands for the brokers.
+//! Compares one KafkaTopic with its topic, and turns the difference into commands for the brokers.
 //!
-//! Only the resource is the truth: a topic is created, adopted, grown and configured to match it, and what a client
-//! changed is changed back. What cannot be done (fewer partitions, another name) is said in the
-//! status with Strimzi's reasons, and the rest is done all the same.
+//! The resource is the source of truth: the topic is created, adopted, grown and configured to match it, and changes by
+//! clients are reverted. Impossible changes, such as fewer partitions or another name, are reported in the status with
+//! Strimzi's reasons, and the remaining changes are still made.
 //!
-//! The topics of coordinators are an exception. Brokers create them, and a resource can only add settings to them.
+//! Internal topics are an exception. Brokers create them, and a resource can only add settings to them.
 //!
-//! The shell carries out [`TopicPlan::commands`], observes again and plans again; a status is given once nothing is left
-//! to do, by [`topic_failed`] when a broker refused, or by [`topic_unserved`] when no cluster serves the resource.
+//! The shell carries out [`TopicPlan::commands`], observes again and plans again. The status comes from the plan once
+//! nothing is left to do, from [`topic_failed`] if a broker refused, or from [`topic_unserved`] if no cluster serves
+//! the resource.
 //!
-//! A topic is deleted after its resource: [`Control`] says for which topics that holds, and [`takes_topic_along`] has the
-//! last word.
+//! A topic is deleted after its resource. [`Control`] records the topics that this applies to, and
+//! [`takes_topic_along`] makes the final decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -27,9 +28,9 @@ use crate::finding::Reason;
 use crate::names;
 use crate::status::dated;
 
-/// Settings that tools which move copies set for a while; they are nobody's wish for good, and are left alone.
+/// Settings that reassignment tools set temporarily. They are left alone.
 const THROTTLES: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
-/// The setting that has the topics of coordinators compacted.
+/// The setting that makes internal topics compacted.
 const CLEANUP_POLICY: &str = "cleanup.policy";
 
 /// A topic as the brokers describe it.
@@ -37,41 +38,41 @@ const CLEANUP_POLICY: &str = "cleanup.policy";
 pub struct ObservedTopic {
     /// Its id.
     pub id: Uuid,
-    /// How many partitions it has.
+    /// The number of partitions.
     pub partitions: i32,
-    /// How many replicas its partitions have. It may differ from one to another.
+    /// The replica counts of its partitions, which may differ.
     pub replication_factors: BTreeSet<i16>,
-    /// What was set for this topic itself, not what it inherits.
+    /// The topic's own settings, without inherited ones.
     pub config: BTreeMap<String, String>,
 }
 
 /// A command for the brokers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TopicCommand {
-    /// Make the topic; `None` leaves the choice to the brokers.
+    /// Create the topic. `None` uses the brokers' default.
     Create {
-        /// How many partitions.
+        /// The number of partitions.
         partitions: Option<i32>,
-        /// How many copies.
+        /// The replication factor.
         replication_factor: Option<i16>,
         /// Its own settings.
         config: BTreeMap<String, String>,
     },
     /// Add partitions.
     Grow {
-        /// How many there are to be.
+        /// The new number of partitions.
         partitions: i32,
     },
-    /// Give each partition so many replicas.
+    /// Change the number of replicas of each partition.
     Replicate {
-        /// How many.
+        /// The new replication factor.
         replication_factor: i16,
     },
     /// Change its own settings.
     Configure {
-        /// What to set.
+        /// The settings to set.
         set: BTreeMap<String, String>,
-        /// What to take away, so that what is inherited holds.
+        /// The settings to remove, so that the inherited values apply.
         remove: BTreeSet<String>,
     },
 }
@@ -79,7 +80,7 @@ pub enum TopicCommand {
 /// Whether a topic is deleted with its resource.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Control {
-    /// As before.
+    /// No change.
     #[default]
     Keep,
     /// The topic with this id is deleted with the resource.
@@ -88,32 +89,32 @@ pub enum Control {
     Release,
 }
 
-/// What is to be done for one KafkaTopic.
+/// The plan for one KafkaTopic.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TopicPlan {
-    /// The topic; `None` when the resource names none that Kafka would take.
+    /// The topic, or `None` if the name is not a valid topic name.
     pub topic: Option<TopicName>,
     /// Whether the topic is deleted with the resource from now on.
     pub control: Control,
-    /// Whether the plan depends on what the topic is like. Otherwise brokers need not be asked.
+    /// Whether the plan depends on the state of the topic. Otherwise brokers need not be asked.
     pub depends_on_topic: bool,
-    /// What to ask of the brokers, in this order.
+    /// The commands for the brokers, in order.
     pub commands: Vec<TopicCommand>,
-    /// The status to write; `None` while commands are to be carried out, or when the resource is about to be gone.
+    /// The status to write. `None` while commands are pending, or if the resource is being deleted.
     pub status: Option<Value>,
 }
 
-/// The name of a resource's topic: what it says, or its own name.
+/// Returns the name of a resource's topic: `spec.topicName`, or else the resource's name.
 pub fn topic_name<K: Marker>(resource: &CustomResource<K>) -> &str {
     resource.spec["topicName"].as_str().unwrap_or(resource.name())
 }
 
-/// The id of a resource's topic, as last reported.
+/// Returns the id of a resource's topic, as last reported.
 pub fn topic_id(resource: &KafkaTopic) -> Option<Uuid> {
     resource.status["topicId"].as_str()?.parse().ok()
 }
 
-/// Plans for one KafkaTopic. `siblings` are all the KafkaTopics of the cluster, itself among them or not.
+/// Plans for one KafkaTopic. `siblings` are all KafkaTopics of the cluster, and may include `resource`.
 pub fn plan_topic(
     resource: &KafkaTopic,
     siblings: &[KafkaTopic],
@@ -126,7 +127,7 @@ pub fn plan_topic(
         (true, None) => Control::Keep,
         (false, _) => Control::Release,
     };
-    // Somebody's finalizer holds the resource; what becomes of the topic is decided once the resource is gone.
+    // A foreign finalizer holds the resource. The topic's fate is decided once the resource is gone.
     if resource.metadata.deletion_timestamp.is_some() {
         return TopicPlan { topic, control, ..TopicPlan::default() };
     }
@@ -156,22 +157,22 @@ pub fn plan_topic(
     TopicPlan { topic, control, depends_on_topic: true, commands, status }
 }
 
-/// The status of a KafkaTopic whose commands a broker refused, or could not be asked to carry out.
+/// Returns the status of a KafkaTopic whose commands were refused or could not be sent.
 pub fn topic_failed(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
     let (warnings, _) = check(resource, &[]);
     status(resource, not_ready(&warnings, "KafkaError", message), None, now)
 }
 
-/// The status of a KafkaTopic that no cluster serves, with the reason.
+/// Returns the status of a KafkaTopic that no cluster serves.
 pub fn topic_unserved(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
     status(resource, not_ready(&[], "NotServed", message), None, now)
 }
 
-/// Whether the topic of a deleted resource is deleted too. `last` is the resource as it was last seen, `others` are the
-/// KafkaTopics that exist now. One of them that claims the same topic inherits it.
+/// Returns whether the topic of a deleted resource is deleted too. `last` is the resource as last seen, and `others`
+/// are the existing KafkaTopics. If one of them names the same topic, it inherits the topic.
 pub fn takes_topic_along(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
     let inherits = |other: &KafkaTopic| claims_same(last, other) && other.metadata.deletion_timestamp.is_none();
-    // Without the topics of coordinators, all groups would begin anew.
+    // Deleting an internal topic would reset all groups or transactions.
     !is_internal(last) && has_say(last, others) && !others.iter().any(inherits)
 }
 
@@ -179,15 +180,15 @@ fn is_internal(resource: &KafkaTopic) -> bool {
     TopicName::new(topic_name(resource)).is_ok_and(|name| name.is_internal())
 }
 
-/// Whether the resource decides about the topic that it names.
+/// Returns whether the resource controls the topic that it names.
 fn has_say(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> bool {
-    // A name that is no text, or another than the topic was created under, does not tell for certain which topic is meant.
+    // If the name is not a string, or has changed since the topic was created, it is unclear which topic is meant.
     let is_certain =
         matches!(resource.spec["topicName"], Value::Null | Value::String(_)) && changed_name(resource).is_none();
     is_managed(resource) && !is_paused(resource) && is_certain && winner(resource, siblings).is_none()
 }
 
-/// What is wrong with a resource, whatever its topic is like: warnings, and what stops everything.
+/// Validates a resource independently of its topic. Returns the warnings and any refusal.
 fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<(&'static str, String)>) {
     let spec = if resource.spec.is_null() { json!({}) } else { resource.spec.clone() };
     let problems = Kind::KafkaTopic.schema().check(&json!({ "spec": spec }));
@@ -239,7 +240,7 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
         .map(|(key, _)| format!("{} must be a plain value or a list of such", path_of(key)))
         .collect();
     for (key, text) in self::settings(resource) {
-        // A key that the table does not have is for the brokers to judge, which may be of another version.
+        // An unknown key is left to the brokers, which may run another version.
         if let Some(Err(complaint)) = catalogue::topic_key(&key).map(|row| row.parse(&text)) {
             odd.push(format!("{} is refused by brokers: {complaint}", path_of(&key)));
         }
@@ -250,7 +251,7 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
     odd
 }
 
-/// What brokers take and do not act on.
+/// Returns messages for the settings that brokers accept but ignore.
 fn idle_settings(resource: &KafkaTopic) -> Vec<String> {
     let why = |(key, text): (String, String)| {
         let row = catalogue::topic_key(&key)?;
@@ -259,17 +260,17 @@ fn idle_settings(resource: &KafkaTopic) -> Vec<String> {
     settings(resource).into_iter().filter_map(why).collect()
 }
 
-/// A setting as messages name it.
+/// Returns the path of a setting, for messages.
 fn path_of(key: &str) -> Path {
     Path::root().field("spec").field("config").field(key)
 }
 
-/// The name that the topic had, when it is another now.
+/// Returns the topic's previous name, if the name has changed.
 fn changed_name(resource: &KafkaTopic) -> Option<&str> {
     resource.status["topicName"].as_str().filter(|before| *before != topic_name(resource))
 }
 
-/// The older resource that has the say over the same topic, if there is one.
+/// Returns the older resource that controls the same topic, if any.
 fn winner<'a>(resource: &KafkaTopic, siblings: &'a [KafkaTopic]) -> Option<&'a KafkaTopic> {
     let age = |topic: &KafkaTopic| {
         let created = topic.metadata.creation_timestamp.as_ref().map(|time| time.0);
@@ -282,7 +283,7 @@ fn winner<'a>(resource: &KafkaTopic, siblings: &'a [KafkaTopic]) -> Option<&'a K
 }
 
 fn claims_same(resource: &KafkaTopic, other: &KafkaTopic) -> bool {
-    // A resource that was deleted and created again under its name is another one.
+    // A resource that was deleted and recreated under the same name is a different resource.
     let identity =
         |topic: &KafkaTopic| (topic.namespace().to_owned(), topic.name().to_owned(), topic.metadata.uid.clone());
     let is_self = identity(other) == identity(resource);
@@ -301,7 +302,7 @@ fn create(resource: &KafkaTopic) -> TopicCommand {
     }
 }
 
-/// The commands that make the topic match, and what cannot be made to match.
+/// Returns the commands that make the topic match, and messages for the changes that are impossible.
 fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicCommand>, Vec<String>) {
     let (mut commands, mut refused) = (Vec::new(), Vec::new());
     if let Some(wanted) = resource.spec["partitions"].as_i64() {
@@ -333,8 +334,9 @@ fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicComm
     (commands, refused)
 }
 
-/// The same for a topic of coordinators. More partitions would separate groups and transactions from their state, and without compaction
-/// that state would expire. Its replicas follow the size of the cluster: see `copies`.
+/// Returns the same as [`difference`], for an internal topic. More partitions would separate groups and transactions
+/// from their state, and without compaction that state would expire. The replicas follow the size of the cluster; see
+/// `copies`.
 fn difference_of_internal(resource: &KafkaTopic, observed: Option<&ObservedTopic>) -> (Vec<TopicCommand>, Vec<String>) {
     let name = topic_name(resource);
     let Some(observed) = observed else {
@@ -374,7 +376,7 @@ fn settings(resource: &KafkaTopic) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// A value as brokers answer it: `1` is told as `1.0` where a decimal is asked for, and `False` as `false`.
+/// Normalizes a value as brokers do: `1` becomes `1.0` for a decimal key, and `False` becomes `false`.
 fn answered(key: &str, text: &str) -> String {
     let parsed = catalogue::topic_key(key).and_then(|row| row.parse(text).ok());
     parsed.and_then(|value| value.answer()).unwrap_or_else(|| text.to_owned())
@@ -383,7 +385,7 @@ fn answered(key: &str, text: &str) -> String {
 fn setting(value: &Value) -> Option<String> {
     match value {
         Value::Array(parts) => Some(parts.iter().map(plain_text).collect::<Option<Vec<_>>>()?.join(",")),
-        // A whole number that a tool wrote as 1e9 means the number.
+        // Tools may write an integer as 1e9.
         Value::Number(number) if number.is_f64() => number
             .as_f64()
             .filter(|number| number.fract() == 0.0)
@@ -401,7 +403,7 @@ fn is_managed(resource: &KafkaTopic) -> bool {
     resource.annotation(names::MANAGED) != Some("false")
 }
 
-/// Unlike clusters, topics say `Ready=False`.
+/// Returns the conditions of a topic that is not ready. Unlike clusters, topics use `Ready=False`.
 fn not_ready(warnings: &[Value], reason: &str, message: &str) -> Vec<Value> {
     let mut conditions = vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})];
     conditions.extend_from_slice(warnings);

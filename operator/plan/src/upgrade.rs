@@ -1,7 +1,7 @@
-//! Upgrades of the operator. Another version or setting changes the templates of the pods of all clusters at once, and must
-//! not restart all of them at once: each cluster has its turn at a time of its own. What a user asks for is done at once.
+//! Spreads out the restarts after an operator upgrade. A new version or setting changes the pod templates of all
+//! clusters at once, so each cluster gets its own restart time. Changes by the user are applied immediately.
 //!
-//! The configuration of a pool remembers where its template came from; a StatefulSet may be made anew at any time.
+//! The origin of a template is recorded on the pool's ConfigMap, because a StatefulSet can be recreated at any time.
 
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -13,10 +13,10 @@ use crate::object::ObjectKind;
 use crate::settings::Settings;
 use crate::world::{self, World};
 
-/// All clusters are restarted within so long after an upgrade: a hundred of them at intervals of six seconds.
+/// The period over which restarts are spread after an upgrade. A hundred clusters are six seconds apart on average.
 const SPREAD_MS: u64 = 600_000;
 
-/// Where the template of a pool's pods came from.
+/// The inputs from which a pool's pod template was rendered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Origin {
@@ -24,14 +24,14 @@ pub(crate) struct Origin {
     revision: String,
     /// Fingerprint of the operator's version and all its settings.
     operator: String,
-    /// Fingerprint of what the user had asked for.
+    /// Fingerprint of the user's resources.
     asked_for: String,
     /// The time before which ready pods are not restarted for this template.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) restart_after: Option<i64>,
 }
 
-/// Says where a template comes from, and whether its pods have to wait for their turn.
+/// Returns the origin of a template, including whether its pods must wait for their turn.
 pub(crate) fn origin(
     cluster: &Cluster,
     pool: &Pool,
@@ -42,7 +42,7 @@ pub(crate) fn origin(
 ) -> Origin {
     let mut origin = Origin {
         revision: revision.to_owned(),
-        // All of them, so that none which shapes pods can be forgotten here.
+        // Includes all settings, so that none that affects pods can be forgotten.
         operator: fingerprint::of_text(&format!("{settings:?}")),
         asked_for: cluster.asked_for.clone(),
         restart_after: None,
@@ -57,7 +57,7 @@ pub(crate) fn origin(
     origin.restart_after = match last {
         Some(last) if last.revision == origin.revision => last.restart_after,
         Some(last) => (last.operator != origin.operator && last.asked_for == origin.asked_for).then(turn),
-        // An operator that did not remember this.
+        // An earlier release did not record the origin.
         None => Some(turn()),
     };
     origin

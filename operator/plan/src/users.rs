@@ -1,11 +1,11 @@
-//! One KafkaUser: what brokers are to know of it, and the Secret by which its clients prove who they are.
+//! Plans for one KafkaUser: its state on the brokers, and the Secret with its credentials.
 //!
-//! Only the resource is the truth: rights, quotas and passwords that were changed by hand are changed back, and brokers forget users without a
-//! KafkaUser ([`UserController::forgets`]). The operator puts no finalizer on KafkaUsers: what remains of a deleted one is found by comparing
-//! what brokers know with the KafkaUsers that there are.
+//! The resource is the source of truth: manual changes to ACLs, quotas and passwords are reverted, and users without a
+//! KafkaUser are removed from the brokers ([`UserController::forgets`]). KafkaUsers have no finalizer. The remains of a
+//! deleted user are found by comparing the brokers' users with the existing KafkaUsers.
 //!
-//! The shell reads the Secrets that [`secrets`] names, has the brokers take [`UserPlan::change`], and writes the Secret last. So the password in
-//! a Secret is always one that brokers accept, wherever the shell stops.
+//! The shell reads the Secrets that [`secrets`] names, sends [`UserPlan::change`] to the brokers, and writes the Secret
+//! last. So a password appears in a Secret only after the brokers have accepted it, wherever the shell stops.
 
 mod asked;
 mod clients_ca;
@@ -35,57 +35,57 @@ use crate::status::{dated, unready, warnings};
 use crate::validate;
 use crate::world;
 
-/// What all users of a cluster share.
+/// The inputs that all users of a cluster share.
 #[derive(Clone, Copy, Debug)]
 pub struct Circumstances<'a> {
-    /// What the cluster says of its users.
+    /// The cluster's settings for users.
     pub controller: &'a UserController,
-    /// The authority that issues certificates.
+    /// The CA that issues certificates.
     pub clients_ca: &'a ClientsCa,
     /// The operator's settings.
     pub settings: &'a Settings,
-    /// Where new keys and passwords come from.
+    /// The source of new keys and passwords.
     pub fresh: Fresh,
 }
 
-/// Makes keys and passwords that nobody else has.
+/// Generators of new keys and passwords.
 #[derive(Clone, Copy, Debug)]
 pub struct Fresh {
-    /// Makes a private key.
+    /// Generates a private key.
     pub key: fn() -> Result<PrivateKey, CryptoError>,
-    /// Makes a password.
+    /// Generates a password.
     pub password: fn() -> Result<String, CryptoError>,
 }
 
 impl Fresh {
-    /// From the system's random source. Keys are elliptic: thousands of RSA keys would take minutes.
+    /// Uses the system's random source. Keys are elliptic, because thousands of RSA keys would take minutes.
     pub const RANDOM: Fresh = Fresh { key: PrivateKey::elliptic, password: random_password };
 }
 
-/// A user as it is.
+/// The observed state of a user.
 #[derive(Clone, Copy, Debug)]
 pub struct ObservedUser<'a> {
     /// The first Secret that [`secrets`] names.
     pub secret: Option<&'a Object>,
     /// The second one.
     pub own_password: Option<&'a Object>,
-    /// The access rules under any of its names; `None` where brokers have no authorizer.
+    /// The access rules under any of its names; `None` if brokers have no authorizer.
     pub rules: Option<&'a BTreeSet<Rule>>,
-    /// Whether brokers have a password of it, or why they do not say.
+    /// Whether brokers have a password for it, or why they cannot tell.
     pub has_password: Result<bool, &'a str>,
-    /// The quotas under any of its names; `None` where brokers do not support quotas.
+    /// The quotas under any of its names; `None` if brokers do not support quotas.
     pub quotas: Option<&'a UserQuotas>,
 }
 
 /// Quotas by the name that brokers have for a user, such as `CN=alice` or `alice`.
 pub type UserQuotas = BTreeMap<String, Quotas>;
 
-/// What brokers are to change of one user.
+/// The changes to one user on the brokers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct UserChange {
-    /// Access rules to be created.
+    /// The access rules to create.
     pub create: BTreeSet<Rule>,
-    /// Access rules to be deleted after that.
+    /// The access rules to delete afterwards.
     pub delete: BTreeSet<Rule>,
     /// The change to its password, if there is any.
     pub password: Option<PasswordChange>,
@@ -96,41 +96,41 @@ pub struct UserChange {
 /// A change to a password for SCRAM-SHA-512.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PasswordChange {
-    /// There is this one from now on.
+    /// Set the password.
     Set {
         /// The password.
         password: Secret,
-        /// Random text that makes equal passwords look different.
+        /// The random salt.
         salt: String,
     },
-    /// There is none any more.
+    /// Delete the password.
     Delete,
 }
 
-/// What is to be done for one KafkaUser.
+/// The plan for one KafkaUser.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct UserPlan {
-    /// What to have brokers do first.
+    /// The changes to send to the brokers first.
     pub change: UserChange,
-    /// What to do with the Secret after that: an [`Action::Apply`] or [`Action::Delete`].
+    /// The change to the Secret afterwards: an [`Action::Apply`] or [`Action::Delete`].
     pub secret: Option<Action>,
     /// Why a certificate was issued, if one was.
     pub issued: Option<String>,
-    /// The status to write in the end; none for a resource that is about to be gone.
+    /// The status to write last. `None` if the resource is being deleted.
     pub status: Option<Value>,
-    /// Whether something is awaited that may come soon.
+    /// Whether the user waits for something that may arrive soon.
     pub is_waiting: bool,
 }
 
-/// The Secrets that have to be read for a user: its own, and that with a password of the user's choice, if it names one.
+/// Returns the Secrets to read for a user: its own, and the one with a user-provided password, if any.
 pub fn secrets(resource: &KafkaUser, controller: &UserController) -> (ObjectKey, Option<ObjectKey>) {
     let own = ObjectKind::Secret.named(format!("{}{}", controller.secret_prefix, resource.name()));
     let source = &resource.spec["authentication"]["password"]["valueFrom"]["secretKeyRef"]["name"];
     (own, source.as_str().filter(|name| names::is_valid(name)).map(|name| ObjectKind::Secret.named(name)))
 }
 
-/// The name that the KafkaUser of a principal has: `alice` for `User:alice`, `CN=alice` and `User:CN=alice`. Nothing for principals that are
-/// no KafkaUser's, such as those with a longer distinguished name.
+/// Returns the KafkaUser name for a principal: `alice` for `User:alice`, `CN=alice` and `User:CN=alice`. Returns `None`
+/// for principals that no KafkaUser can have, such as longer distinguished names.
 pub fn name_of(principal: &str) -> Option<&str> {
     let name = principal.strip_prefix("User:").unwrap_or(principal);
     let name = name.strip_prefix("CN=").unwrap_or(name);
@@ -138,7 +138,7 @@ pub fn name_of(principal: &str) -> Option<&str> {
 }
 
 impl UserController {
-    /// Whether brokers forget the rights, the quotas and the password of a user that has no KafkaUser.
+    /// Returns whether the ACLs, quotas and password of this user are removed if it has no KafkaUser.
     pub fn forgets(&self, name: &str) -> bool {
         let is_ignored = self.ignored.as_ref().is_some_and(|pattern| pattern.matches(name));
         !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS"
@@ -183,7 +183,7 @@ pub fn plan_user(
             // An established user can still log in, so a revoked right must not wait for its credentials.
             let change =
                 if resource.status["username"] == asked.username.as_str() { change } else { UserChange::default() };
-            // Somebody may have created meanwhile what is missing.
+            // The missing object may be created soon.
             return UserPlan { change, is_waiting: true, ..refused(resource, &findings, now) };
         }
     };
@@ -200,12 +200,12 @@ pub fn plan_user(
     UserPlan { status: Some(status), is_waiting: observed.quotas.is_none() && !asked.quotas.is_empty(), ..plan }
 }
 
-/// The status of a KafkaUser whose changes brokers refused, or could not be asked for.
+/// Returns the status of a KafkaUser whose changes were refused or could not be sent.
 pub fn user_failed(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
     status(resource, unready(false, "KafkaError", message), now)
 }
 
-/// The status of a KafkaUser that no cluster serves, with the reason.
+/// Returns the status of a KafkaUser that no cluster serves.
 pub fn user_unserved(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
     status(resource, unready(true, "NotServed", message), now)
 }
@@ -233,7 +233,7 @@ fn limits(asked: &Asked, observed: ObservedUser<'_>, findings: &mut Findings) ->
     changes.filter(|(_, changes)| !changes.is_empty()).collect()
 }
 
-/// The access rules to create and to delete.
+/// Returns the access rules to create and to delete.
 fn rules(
     resource: &KafkaUser,
     asked: &Asked,
@@ -309,7 +309,7 @@ fn credentials(
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
     }
     let wanted = secret::render(resource, &asked.template, &contents, &stored, around);
-    // Brokers may have taken a password that never reached the Secret, and the change may have been taken back since.
+    // Brokers may have accepted a password that never reached the Secret, and the change may have been reverted since.
     let vouching = present.filter(|_| !may_have_failed(resource));
     let password = password_change(&wanted, &contents, &stored.data, vouching, observed.has_password, around.fresh)?;
     let is_written = present.is_some_and(|present| is_as_wanted(&wanted, present));
@@ -321,8 +321,8 @@ fn may_have_failed(resource: &KafkaUser) -> bool {
     resource.status["conditions"].is_array() && crate::status::condition(&resource.status, "Ready").is_none()
 }
 
-/// Returns the change to the password on the brokers. It is set before the Secret is written, so they know the one of a Secret that we wrote for
-/// this cluster. What others have written, they may not know.
+/// Returns the change to the password on the brokers. The password is set before the Secret is written, so brokers know
+/// the password in any Secret that we wrote for this cluster. They may not know one that someone else wrote.
 fn password_change(
     wanted: &Object,
     contents: &Contents,
@@ -349,7 +349,7 @@ fn password_change(
     Ok(Some(PasswordChange::Set { password: Secret::new(String::from_utf8_lossy(password)), salt }))
 }
 
-/// The password that a user has chosen.
+/// Reads a user-provided password.
 fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut Findings) -> Decided<OwnPassword> {
     let PasswordSource { path, secret: name, entry } = source;
     let wrong = |why: &str| refusal(Reason::InvalidResource, format!("{path} names {why}"));
@@ -381,7 +381,7 @@ fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut
     Ok(OwnPassword { text, consent: stored.annotations.remove(names::ALLOW_ACCESS_FROM).unwrap_or_default() })
 }
 
-/// Whether a Secret was made for this KafkaUser, or for one of its name that is gone, or by Strimzi for it.
+/// Returns whether a Secret was created, by us or by Strimzi, for this KafkaUser or a deleted one of the same name.
 pub(crate) fn is_made_for(secret: &Value, resource: &KafkaUser) -> bool {
     let uid = resource.metadata.uid.as_deref().unwrap_or_default();
     let mut owners = secret["metadata"]["ownerReferences"].as_array().into_iter().flatten();

@@ -1,8 +1,8 @@
-//! From resources as users wrote them to the checked [`Cluster`], with everything that is to be said about them.
+//! Turns the user's resources into a validated [`Cluster`] and a list of findings.
 //!
-//! The schema is checked first, so that the rules below it find each field of the right kind or absent. A refusal gives no
-//! cluster: then nothing is written and what runs goes on as it is. What no rule has read at the end becomes a warning
-//! with its path: nothing that a user writes is ignored in silence.
+//! The schema is checked first, so the later rules find each field absent or of the right type. After a refusal nothing
+//! is written, and a running cluster is left as it is. Fields that no rule has read become warnings with their paths,
+//! so nothing is silently ignored.
 
 mod authority;
 mod authorization;
@@ -45,15 +45,17 @@ use crate::ownership;
 use crate::settings::{Settings, WATCHED_NAMESPACES};
 use crate::world::{self, World};
 
-/// How often topics and users are looked at when the resource does not say: Strimzi's period.
+/// The default reconciliation interval for topics and users, as in Strimzi.
 const INTERVAL_MS: i64 = 120_000;
-/// The release whose protocol our brokers speak; `spec.kafka.version` may say so without a warning.
+/// The Kafka release whose protocol our brokers implement. `spec.kafka.version` may name it without a warning.
 pub(crate) const KAFKA_VERSION: &str = "4.4.0";
-/// The metadata version that clusters are made with.
+/// The metadata version that clusters are created with.
 pub(crate) const METADATA_VERSION: &str = "4.4";
 
-/// Checks a Kafka resource and its pools against each other and against what stands in the world. Where there are refusals,
-/// a cluster may be given all the same, for further checks to say at once what else is wrong; nothing is done with it.
+/// Validates a Kafka resource and its pools against each other and against the world.
+///
+/// A cluster may be returned despite refusals, so that later checks can report further errors. It must not be acted on
+/// then.
 pub(crate) fn validate(
     kafka: &Kafka,
     pools: &[&KafkaNodePool],
@@ -70,7 +72,7 @@ pub(crate) fn validate(
     }
     let document = Document::new("spec", &kafka.spec);
     let cluster = read(kafka, pools, &document.place(), world, settings, &mut findings);
-    // Where reading ended early, what was not read says nothing.
+    // If reading ended early, unread fields mean nothing.
     if cluster.is_some() {
         unread::report(&document, &Subject::Kafka, &mut findings);
         if world.ground.machine().is_some() {
@@ -86,7 +88,7 @@ pub(crate) fn listener_count(kafka: &Kafka) -> usize {
     listeners::declared(&document.place().field("kafka").field("listeners"), &mut Findings::default()).len()
 }
 
-/// Says where a resource contradicts its schema.
+/// Reports where a resource violates its schema.
 pub(crate) fn check_schema<K: ottla_crds::resource::Marker>(
     resource: &CustomResource<K>,
     kind: Kind,
@@ -114,8 +116,8 @@ pub(crate) fn check_schema<K: ottla_crds::resource::Marker>(
     }
 }
 
-/// Whether a field that nobody knows may have been meant to keep somebody out: then a cluster without it could be open to
-/// everybody. All that is below a listener is taken for such; the API server lets it through as it stands.
+/// Returns whether an unknown field may have been meant to restrict access, so that ignoring it could leave the cluster
+/// open. This includes everything under a listener, which the API server does not validate.
 fn is_about_access(kind: Kind, path: &Path, nearest: Option<&str>) -> bool {
     let part = field(&["spec", "kafka"]);
     match kind {
@@ -198,7 +200,7 @@ fn read(
     Some(cluster)
 }
 
-/// The owner reference by which Kubernetes deletes what was made for a resource along with it.
+/// Returns the owner reference that makes Kubernetes delete an object together with its resource.
 pub(crate) fn owner(metadata: &ObjectMeta, kind: Kind) -> OwnerReference {
     OwnerReference {
         api_version: kind.api_version().to_owned(),
@@ -210,8 +212,8 @@ pub(crate) fn owner(metadata: &ObjectMeta, kind: Kind) -> OwnerReference {
     }
 }
 
-/// The labels that what is made for a resource inherits: all but the operator's own and those that tools put on to know
-/// what *they* manage.
+/// Returns the labels that objects inherit from a resource: all except the operator's own and those by which other
+/// tools track their objects.
 pub(crate) fn inherited(metadata: &ObjectMeta, settings: &Settings) -> Keys {
     let passes = |key: &str| match &settings.labels_exclusion {
         Some(pattern) => !pattern.matches(key),
@@ -225,9 +227,9 @@ pub(crate) fn inherited(metadata: &ObjectMeta, settings: &Settings) -> Keys {
         .collect()
 }
 
-/// The id of the cluster: what its volumes hold, else what its status says, else the resource's uid, which is a random
-/// UUID as Kafka's own ids are. A cluster made again over kept claims thus finds its data. Claims of Strimzi do not say which id
-/// their volumes hold, so the user may have to.
+/// Returns the cluster id: from the claims, else from the status, else from the resource's uid, which is a random UUID
+/// like Kafka's own ids. A cluster that is recreated over retained claims thus finds its data. Strimzi's claims do not
+/// record the id, so the user may have to provide it.
 fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
     let adopted = kafka.annotation(names::ADOPT_CLAIMS);
     let claims = world.of_kind(ObjectKind::PersistentVolumeClaim).map(|(_, claim)| claim);
@@ -248,17 +250,17 @@ fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
     known.unwrap_or_else(|| {
         let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
         let digits: String = uid.chars().filter(char::is_ascii_hexdigit).collect();
-        // Only a dry run has no uid; it still shows a plan, and the same one each time.
+        // Only a dry run has no uid. It still gets a plan, and the same one each time.
         let fallback = || fingerprint::number(&format!("{}/{}", kafka.namespace(), kafka.name()));
         let bits = u128::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 32).unwrap_or_else(fallback);
-        // Where Kafka would draw again, another bit is as good as another draw.
+        // Kafka would generate another id here. Flipping a bit does as well.
         let draw = |bits: u128| Uuid::from_random(bits.to_be_bytes());
         draw(bits).or_else(|| draw(bits ^ (1 << 127))).unwrap_or(Uuid(bits.to_be_bytes()))
     })
 }
 
-/// The image of brokers. One of Strimzi's holds Apache Kafka with Strimzi's scripts, which an Ottla pod cannot run: it
-/// stands in manifests that pinned it, and is passed over.
+/// Returns the broker image. A Strimzi image that a manifest has pinned is ignored, because it contains Apache Kafka
+/// and cannot run in an Ottla pod.
 fn image(part: &Place<'_>, settings: &Settings, findings: &mut Findings) -> String {
     let place = part.field("image");
     match place.text() {
@@ -297,7 +299,7 @@ fn check_versions(part: &Place<'_>, findings: &mut Findings) {
     }
 }
 
-/// Releases of Apache Kafka that manifests of any age name: 2.0 to 4.4 with an optional patch.
+/// Returns whether a string names an Apache Kafka release from 2.0 to 4.4, with an optional patch number.
 fn is_kafka_version(text: &str) -> bool {
     let numbers: Option<Vec<u32>> = text.split('.').map(|part| part.parse().ok()).collect();
     match numbers.as_deref() {
@@ -308,7 +310,7 @@ fn is_kafka_version(text: &str) -> bool {
     }
 }
 
-/// Topics are served where `entityOperator.topicOperator` asks for it, or the `topicOperator` of the oldest age.
+/// Reads the topic controller from `entityOperator.topicOperator`, or from the legacy top-level `topicOperator`.
 pub(crate) fn topics(
     kafka: &Kafka,
     spec: &Place<'_>,
@@ -321,7 +323,7 @@ pub(crate) fn topics(
     Some(TopicController { namespace, interval_ms: interval_ms(&section) })
 }
 
-/// The namespace whose topics or users a controller serves.
+/// Returns the namespace whose topics or users a controller serves.
 fn watched_namespace(
     kafka: &Kafka,
     section: &Place<'_>,
@@ -345,13 +347,13 @@ fn watched_namespace(
     namespace.to_owned()
 }
 
-/// How often a controller looks at everything that it serves.
+/// Returns the interval of a controller's periodic reconciliation.
 fn interval_ms(section: &Place<'_>) -> i64 {
     let seconds = section.field("reconciliationIntervalSeconds").whole().map(|seconds| seconds.saturating_mul(1000));
     section.field("reconciliationIntervalMs").whole().or(seconds).unwrap_or(INTERVAL_MS)
 }
 
-/// Where a rule of ours was broken.
+/// Builds a path from field names.
 pub(crate) fn field(path: &[&str]) -> Path {
     path.iter().fold(Path::root(), |path, name| path.field(name))
 }

@@ -1,7 +1,8 @@
-//! Maintenance windows: Quartz's cron expressions, as Strimzi reads them, in UTC.
+//! Maintenance windows: Quartz cron expressions in UTC, as in Strimzi.
 //!
-//! A window is open in each second that its expression names, so `* * 1-2 * * ?` is open from 01:00 to 03:00 and `0 0 1 * * ?`
-//! for one second a day. Finding the next such second is deliberately not here: the operator looks every two minutes anyway.
+//! A window is open during each second that its expression matches, so `* * 1-2 * * ?` is open from 01:00 to 03:00, and
+//! `0 0 1 * * ?` for one second a day. The next opening is not computed, because the operator checks every two minutes
+//! anyway.
 
 use core::fmt;
 use std::collections::BTreeSet;
@@ -25,12 +26,12 @@ pub struct Window {
     years: BTreeSet<i16>,
 }
 
-/// The days of a window, by one of the fields for them: the other one is `?`.
+/// The days of a window, from the day-of-month or the day-of-week field. The other field is `?`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Days {
     /// These days of the month.
     OfMonth(BTreeSet<i16>),
-    /// So many days before the last of the month: `L` or `L-3`.
+    /// This many days before the last day of the month: `L` or `L-3`.
     BeforeLast(i16),
     /// The weekday, Monday to Friday, nearest to this day within the month: `15W`.
     Near(i16),
@@ -44,7 +45,7 @@ enum Days {
     NthOfWeek(i16, i16),
 }
 
-/// Why a text is no maintenance window.
+/// Why a string is not a valid maintenance window.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InvalidWindow(&'static str);
 
@@ -58,7 +59,7 @@ impl Window {
     /// Reads an expression of six or seven fields: second, minute, hour, day of month, month, day of week, and year.
     ///
     /// # Errors
-    /// When a field cannot be read, or both or none of the fields for days are `?`.
+    /// If a field is invalid, or unless exactly one of the two day fields is `?`.
     pub fn read(text: &str) -> Result<Window, InvalidWindow> {
         let text = text.to_uppercase();
         let fields: Vec<&str> = text.split_whitespace().collect();
@@ -82,14 +83,14 @@ impl Window {
         })
     }
 
-    /// A window that never opens.
+    /// Returns a window that never opens.
     pub fn never() -> Window {
         let none = BTreeSet::new;
         let days = Days::OfMonth(none());
         Window { seconds: none(), minutes: none(), hours: none(), days, months: none(), years: none() }
     }
 
-    /// Whether the window is open.
+    /// Returns whether the window is open.
     pub fn is_open(&self, now: Timestamp) -> bool {
         let now = TimeZone::UTC.to_datetime(jiff::Timestamp::from_millisecond(now.0).unwrap_or_default());
         self.seconds.contains(&now.second().into())
@@ -117,7 +118,7 @@ impl Days {
     }
 }
 
-/// The day from Monday to Friday that is nearest to a day of the same month as `date`, without leaving the month.
+/// Returns the weekday (Monday to Friday) nearest to `day` within the month of `date`.
 fn working_day_near(date: Date, day: i16) -> i16 {
     let wanted = date.first_of_month().saturating_add(jiff::Span::new().days(day - 1));
     match wanted.weekday() {
@@ -156,7 +157,7 @@ fn days_of_week(field: &str) -> Option<Days> {
     }
 }
 
-/// Reads a list of numbers, ranges and steps. A range may go on beyond the greatest number: `22-2`.
+/// Parses a list of numbers, ranges and steps. A range may wrap around, as in `22-2`.
 fn numbers(field: &str, least: i16, greatest: i16, names: &[&str]) -> Option<BTreeSet<i16>> {
     let number = |text| number(text, least, greatest, names);
     let mut all = BTreeSet::new();
@@ -179,7 +180,7 @@ fn numbers(field: &str, least: i16, greatest: i16, names: &[&str]) -> Option<BTr
     Some(all)
 }
 
-/// Reads a number, or a name that stands for one.
+/// Parses a number, or a name that stands for one.
 fn number(text: &str, least: i16, greatest: i16, names: &[&str]) -> Option<i16> {
     let named = names.iter().position(|name| *name == text).and_then(|place| i16::try_from(place).ok());
     let number = named.map(|place| place + least).or_else(|| text.parse().ok())?;

@@ -1,7 +1,7 @@
-//! What was observed: the objects in the namespace of a cluster, as the shell read them, and its answers to questions.
+//! The observed state: the objects that the shell read from a cluster's namespace, and its answers to questions.
 //!
-//! The shell lists every [`ObjectKind`] by the label `strimzi.io/cluster`, which gives a [`World::partial`]; whatever else a
-//! rule needs is asked for ([`crate::question`]). A plan made from a world that is somewhat old stays safe.
+//! The shell lists objects by the label `strimzi.io/cluster`, which yields a [`World::partial`]. Rules request anything
+//! else through [`crate::question`]. A plan made from a slightly stale world is still safe.
 
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,8 +15,8 @@ use crate::names;
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::question::{Answer, Question};
 
-/// The observed objects and answers. The default holds every object that there is: none. Its `Debug` form only names the objects,
-/// since Secrets are among them.
+/// The observed objects and answers. The default is a complete, empty world. Its `Debug` output lists only the keys of
+/// objects, because they include Secrets.
 #[derive(Clone, Default, PartialEq)]
 pub struct World {
     objects: BTreeMap<ObjectKey, Value>,
@@ -24,19 +24,19 @@ pub struct World {
     is_partial: bool,
     /// Objects that a partial world knows to be absent.
     absent: BTreeSet<ObjectKey>,
-    /// Objects that the API server does not give away, and why.
+    /// Objects that cannot be read, with the reasons.
     unreadable: BTreeMap<ObjectKey, String>,
     /// Where nodes run.
     pub ground: Ground,
 }
 
 impl World {
-    /// A world that does not hold all objects: one that is missing has to be asked for.
+    /// Returns an incomplete world, in which a missing object must be asked for.
     pub fn partial() -> World {
         World { is_partial: true, ..World::default() }
     }
 
-    /// Takes in the answer to a question.
+    /// Records the answer to a question.
     pub fn learn(&mut self, question: Question, answer: Answer) {
         match (question, answer) {
             (Question::Object(_), Answer::Object(Some(object))) => self.insert(object),
@@ -51,12 +51,12 @@ impl World {
         }
     }
 
-    /// The answer to a question about something other than an object.
+    /// Returns the answer to a question about something other than an object.
     pub(crate) fn answer(&self, question: &Question) -> Option<&Answer> {
         self.answers.get(question)
     }
 
-    /// Whether it is known if there is such an object.
+    /// Returns whether the object has been looked up, so that no question is needed.
     pub(crate) fn knows(&self, key: &ObjectKey) -> bool {
         !self.is_partial
             || self.objects.contains_key(key)
@@ -64,7 +64,7 @@ impl World {
             || self.unreadable.contains_key(key)
     }
 
-    /// Why an object cannot be read, if it cannot.
+    /// Returns why an object cannot be read, if that is the case.
     pub(crate) fn why_unreadable(&self, key: &ObjectKey) -> Option<&str> {
         self.unreadable.get(key).map(String::as_str)
     }
@@ -74,27 +74,27 @@ impl World {
         self.objects.insert(object.key, object.body);
     }
 
-    /// Takes an object away.
+    /// Removes an object.
     pub fn remove(&mut self, key: &ObjectKey) -> Option<Value> {
         self.objects.remove(key)
     }
 
-    /// The object of a key.
+    /// Returns an object by key.
     pub fn get(&self, key: &ObjectKey) -> Option<&Value> {
         self.objects.get(key)
     }
 
-    /// An object of a kind and name.
+    /// Returns an object by kind and name.
     pub fn named(&self, kind: ObjectKind, name: &str) -> Option<&Value> {
         self.objects.get(&kind.named(name))
     }
 
-    /// All objects in the order of their keys.
+    /// Iterates over all objects in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&ObjectKey, &Value)> {
         self.objects.iter()
     }
 
-    /// The objects of one kind.
+    /// Iterates over the objects of one kind.
     pub fn of_kind(&self, kind: ObjectKind) -> impl Iterator<Item = (&str, &Value)> {
         self.objects.iter().filter(move |(key, _)| key.kind == kind).map(|(key, body)| (key.name.as_str(), body))
     }
@@ -107,22 +107,22 @@ impl fmt::Debug for World {
     }
 }
 
-/// The uid of an observed object.
+/// Returns the uid of an observed object.
 pub fn uid(body: &Value) -> &str {
     body["metadata"]["uid"].as_str().unwrap_or_default()
 }
 
-/// A label of an observed object.
+/// Returns a label of an observed object.
 pub fn label<'a>(body: &'a Value, key: &str) -> Option<&'a str> {
     body["metadata"]["labels"][key].as_str()
 }
 
-/// An annotation of an observed object.
+/// Returns an annotation of an observed object.
 pub fn annotation<'a>(body: &'a Value, key: &str) -> Option<&'a str> {
     body["metadata"]["annotations"][key].as_str()
 }
 
-/// How much a claim asks for; nothing when it is no claim.
+/// Returns the storage request of a claim.
 pub fn claimed(claim: &Value) -> Option<&str> {
     claim["spec"]["resources"]["requests"]["storage"].as_str()
 }
@@ -132,35 +132,35 @@ pub(crate) fn is_bound(claim: &Value) -> bool {
     claim["spec"]["volumeName"].is_string()
 }
 
-/// Whether an object is being deleted.
+/// Returns whether an object is being deleted.
 pub fn is_terminating(body: &Value) -> bool {
     body["metadata"]["deletionTimestamp"].is_string()
 }
 
-/// Whether the object carries the uid as an owner's.
+/// Returns whether an object has an owner with this uid.
 pub fn is_owned_by(body: &Value, owner: &str) -> bool {
     let owners = body["metadata"]["ownerReferences"].as_array();
     !owner.is_empty() && owners.is_some_and(|owners| owners.iter().any(|reference| reference["uid"] == owner))
 }
 
-/// Whether the object says that it is ours and of this cluster, and nobody else owns it: so are claims, and pods whose
-/// stateful set is being replaced.
+/// Returns whether an object's labels say that this operator manages it for this cluster. Owners are not checked:
+/// claims have none, and neither do pods while their StatefulSet is being replaced.
 pub fn is_marked_ours(body: &Value, cluster: &str) -> bool {
     label(body, names::MANAGED_BY) == Some(names::OPERATOR) && label(body, names::CLUSTER) == Some(cluster)
 }
 
-/// The claims that a pod uses.
+/// Returns the claims that a pod uses.
 pub fn claims_of(pod: &Value) -> impl Iterator<Item = &str> {
     let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
     volumes.filter_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str())
 }
 
-/// Whether a pod is ready.
+/// Returns whether a pod is ready.
 pub fn is_ready(pod: &Value) -> bool {
     readiness(pod).is_some_and(|condition| condition["status"] == "True")
 }
 
-/// Since when a pod is ready, or is not.
+/// Returns when a pod's readiness last changed.
 pub(crate) fn ready_since(pod: &Value) -> Timestamp {
     let since = readiness(pod).and_then(|condition| condition["lastTransitionTime"].as_str());
     let since = since.and_then(|text| text.parse::<jiff::Timestamp>().ok());

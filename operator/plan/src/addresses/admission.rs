@@ -1,4 +1,4 @@
-//! Reads from the status of a route whether a router of OpenShift, or a Gateway, has admitted it.
+//! Reads from a route's status whether an OpenShift router or a Gateway has admitted it.
 
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ pub(super) fn admitted_host(route: &Value) -> Option<String> {
     admitted["host"].as_str().filter(|host| !host.is_empty()).map(str::to_owned)
 }
 
-/// Warns of the listener's first route that all of its routers reject.
+/// Warns about the listener's first route that all of its routers reject.
 pub(super) fn check(cluster: &Cluster, listener: &Listener, world: &World, findings: &mut Findings) {
     let warning = routes(cluster, listener).into_iter().find_map(|key| {
         let objections: Vec<&Value> = verdicts(world.get(&key)?).iter().map(objection).collect::<Option<_>>()?;

@@ -1,4 +1,4 @@
-//! The listeners of a Kafka resource from a client's point of view: the spec says how they are secured, the status where they are.
+//! The listeners of a Kafka resource as clients see them: security settings from the spec, addresses from the status.
 
 use ottla_crds::Kafka;
 use serde_json::Value;
@@ -78,7 +78,8 @@ impl ClientListener {
         self.authentication.as_deref() == Some("custom")
     }
 
-    /// The sort key among listeners that fit. It is Strimzi's, so that an application keeps its listener after a migration.
+    /// Returns the sort key among matching listeners. It is Strimzi's, so that an application keeps its listener after
+    /// a migration.
     pub(super) fn preference(&self) -> (bool, &str) {
         (!self.is_internal, &self.name)
     }

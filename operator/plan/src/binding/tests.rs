@@ -12,7 +12,7 @@ struct Case {
 }
 
 impl Case {
-    /// A KafkaAccess in `namespace` for a user of a cluster in the namespace `streams`.
+    /// Creates a KafkaAccess in `namespace` for a user of a cluster in the namespace `streams`.
     fn new(namespace: &str, authentication: &str) -> Case {
         let listener = |name: &str, kind: &str, authentication: &str| json!({"name": name, "port": 9093, "type": kind, "tls": true, "authentication": {"type": authentication}});
         let listeners = [

@@ -1,4 +1,5 @@
-//! RSA or ECDSA: which keys are made, which are replaced, and whether the cipher suites of listeners can use them.
+//! Chooses between RSA and ECDSA for new keys, finds keys that must be replaced, and checks them against the listeners'
+//! cipher suites.
 
 use ottla_config::broker::tls::{CIPHER_SUITES, TlsVersion};
 use ottla_pki::{KeySize, PrivateKey, Secret};
@@ -14,7 +15,7 @@ pub(super) fn size(cluster: &Cluster, rsa: KeySize) -> KeySize {
     if cluster.key_algorithm == Some(KeyAlgorithm::Ecdsa) { KeySize::Elliptic } else { rsa }
 }
 
-/// Returns whether a key of a Secret may stay. On one machine keys are elliptic unless something asks for RSA.
+/// Returns whether a stored key may be kept. On one machine, keys are elliptic unless something requires RSA.
 pub(super) fn fits(cluster: &Cluster, key: &PrivateKey, secret: &Secret) -> bool {
     if let Some(algorithm) = cluster.key_algorithm {
         return of_key(key) == algorithm;
@@ -26,8 +27,8 @@ pub(super) fn fits(cluster: &Cluster, key: &PrivateKey, secret: &Secret) -> bool
     key.is_rsa() || !needs_rsa
 }
 
-/// Refuses cipher suites with which no handshake could succeed. For a certificate that the user brings this is a warning, since its
-/// Secret changes apart from the resource.
+/// Refuses cipher suites with which no handshake could succeed. For a user-provided certificate this is only a warning,
+/// because its Secret changes independently of the resource.
 pub(super) fn check_cipher_suites(cluster: &Cluster, findings: &mut Findings) {
     for listener in &cluster.listeners {
         let Some(needed) = needed_by(listener) else { continue };

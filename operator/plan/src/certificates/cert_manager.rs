@@ -1,4 +1,5 @@
-//! Certificates that an issuer of cert-manager signs: the operator requests them, verifies them, and copies them into its own Secrets.
+//! Certificates signed by a cert-manager issuer. The operator requests them, verifies them, and copies them into its
+//! own Secrets.
 //!
 //! Nodes never mount cert-manager's Secrets, so a certificate reaches them only when all of them trust its CA. See decision 0030.
 
@@ -30,7 +31,7 @@ pub(super) struct Request<'a> {
     pub(super) held: Option<Identity>,
 }
 
-/// Checks that an authority of cert-manager can work in this cluster.
+/// Checks that a cert-manager CA can work in this cluster.
 pub(super) fn check(cluster: &Cluster, role: Role, manager: &CertManager, findings: &mut Findings) {
     let field = field(role);
     if names::authority(&cluster.name, role)[1] == manager.secret {
@@ -81,7 +82,7 @@ pub(super) fn copy_authority(
 }
 
 impl Request<'_> {
-    /// Returns the certificate that cert-manager has issued if it can be used now, and otherwise the one that is held.
+    /// Returns the certificate that cert-manager has issued if it is usable now, and otherwise the current one.
     pub(super) fn collect(
         self,
         authority: Option<&Authority>,
@@ -95,7 +96,7 @@ impl Request<'_> {
         let certificate = inquiry.object(&key);
         let trouble = certificate.and_then(trouble);
         if let Some(why) = inquiry.world.why_unreadable(&key) {
-            // Once is enough: the reason is the same for all holders.
+            // Report it once: the reason is the same for all holders.
             if certificates.requests.len() == 1 {
                 let message = format!(
                     "spec.clusterCa.type is cert-manager, but its Certificates cannot be read: {why}; install cert-manager, and set \
@@ -141,7 +142,7 @@ impl Request<'_> {
     }
 }
 
-/// Keeps new pods from being created before they have a certificate: their nodes would not start.
+/// Delays new pods until they have a certificate, without which their nodes would not start.
 pub(super) fn hold_new_nodes(cluster: &mut Cluster, waits: &[Wait], world: &World) {
     let lacks = |node: &Node| waits.iter().any(|wait| matches!(wait, Wait::Issued(holder, _) if *holder == node.pod));
     for pool in &mut cluster.pools {
@@ -152,8 +153,8 @@ pub(super) fn hold_new_nodes(cluster: &mut Cluster, waits: &[Wait], world: &Worl
     }
 }
 
-/// Returns the annotation of the operator's Secret that names all Certificates. Those that are no longer wanted are read, so that the
-/// plan prunes them, and are forgotten once they are gone.
+/// Returns the annotation of the operator's Secret that lists all Certificates. Unwanted ones are read so that the plan
+/// prunes them, and leave the list once they are gone.
 pub(super) fn remember(requests: &[Object], present: &Secret, inquiry: &Inquiry<'_>) -> Option<(String, String)> {
     let earlier =
         present.annotations.get(names::REQUESTED_CERTIFICATES).into_iter().flat_map(|list| list.split_terminator(','));

@@ -55,7 +55,7 @@ pub(super) fn entries(cluster: &Cluster, is_broker: bool) -> impl Iterator<Item 
 
 /// Returns the content, or `None` while a Secret has not been read yet.
 fn read(file: &CopiedFile, inquiry: &Inquiry<'_>) -> Result<Option<Secret>, String> {
-    // All Secrets are asked for in one round.
+    // Request all Secrets in one round.
     let secrets: Vec<_> = file.sources.iter().map(|(name, _)| stored(inquiry, name)).collect();
     let mut content = String::new();
     for ((name, pattern), secret) in file.sources.iter().zip(secrets) {

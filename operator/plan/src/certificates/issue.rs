@@ -1,7 +1,7 @@
-//! What the cluster CA issues: a certificate for each node, in one Secret a pool, and one for the operator.
+//! Issues certificates from the cluster CA: one per node, stored in one Secret per pool, and one for the operator.
 //!
-//! An authority that cannot issue is no reason to stop what runs: certificates that are in order stay, and the user is warned. Only where
-//! somebody would have none is the resource refused.
+//! A CA that cannot sign does not stop a running cluster: valid certificates are kept and the user is warned. The
+//! resource is refused only if a node or the operator would have no certificate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,20 +25,21 @@ struct Issuer<'a> {
     now: Timestamp,
     upkeep: Upkeep,
     authority: Option<&'a Authority>,
-    /// The authority of users' certificates, if it can be read.
+    /// The clients CA, if it can be read.
     clients: Option<&'a Authority>,
-    /// Whether a broker has yet to learn the address of its machine. Most come back to the one that they had, so no name is dropped.
+    /// Whether a broker has yet to learn its machine's address. Most return to the same machine, so no name is dropped
+    /// meanwhile.
     awaits_hosts: bool,
-    /// Who signs; nothing while that is not known, or if cert-manager does.
+    /// The signer. `None` while the CA is unknown, or if cert-manager signs.
     signer: Option<Result<Signer<'a>, String>>,
-    /// Who has no certificate and gets none.
+    /// The holders that have no certificate and cannot get one.
     lacking: Vec<String>,
     /// Why certificates could not be signed.
     failures: Vec<String>,
     findings: &'a mut Findings,
 }
 
-/// Issues whatever is due, and plans the Secrets with it.
+/// Issues all certificates that are due, and plans the Secrets that hold them.
 pub(super) fn to_all(
     cluster: &Cluster,
     known: &Known,
@@ -98,7 +99,7 @@ pub(super) fn to_all(
 }
 
 impl Issuer<'_> {
-    /// The Secret of a pool: a file for each pod, and the certificates that all trust.
+    /// Builds the Secret of a pool: a keystore for each pod, and the shared truststore.
     fn of_pool(&mut self, pool: &Pool, identities: &mut Vec<Identity>, certificates: &mut Certificates) -> Secret {
         let name = names::pool_certificates(&self.cluster.name, &pool.name);
         let Some(present) = self.stored(&name) else { return Secret::named(name) };
@@ -133,7 +134,7 @@ impl Issuer<'_> {
         secret
     }
 
-    /// What brokers need for their listeners: the authorities of users, and the certificates that users bring.
+    /// Returns the entries that brokers need for their listeners: the clients CA and user-provided certificates.
     fn of_listeners(&self, present: &Secret) -> BTreeMap<String, Vec<u8>> {
         let mut entries = BTreeMap::new();
         let listeners = &self.cluster.listeners;
@@ -149,7 +150,8 @@ impl Issuer<'_> {
         entries
     }
 
-    /// The CAs of users. Brokers keep those that they have while `ca.crt` is wrong, which would lock all users out.
+    /// Returns the truststore for users. Brokers keep their current one while `ca.crt` is wrong, which would otherwise
+    /// lock all users out.
     fn clients_truststore(&self, present: &Secret) -> Option<Vec<u8>> {
         let held = present.data.get(names::CLIENTS_TRUSTSTORE);
         let trusted = held.and_then(|text| Certificate::read_all(text).ok()).unwrap_or_default();
@@ -157,8 +159,8 @@ impl Issuer<'_> {
         authority.map(|ca| ca.truststore().into_bytes()).filter(|text| !text.is_empty()).or_else(|| held.cloned())
     }
 
-    /// The entry with whom the owner of a Secret trusts. It stays as it is while the authority cannot sign: nodes that trusted a
-    /// wrong `ca.crt` alone would refuse each other.
+    /// Returns the truststore entry of a Secret. It stays unchanged while the CA cannot sign: nodes that trusted only a
+    /// wrong `ca.crt` would reject each other.
     fn truststore(&self, present: &Secret) -> Option<(String, Vec<u8>)> {
         let truststore = self.usable_authority().map(Authority::truststore);
         let truststore = truststore.map(String::into_bytes).or_else(|| present.data.get(names::TRUSTSTORE).cloned());
@@ -169,13 +171,13 @@ impl Issuer<'_> {
         self.authority.filter(|_| !matches!(self.signer, Some(Err(_))))
     }
 
-    /// The Secret of the operator, as Strimzi's operator has it, with whom it trusts.
+    /// Builds the operator's Secret in Strimzi's layout, plus a truststore.
     fn of_operator(&mut self, identities: &mut Vec<Identity>, certificates: &mut Certificates) -> Secret {
         let name = names::operator_certificates(&self.cluster.name);
         let Some(present) = self.stored(&name) else { return Secret::named(name) };
         let is_held = !present.data.is_empty();
         let held = is_held.then(|| Identity::read(Role::Cluster, &present, names::OPERATOR_IDENTITY));
-        // Nobody connects to it.
+        // The operator is only a client, so it needs no host names.
         let wanted = Wanted { common_name: names::OPERATOR_IDENTITY.to_owned(), names: BTreeSet::new() };
         let identity = self.identity(&name, held, &present, &wanted, certificates);
         identities.extend(identity.clone());
@@ -193,12 +195,12 @@ impl Issuer<'_> {
         secret
     }
 
-    /// A Secret as it is stored. One that cannot be read cannot be written either, so the resource is refused.
+    /// Returns a stored Secret. A Secret that cannot be read cannot be written either, so the resource is refused.
     fn stored(&mut self, name: &str) -> Option<Secret> {
         stored(self.inquiry, name)?.map_err(|why| self.failures.push(why)).ok()
     }
 
-    /// The certificate of one holder: the one that is held, or a new one where that is due.
+    /// Returns the certificate of one holder: the current one, or a new one if that is due.
     fn identity(
         &mut self,
         holder: &str,
@@ -239,7 +241,8 @@ impl Issuer<'_> {
                     held
                 }
                 None => {
-                    // Whoever has none will need a key. It takes a while to make, so it is asked for beside the authority's.
+                    // A holder without a certificate will need a key. Keys are slow to generate, so request it together
+                    // with the CA's.
                     if held.is_none() {
                         self.inquiry.private_key(holder, size);
                     }
@@ -252,8 +255,8 @@ impl Issuer<'_> {
         identity
     }
 
-    /// Returns whether a certificate of the previous key has to stay, because some nodes would refuse one of the new key. A provided CA
-    /// does not keep its previous key to sign with.
+    /// Returns whether a certificate signed by the previous key must stay, because some nodes would reject one signed
+    /// by the new key. A user-provided CA does not keep its previous key for signing.
     fn must_keep(&self, held: &Certificate) -> bool {
         let Some(authority) = self.authority.filter(|ca| ca.awaits_trust(self.now)) else { return false };
         self.now < held.expires && authority.trusted().skip(1).any(|previous| held.is_signed_by(previous))
@@ -265,12 +268,14 @@ impl Issuer<'_> {
             return remembered(self.cluster, Role::Cluster, self.inquiry.world);
         };
         let Some(first) = identities.first() else { return Keys::new() };
-        // All pods share a template. While a node or the operator has a certificate of the previous key, no pod counts as having a new one.
+        // All pods share a template. While a node or the operator has a certificate from the previous key, no pod
+        // counts as having a new one.
         let uses = first.generation.filter(|_| identities.iter().all(|other| other.generation == first.generation));
         Carried { trusts: authority.key_generation(), uses }.annotations(Role::Cluster)
     }
 
-    /// The annotation of a Secret whose keys are elliptic by request. It stays as it is while no key can be replaced.
+    /// Returns the annotation that marks a Secret whose keys are elliptic by request. It stays unchanged while no key
+    /// can be replaced.
     fn algorithm_note(&self, present: &Secret) -> Option<(String, String)> {
         let was_elliptic = present.annotations.contains_key(names::KEY_ALGORITHM);
         let is_elliptic = match self.signer {
@@ -282,13 +287,13 @@ impl Issuer<'_> {
     }
 }
 
-/// The names under which a node is reached: by other nodes, and by clients that check them.
+/// Returns the names in a node's certificate: those by which other nodes and clients reach it.
 fn names_of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> Wanted {
     let (namespace, domain) = (&cluster.namespace, &cluster.service_domain);
     let bootstrap = names::bootstrap_service(&cluster.name);
     let brokers = names::brokers_service(&cluster.name);
     let own = format!("{}.{brokers}.{namespace}.svc", node.pod);
-    // Other nodes accept requests only in the name of this id.
+    // Other nodes accept requests from this certificate only for this node id.
     let id = ottla_config::node_name::of(node.id, &format!("{brokers}.{namespace}.svc"));
     let mut all = vec![format!("{own}.{domain}"), own, id];
     all.extend([bootstrap, brokers].iter().flat_map(|service| addresses::service_names(cluster, service)));
@@ -306,7 +311,7 @@ fn names_of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> Wanted {
             all.extend(services.iter().flat_map(|service| addresses::service_names(cluster, service)));
         }
     }
-    // The domain is the administrator's text. One that is no part of a name is in no name.
+    // The service domain is free text from the administrator. Names that it makes invalid are left out.
     let names = all.iter().filter_map(|name| name.parse().ok()).collect();
     Wanted { common_name: names::component(&cluster.name), names }
 }

@@ -1,7 +1,8 @@
-//! Which certificates running nodes have loaded. A step of a renewal or key replacement ends when all of them have reported theirs.
+//! Tracks which certificates running nodes have loaded. A step of a renewal or key replacement ends when all nodes have
+//! reported theirs.
 //!
-//! A node is asked only while its pod carries older generations than its Secret. Once it reports the fingerprints of that Secret, the pod
-//! is annotated, and `ottla-pki` reads the next step off the annotations. See decision 0029.
+//! A node is asked only while its pod carries older generations than its Secret. Once it reports the fingerprints of
+//! that Secret, the pod is annotated, and `ottla-pki` derives the next step from the annotations. See decision 0029.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,23 +21,23 @@ use crate::render;
 use crate::roll::RestartReason;
 use crate::world;
 
-/// What follows from the reports of nodes.
+/// The steps that follow from the nodes' reports.
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
     /// Annotations for the pods that have caught up.
     pub(crate) actions: Vec<Action>,
-    /// The pods that have not.
+    /// Waits for the pods that have not.
     pub(crate) waits: Vec<Wait>,
-    /// The pods that cannot report, and need a new key.
+    /// The pods that cannot report, and must restart to load a new key.
     pub(crate) restarts: BTreeMap<String, RestartReason>,
 }
 
 enum Report {
-    /// The node has loaded all that its Secret holds.
+    /// The node has loaded everything in its Secret.
     Current,
-    /// It has not, or it does not answer, and why.
+    /// The node is behind, or does not answer for the given reason.
     Behind(Option<String>),
-    /// It is of a release that does not report fingerprints.
+    /// The node runs a release that does not report fingerprints.
     Unsupported,
 }
 
@@ -48,7 +49,7 @@ pub(crate) fn decide(
     inquiry: &Inquiry<'_>,
 ) -> Outcome {
     let mut outcome = Outcome::default();
-    // The operator's own Secret is among them, so no step leaves the operator behind.
+    // This includes the operator's own Secret, so no step leaves the operator behind.
     if certificates.secrets.iter().any(|secret| pending.contains(&secret.key)) {
         return outcome;
     }
@@ -98,7 +99,7 @@ fn news(certificates: &Certificates, pod: &Value, checks_users: bool) -> (bool, 
     if differs(has.trusts, wanted.trusts) || (is_renewed && is_replacing) {
         return (is_renewed, Some(RestartReason::ClusterCaCertKeyReplaced));
     }
-    // Pods of an earlier operator lack this annotation, which is no news while the clients CA has a single key.
+    // Pods of an earlier release lack this annotation. That does not matter while the clients CA has a single key.
     let (has, wanted, is_replacing) = of(Role::Clients);
     let is_new = checks_users && differs(has.trusts, wanted.trusts) && (has.trusts.is_some() || is_replacing);
     (is_renewed, is_new.then_some(RestartReason::ClientCaCertKeyReplaced))
@@ -111,7 +112,8 @@ fn ask(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value, inquiry: &Inqui
     }
     let secret = stored(inquiry, &names::pool_certificates(&cluster.name, &pool.name))?.ok()?;
     let expected = expected(cluster, pool, node, &secret);
-    // A controller answers before it has a quorum. The pod says what it runs as: the pool's roles may have changed since.
+    // A controller answers before it has a quorum. Use the pod's role, because the pool's roles may have changed since
+    // it started.
     let is_controller = world::label(pod, names::CONTROLLER_ROLE) == Some("true");
     let port = if is_controller { names::CONTROL_PLANE_PORT } else { names::REPLICATION_PORT };
     let access = access::to_port(&cluster.name, &cluster.namespace, &node.pod, port, inquiry);

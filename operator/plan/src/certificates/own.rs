@@ -1,7 +1,8 @@
-//! Certificates that users bring for single listeners. They are read in the namespace of the cluster, and copied beside those of the
-//! nodes, so that a renewed one reaches nodes that run.
+//! User-provided certificates for individual listeners. They are read from the cluster's namespace and copied into the
+//! nodes' Secret, so that a renewed certificate reaches running nodes.
 //!
-//! One that cannot be used costs nobody else anything: a listener that has an earlier one keeps it, and another one is not opened.
+//! An unusable certificate affects only its listener: the listener keeps its previous certificate, or stays closed if
+//! it has none.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ use crate::names;
 use crate::question::Inquiry;
 use crate::status;
 
-/// A warning names so many hosts: they are enough to see what is wrong.
+/// The maximum number of hosts in a warning. A few are enough to show the problem.
 const HOSTS_TOLD_MAX: usize = 3;
 
 /// Finds the certificates, and closes the listeners that have none.
@@ -54,7 +55,7 @@ pub(super) fn find(
     cluster.listeners.iter().for_each(|listener| check_names(cluster, listener, findings));
 }
 
-/// Warns of a certificate that is not for the hosts which clients are told: most would refuse to go on.
+/// Warns if a certificate does not cover the advertised hosts. Most clients would reject it.
 fn check_names(cluster: &Cluster, listener: &Listener, findings: &mut Findings) {
     let Some(own) = &listener.own_certificate else { return };
     let Some(identity) = &own.identity else { return };
@@ -77,7 +78,7 @@ fn check_names(cluster: &Cluster, listener: &Listener, findings: &mut Findings) 
     findings.warn(&Subject::Kafka, Reason::ListenerIncomplete, message);
 }
 
-/// Whether a certificate is valid for a host. An asterisk stands for one label.
+/// Returns whether a certificate is valid for a host. A wildcard matches one label.
 fn is_for(certificate: &Certificate, host: &str) -> bool {
     let covers = |name: &Name| match name {
         Name::Address(address) => host.parse() == Ok(*address),
@@ -89,7 +90,7 @@ fn is_for(certificate: &Certificate, host: &str) -> bool {
     certificate.names.iter().any(covers)
 }
 
-/// Reads a certificate with its key, or says what is wrong and what to do.
+/// Reads a certificate and its key. The error says what is wrong and how to fix it.
 fn read(own: &OwnCertificate, inquiry: &Inquiry<'_>, now: Timestamp) -> Option<Result<Identity, String>> {
     let secret = match stored(inquiry, &own.secret)? {
         Ok(secret) => secret,
@@ -115,7 +116,7 @@ fn read(own: &OwnCertificate, inquiry: &Inquiry<'_>, now: Timestamp) -> Option<R
     }))
 }
 
-/// The certificate that was copied last.
+/// Returns the certificate that was last copied.
 fn copied(secret: &str, entry: &str, inquiry: &Inquiry<'_>) -> Option<Identity> {
     Identity::read_keystore(&stored(inquiry, secret)?.ok()?, entry, None).ok()
 }

@@ -1,23 +1,23 @@
-//! Certificate authorities and keys, as the resource asks for them.
+//! The settings for certificate authorities and keys.
 
 use ottla_pki::{Policy, Term};
 
-/// What the resource says of a certificate authority.
+/// The settings of a certificate authority.
 #[derive(Clone, Debug)]
 pub struct Authority {
-    /// Whether the operator makes and renews it. Otherwise the user or cert-manager does.
+    /// Whether the operator creates and renews it. Otherwise the user or cert-manager does.
     pub is_kept: bool,
     /// Whether its Secrets are deleted with the cluster.
     pub is_owned: bool,
-    /// How long its certificates and those that it issues are valid.
+    /// The validity of its certificates and of those that it issues.
     pub term: Term,
-    /// What happens when it is about to expire.
+    /// How it is renewed before it expires.
     pub policy: Policy,
     /// The issuer that signs in place of the operator.
     pub cert_manager: Option<CertManager>,
 }
 
-/// An issuer of cert-manager.
+/// A cert-manager issuer.
 #[derive(Clone, Debug)]
 pub struct CertManager {
     /// The `issuerRef` of each Certificate.
@@ -41,7 +41,7 @@ impl KeyAlgorithm {
     /// Both algorithms.
     pub const ALL: [KeyAlgorithm; 2] = [KeyAlgorithm::Rsa, KeyAlgorithm::Ecdsa];
 
-    /// The name in the annotation, in cipher suites and in cert-manager's resources.
+    /// Returns the name used in the annotation, in cipher suites and in cert-manager's resources.
     pub const fn name(self) -> &'static str {
         match self {
             KeyAlgorithm::Rsa => "RSA",

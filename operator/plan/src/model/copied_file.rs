@@ -3,7 +3,7 @@
 use ottla_crds::Path;
 use ottla_vocabulary::Secret;
 
-/// A file that is made of entries of the user's Secrets.
+/// A file that is assembled from entries of the user's Secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopiedFile {
     /// The field that asks for the file, for messages.
@@ -14,7 +14,7 @@ pub struct CopiedFile {
     pub kind: FileKind,
     /// The Secrets, each with the name of an entry or a pattern such as `*.crt`.
     pub sources: Vec<(String, String)>,
-    /// The content that was found there, or was copied last.
+    /// The content that was read from the sources, or else the last copy.
     pub content: Option<Secret>,
 }
 
@@ -28,6 +28,6 @@ pub enum FileKind {
 }
 
 impl CopiedFile {
-    /// Stands in settings for the folder in which a node finds these files.
+    /// The placeholder in settings for the directory in which a node finds these files.
     pub const FOLDER: &str = "{certificates}";
 }

@@ -1,4 +1,4 @@
-//! What leads clients to a listener that is not only for pods: services, and the routes to them.
+//! The Services and routes that expose a listener.
 
 use std::collections::BTreeMap;
 
@@ -11,74 +11,74 @@ use crate::object::ObjectKind;
 /// How clients reach a listener.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ListenerType {
-    /// By the names of pods. On one machine every listener is of this type.
+    /// By pod DNS names. On one machine, every listener has this type.
     #[default]
     Internal,
-    /// By a service for each broker.
+    /// By a ClusterIP Service per broker.
     ClusterIp,
-    /// By a port of every machine for each broker.
+    /// By a node port per broker.
     NodePort,
-    /// By a load balancer for each broker.
+    /// By a load balancer per broker.
     LoadBalancer,
-    /// By Ingresses, which tell brokers apart by the name that clients ask for in TLS.
+    /// By Ingresses, which select the broker by the TLS server name (SNI).
     Ingress,
-    /// The same by the routes of OpenShift.
+    /// By OpenShift Routes, also using SNI.
     Route,
-    /// The same by the gateways of Kubernetes.
+    /// By TLSRoutes of the Gateway API, also using SNI.
     TlsRoute,
 }
 
-/// What the user says of services and routes.
+/// The user's settings for the Services and routes of a listener.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Exposure {
     /// The class of Ingresses or load balancers.
     pub class: Option<String>,
-    /// Whether requests may go by other machines than the broker's own.
+    /// The `externalTrafficPolicy`: whether traffic may pass through other machines than the broker's.
     pub traffic_policy: Option<String>,
-    /// The networks that the load balancer for bootstrapping admits.
+    /// The source ranges that the bootstrap load balancer admits.
     pub bootstrap_ranges: Vec<String>,
-    /// The networks that the load balancers of brokers admit.
+    /// The source ranges that the brokers' load balancers admit.
     pub broker_ranges: Vec<String>,
-    /// Finalizers of the services: Kubernetes deletes a service once all of them are removed.
+    /// The finalizers of the Services.
     pub finalizers: Vec<String>,
-    /// Whether clients begin at a load balancer of its own, and not at those of the brokers.
+    /// Whether there is a separate bootstrap load balancer. Otherwise clients bootstrap from those of the brokers.
     pub has_bootstrap: bool,
-    /// Whether load balancers need ports of the machines.
+    /// Whether load balancers get node ports.
     pub allocates_node_ports: Option<bool>,
-    /// Whether services lead to brokers that are not ready.
+    /// Whether Services include brokers that are not ready.
     pub includes_unready: Option<bool>,
-    /// Whether services have one IP family or two.
+    /// The IP family policy: single-stack or dual-stack.
     pub ip_family_policy: Option<String>,
     /// The IP families, the preferred one first.
     pub ip_families: Vec<String>,
-    /// The type of the machines' address that clients are told; the first of the usual order without.
+    /// The type of machine address to advertise. Without it, the first available type is used.
     pub machine_address: Option<String>,
-    /// The gateways that routes belong to.
+    /// The `parentRefs` of TLSRoutes.
     pub gateways: Vec<Value>,
-    /// Where clients begin.
+    /// The settings for bootstrapping.
     pub bootstrap: Entrance,
-    /// The way to single brokers.
+    /// The settings for individual brokers.
     pub brokers: BTreeMap<NodeId, Entrance>,
 }
 
-/// What the user says of one service, and of the route to it.
+/// The user's settings for one Service and its route.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Entrance {
-    /// The host by which a route is chosen.
+    /// The host of the route.
     pub host: Option<String>,
-    /// The port of the service where brokers share an address; otherwise it is the port of the listener.
+    /// The Service port if brokers share an address. Otherwise the listener's port is used.
     pub shared_port: Option<u16>,
-    /// The port of every machine.
+    /// The node port.
     pub node_port: Option<i32>,
-    /// The address that is asked of the load balancer.
+    /// The address to request from the load balancer.
     pub load_balancer_ip: Option<String>,
-    /// Further addresses of machines.
+    /// The `externalIPs` of the Service.
     pub external_ips: Vec<String>,
     /// Labels and annotations.
     pub metadata: Metadata,
 }
 
-/// A host and port that clients connect to. The host is empty where it is that of the machine which a pod runs on.
+/// A host and port that clients connect to. An empty host means the address of the pod's machine.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Address {
     /// The host.
@@ -105,7 +105,7 @@ impl ListenerType {
         ListenerType::TlsRoute,
     ];
 
-    /// Its name in the resource.
+    /// Returns the name used in the resource.
     pub const fn name(self) -> &'static str {
         match self {
             ListenerType::Internal => "internal",
@@ -118,12 +118,12 @@ impl ListenerType {
         }
     }
 
-    /// The type of a name.
+    /// Parses the name used in the resource.
     pub fn from_name(name: &str) -> Option<ListenerType> {
         ListenerType::ALL.into_iter().find(|kind| kind.name() == name)
     }
 
-    /// The kind of the routes that lead to its services, where they need any.
+    /// Returns the kind of route that this type uses, if any.
     pub const fn route(self) -> Option<ObjectKind> {
         match self {
             ListenerType::Ingress => Some(ObjectKind::Ingress),

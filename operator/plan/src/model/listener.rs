@@ -1,4 +1,4 @@
-//! Listeners as they are wanted: how clients reach one, and how both sides prove who they are.
+//! The wanted listeners: how clients reach them, and how both sides authenticate.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use ottla_vocabulary::NodeId;
 use super::{Address, CopiedFile, Exposure, ListenerType};
 use crate::names;
 
-/// Where clients connect.
+/// A listener for clients.
 #[derive(Clone, Debug, Default)]
 pub struct Listener {
     /// Its name in the resource.
@@ -19,84 +19,84 @@ pub struct Listener {
     pub port: u16,
     /// How clients reach it.
     pub kind: ListenerType,
-    /// Its place in the resource, for messages.
+    /// Its path in the resource, for messages.
     pub path: Path,
     /// Whether connections are encrypted.
     pub has_tls: bool,
-    /// How clients prove who they are.
+    /// How clients authenticate.
     pub authentication: Authentication,
-    /// The certificate that the user brings for it; one of the cluster CA without.
+    /// The user-provided certificate. Without it, the node's certificate from the cluster CA is used.
     pub own_certificate: Option<OwnCertificate>,
-    /// Who may connect; everybody when `None`.
+    /// The network peers that may connect. `None` admits everyone.
     pub peers: Option<Vec<NetworkPolicyPeer>>,
-    /// Whether addresses are written with the domain of the cluster's services.
+    /// Whether advertised names include the service DNS domain.
     pub with_service_domain: bool,
-    /// Further names in the certificates of nodes.
+    /// Additional names for the nodes' certificates.
     pub alternative_names: Vec<String>,
-    /// What the user has brokers tell clients, by the ids of the brokers.
+    /// The user's overrides of advertised addresses, by broker id.
     pub advertised: BTreeMap<NodeId, Advertised>,
-    /// What the user says of services and routes that lead to it.
+    /// The user's settings for its Services and routes.
     pub exposure: Exposure,
-    /// Whether routes to it can be made, where its type has any.
+    /// Whether its routes can be created, if its type has any.
     pub has_routes: bool,
-    /// Where clients reach the brokers, by their pods, as far as that is known; not for listeners of type internal.
+    /// The known addresses of the brokers, by pod. Empty for internal listeners.
     pub addresses: BTreeMap<String, Address>,
-    /// Where clients begin.
+    /// The bootstrap addresses.
     pub bootstrap: Vec<Address>,
-    /// Settings of brokers for this listener that can change while they run, by their keys without the listener's name.
+    /// Its dynamic broker settings, with keys that omit the listener prefix.
     pub settings: BTreeMap<String, String>,
 }
 
-/// How clients prove who they are.
+/// How clients authenticate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Authentication {
-    /// Not at all.
+    /// No authentication.
     #[default]
     None,
-    /// By a certificate of the clients CA.
+    /// By a certificate from the clients CA.
     Tls,
     /// By a password.
     ScramSha512,
     /// By an OAuth access token.
     OAuth {
-        /// The settings, by their keys without the listener's name.
+        /// The settings, with keys that omit the listener prefix.
         settings: BTreeMap<String, String>,
-        /// The files that the settings name.
+        /// The files that the settings refer to.
         files: Vec<CopiedFile>,
     },
-    /// As settings of brokers say.
+    /// As configured by raw broker settings.
     Custom {
-        /// Whether SASL is spoken.
+        /// Whether the listener uses SASL.
         is_sasl: bool,
-        /// The settings, by their keys without the listener's name.
+        /// The settings, with keys that omit the listener prefix.
         settings: BTreeMap<String, String>,
     },
 }
 
-/// A certificate in a Secret of the user's.
+/// A certificate in a user-provided Secret.
 #[derive(Clone, Debug)]
 pub struct OwnCertificate {
     /// The Secret, in the namespace of the cluster.
     pub secret: String,
-    /// The entry with the certificate and those between it and the root.
+    /// The entry with the certificate and its intermediates.
     pub certificate: String,
     /// The entry with the private key.
     pub key: String,
-    /// What was found there, or was found there last.
+    /// The certificate and key that were read, or else the last usable copy.
     pub identity: Option<Identity>,
 }
 
-/// What the user has a broker tell clients.
+/// The user's override of a broker's advertised address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Advertised {
-    /// The host in place of its own.
+    /// The host to advertise.
     pub host: Option<String>,
-    /// The port in place of its own.
+    /// The port to advertise.
     pub port: Option<u16>,
 }
 
 impl Authentication {
-    /// Its name in the resource.
+    /// Returns the name used in the resource.
     pub const fn name(&self) -> &'static str {
         match self {
             Authentication::None => "none",
@@ -109,17 +109,17 @@ impl Authentication {
 }
 
 impl Listener {
-    /// Its name in the configuration of brokers.
+    /// Returns its name in the broker configuration.
     pub fn identifier(&self) -> String {
         names::listener(&self.name, self.port)
     }
 
-    /// The beginning of its keys in the configuration of brokers.
+    /// Returns the prefix of its keys in the broker configuration.
     pub fn prefix(&self) -> String {
         names::listener_prefix(&self.identifier())
     }
 
-    /// Kafka's name of the protocol that it speaks.
+    /// Returns its Kafka security protocol.
     pub fn protocol(&self) -> &'static str {
         let is_sasl = matches!(
             self.authentication,
@@ -128,7 +128,7 @@ impl Listener {
         Listener::protocol_with(self.has_tls, is_sasl)
     }
 
-    /// Kafka's name of the protocol with or without TLS and SASL.
+    /// Returns the Kafka security protocol for a combination of TLS and SASL.
     pub(crate) const fn protocol_with(has_tls: bool, is_sasl: bool) -> &'static str {
         match (has_tls, is_sasl) {
             (false, false) => "PLAINTEXT",

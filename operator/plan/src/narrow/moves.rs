@@ -1,24 +1,24 @@
-//! Which replicas of a broker move to which of its other directories.
+//! Decides which replicas of a broker move to which of its other directories.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::question::ObservedDirectory;
 
-/// How many replicas of a broker move at the same time: they share its disks with clients.
+/// The maximum number of concurrent moves per broker. Moves compete with clients for its disks.
 const MOVING_MAX: usize = 20;
 
-/// What becomes of the replicas in directories that are emptied.
+/// The next moves out of the directories that are being drained.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Moves {
-    /// How many there are.
+    /// The number of replicas that remain.
     pub(super) left: usize,
-    /// Those that begin to move now, by their new directories.
+    /// The replicas that start moving now, by target directory.
     pub(super) targets: BTreeMap<String, BTreeSet<String>>,
-    /// One for which no directory has room, with its bytes.
+    /// A replica that fits into no directory, with its size in bytes.
     pub(super) homeless: Option<(String, u64)>,
 }
 
-/// Decides which replicas move now, and where: each to the directory with the most room.
+/// Decides which replicas move now. Each goes to the directory with the most free space.
 pub(super) fn decide(from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> Moves {
     let held: BTreeMap<&String, u64> =
         from.iter().flat_map(|directory| &directory.replicas).map(|(n, b)| (n, *b)).collect();
@@ -29,7 +29,7 @@ pub(super) fn decide(from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> 
         .collect();
     let is_arriving = |name: &String| to.iter().any(|directory| directory.arriving.contains_key(name));
     let under_way = to.iter().map(|directory| directory.arriving.len()).sum();
-    // A copy that was on its way into a directory when that was cordoned turns back.
+    // A move into a directory that has been cordoned since is reverted.
     let turning = from.iter().flat_map(|directory| directory.arriving.keys()).filter(|name| !held.contains_key(name));
     let mut moves = Moves { left: held.len() + turning.clone().count(), ..Moves::default() };
     for name in turning {
@@ -47,12 +47,12 @@ pub(super) fn decide(from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> 
             None => moves.homeless = Some(((*name).clone(), *bytes)),
         }
     }
-    // While some move, there may be more room soon.
+    // Space may become available when the current moves finish.
     moves.homeless = moves.homeless.filter(|_| under_way == 0 && moves.targets.is_empty());
     moves
 }
 
-/// The bytes that a directory can take beside those that are on their way. A tenth of the disk stays free for what clients write.
+/// Returns the free bytes of a directory, minus incoming moves. A tenth of the disk is reserved for client writes.
 fn room(directory: &ObservedDirectory, held: &BTreeMap<&String, u64>) -> u64 {
     let coming =
         directory.arriving.iter().map(|(name, arrived)| held.get(name).map_or(0, |all| all.saturating_sub(*arrived)));

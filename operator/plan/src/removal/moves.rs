@@ -1,4 +1,4 @@
-//! Which partitions of leaving brokers move now, and where.
+//! Decides which partitions of leaving brokers move now, and where.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,19 +7,20 @@ use ottla_vocabulary::NodeId;
 use crate::placement::Placement;
 use crate::question::{Assignments, Members, ObservedPartition};
 
-/// How many partitions move at the same time: enough to keep the brokers busy, and few enough to leave room for clients.
+/// The maximum number of concurrent moves: enough to keep the brokers busy, and few enough to leave capacity for
+/// clients.
 const MOVING_MAX: usize = 100;
-/// The topics that brokers create for themselves. Nobody else can give them fewer replicas.
+/// The topics that brokers create themselves. Only the operator can reduce their replicas.
 const INTERNAL: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
-/// What becomes of the partitions that leaving brokers hold.
+/// The next moves away from leaving brokers.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Moves {
-    /// The new replicas of those that begin to move now, by the broker that they leave and by partition.
+    /// The new replicas of the partitions that start moving now, by leaving broker and partition.
     pub(super) targets: BTreeMap<NodeId, BTreeMap<String, Vec<NodeId>>>,
-    /// By leaving broker, a partition that has more replicas than brokers stay.
+    /// For each leaving broker, a partition with more replicas than there will be brokers.
     pub(super) homeless: BTreeMap<NodeId, String>,
-    /// By leaving broker, a partition that cannot be copied, because no broker that runs has it in sync.
+    /// For each leaving broker, a partition that cannot be copied, because no running broker has it in sync.
     pub(super) stranded: BTreeMap<NodeId, String>,
 }
 
@@ -49,17 +50,17 @@ pub(super) fn decide<T>(
             moves.homeless.entry(*replica).or_insert_with(|| partition.name.clone());
         }
     }
-    // A broker that cannot be emptied keeps all that it has.
+    // A broker that cannot be drained keeps all of its replicas.
     let leaving: BTreeSet<NodeId> =
         leaving.keys().copied().filter(|replica| !moves.homeless.contains_key(replica)).collect();
-    // Those that cannot end keep no place from others.
+    // Moves that cannot finish do not count against the limit.
     let stuck = partitions.iter().filter(|partition| is_moving(partition) && is_stranded(partition)).count();
     let room = MOVING_MAX.saturating_sub(moving.len() - stuck);
     let movable = partitions.iter().filter(|partition| !is_moving(partition) && !is_stranded(partition));
     let held = movable.filter_map(|partition| {
         let from = partition.replicas.iter().copied().find(|replica| leaving.contains(replica))?;
         let count = partition.replicas.len().min(staying.len());
-        // A broker that stays and is down comes back, so its partitions wait for it.
+        // A remaining broker that is down will come back, so its partitions wait for it.
         let replicas = replace(&partition.replicas, count, &leaving, &mut placement)?;
         Some((from, partition.name.clone(), replicas))
     });
@@ -69,8 +70,8 @@ pub(super) fn decide<T>(
     moves
 }
 
-/// Returns the replicas with others in the places of those that leave, so that the preferred leader stays the same where it can.
-/// Returns nothing when too few brokers are up.
+/// Replaces the leaving replicas in place, which keeps the preferred leader where possible. Returns `None` if too few
+/// brokers are up.
 fn replace(
     replicas: &[NodeId],
     count: usize,
@@ -149,7 +150,7 @@ mod tests {
             (0..MOVING_MAX).map(|number| partition(&format!("lost-{number}"), &[2])).collect();
         partitions.push(ObservedPartition { in_sync: ids(&[0]), ..partition("t-0", &[2, 0]) });
         let members = brokers(&["a", "a", "a"], &[2]);
-        // An earlier operator may have tried to move them.
+        // An earlier release may have tried to move them.
         for moving in [BTreeSet::new(), (0..MOVING_MAX).map(|number| format!("lost-{number}")).collect()] {
             let Moves { targets, homeless, stranded } = moves_beside(moving, &partitions, &[2], &members);
             assert_eq!(targets[&NodeId(2)], [("t-0".to_owned(), ids(&[1, 0]))].into());

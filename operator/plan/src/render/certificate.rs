@@ -1,4 +1,4 @@
-//! The Certificate by which cert-manager is asked for the certificate of a node, or of the operator.
+//! The cert-manager Certificate of a node or of the operator.
 
 use ottla_pki::{Name, ORGANIZATION, Wanted};
 use serde_json::json;
@@ -13,7 +13,7 @@ pub(crate) fn render(cluster: &Cluster, manager: &CertManager, holder: &str, wan
     let (hosts, addresses): (Vec<&Name>, Vec<&Name>) =
         wanted.names.iter().partition(|name| matches!(name, Name::Dns(_)));
     let texts = |names: Vec<&Name>| names.iter().map(ToString::to_string).collect::<Vec<_>>();
-    // As Go prints durations, so that a webhook which writes them again changes nothing.
+    // Go's duration format, so that a webhook that re-serializes it changes nothing.
     let duration = |days: u32| format!("{}h0m0s", u64::from(days) * 24);
     let (validity, renewal) = cluster.cluster_ca.term.days();
     let algorithm = cluster.key_algorithm.unwrap_or(KeyAlgorithm::Rsa);

@@ -1,10 +1,9 @@
-//! Claims: the templates by which a stateful set makes them, and what is laid over those that exist, since a stateful set
-//! never changes a claim that it has made. So claims grow and get new labels.
+//! The claim templates of a StatefulSet, and patches for existing claims. A StatefulSet never updates its claims, so
+//! the operator resizes and labels them.
 //!
-//! Nobody can change a stateful set's templates, so they hold nothing that changes while the storage stays the same: the
-//! users' labels and annotations are laid over the claims once these exist, and so is the owner with which a claim goes
-//! that is to be deleted. That owner is the resource of the cluster: a stateful set may be deleted by mistake, and its data
-//! has to outlive that.
+//! Claim templates are immutable, so they hold nothing that can change while the storage stays the same. The user's
+//! labels and annotations are applied to the claims once these exist, and so is the owner reference for `deleteClaim`.
+//! The owner is the Kafka resource, because data must survive the accidental deletion of a StatefulSet.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +18,7 @@ use crate::object::{Object, ObjectKind};
 use crate::quantity;
 use crate::world::{self, World};
 
-/// The templates of a pool's claims.
+/// Renders the claim templates of a pool.
 pub(super) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeClaim> {
     let of_volume = |volume: &Volume| {
         let name = names::volume(volume.id);
@@ -44,7 +43,7 @@ pub(super) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeC
     pool.storage.volumes.iter().filter_map(of_volume).collect()
 }
 
-/// What is to be changed on claims that exist: labels, annotations, size, and the class of attributes.
+/// Renders the patches for existing claims: labels, annotations, size, and attributes class.
 pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Object> {
     let mut objects = Vec::new();
     for node in &pool.nodes {
@@ -52,7 +51,7 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
             let VolumeSource::Claim { size, attributes_class, delete_claim, .. } = &volume.source else { continue };
             let name = names::claim(&names::volume(volume.id), &node.pod);
             let Some(present) = world.named(ObjectKind::PersistentVolumeClaim, &name) else { continue };
-            // A claim cannot shrink, and to ask for less would be refused together with all that is asked for beside.
+            // A claim cannot shrink. Asking for less would make the API server reject the whole patch.
             let size = world::claimed(present).map_or(size.as_str(), |present| quantity::larger(size, present));
             let (mut labels, mut annotations) =
                 (all_labels(cluster, pool), all_annotations(cluster, pool, node, *delete_claim));
@@ -63,7 +62,8 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
                 annotations.insert(names::EMPTIED.to_owned(), "false".to_owned());
             }
             if world::label(present, names::INSTANCE).is_some() {
-                // Earlier operators and Strimzi set it. What another has set we cannot take away, but it can be made to say nothing.
+                // Strimzi and earlier releases set this label. Apply cannot remove another manager's label, but it can
+                // blank it.
                 labels.insert(names::INSTANCE.to_owned(), String::new());
             }
             let mut metadata = metadata(name, labels, annotations);
@@ -81,15 +81,15 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
     objects
 }
 
-/// The labels by which a claim is known as ours.
+/// Returns the labels that identify a claim as ours.
 fn own_labels(cluster: &Cluster, pool: &Pool) -> Keys {
     let mut labels = names::labels(&cluster.name);
     labels.insert(names::POOL_NAME.to_owned(), pool.name.clone());
     untracked(labels)
 }
 
-/// Without the keys of GitOps tools. Claims belong to nobody, so a tool that took one for its own would find it in no manifest and
-/// delete it, and the data with it.
+/// Removes the tracking keys of GitOps tools. Claims usually have no owner, so a tool that tracked one would find it in
+/// no manifest and delete it with its data.
 fn untracked(mut keys: Keys) -> Keys {
     keys.retain(|key, _| !names::is_tracking(key));
     keys

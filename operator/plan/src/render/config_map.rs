@@ -1,5 +1,5 @@
-//! The configuration of a pool: an entry for each pod, which id each pod has, the storage that the pods were made with, and how
-//! their disks are formatted. It is mounted whole, so a further node's entry reaches the others without a restart.
+//! The ConfigMap of a pool: each pod's configuration and node id, the storage that the pods were created with, and the
+//! option for formatting disks. It is mounted whole, so adding an entry for a new node restarts no other node.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::validate::METADATA_VERSION;
 use crate::widen;
 use crate::world::{self, World};
 
-/// The configuration of a pool's nodes.
+/// Renders the ConfigMap of a pool.
 pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &World) -> Object {
     let ids: serde_json::Map<String, Value> =
         pool.nodes.iter().map(|node| (node.pod.clone(), node.id.0.into())).collect();
@@ -54,7 +54,8 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         pool.nodes.iter().flat_map(|node| entries(cluster, pool, node, world)).collect();
     let quorum = match &cluster.founding {
         founding if is_of_founder && founding.is_allowed => names::STANDALONE.to_owned(),
-        // Kafka's tool takes none of the options about controllers beside static voters, and the pod passes exactly one option.
+        // With static voters, the format command accepts none of its controller options, but the pod passes exactly one
+        // option.
         founding if is_of_founder && founding.has_static_voter => format!("--release-version={METADATA_VERSION}"),
         _ => names::NO_INITIAL_CONTROLLERS.to_owned(),
     };
@@ -67,8 +68,8 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
     Object::new(ObjectKind::ConfigMap, &map)
 }
 
-/// Returns the `observed` configuration of a deleted pool without the permission to found the cluster. It records `founded_on`
-/// unless it has a record already.
+/// Returns the `observed` ConfigMap of a deleted pool without the permission to found the cluster. It records
+/// `founded_on` unless it has a record already.
 pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> Object {
     let mut body = json!({"data": observed["data"]});
     for field in ["name", "namespace", "labels", "annotations", "ownerReferences"] {
@@ -85,8 +86,8 @@ pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> 
     object
 }
 
-/// The configurations of a node: for the storage that it should have, for the one that its pod would be made with now, and for
-/// the one of the pod that runs, whose container may be started again at any time.
+/// Returns the configuration files of a node: for the wanted storage, for the storage of a pod created now, and for the
+/// storage of the running pod, whose container can restart at any time.
 fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeMap<String, String> {
     let running = world.named(ObjectKind::Pod, &node.pod);
     let outdated = outdated(cluster, pool, node, world);
@@ -95,7 +96,8 @@ fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeM
     let named =
         [&pool.storage, &pool.storage_now].map(|storage| (names::pod_config(&node.pod, &storage.ids()), storage));
     let running = running.iter().map(|(file, storage)| (file.clone(), storage));
-    // Last those that are named by their volumes: should a pod have been given a wrong file, it stays right for the others.
+    // The files named after their volumes come last and win. If a pod was given the wrong file, that file stays correct
+    // for other pods.
     let all = running.chain(named);
     all.map(|(file, storage)| {
         let pool = Pool { storage: storage.clone(), ..pool.clone() };
@@ -105,8 +107,8 @@ fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeM
     .collect()
 }
 
-/// The configuration of a pod that has no certificates, as it stands: it was made from the template of an operator before TLS, or
-/// is about to be.
+/// Returns the existing configuration of a pod without certificates, unchanged. Such a pod was, or is about to be,
+/// created from the template of a release without TLS.
 fn outdated(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> Option<(String, String)> {
     let set = world.named(ObjectKind::StatefulSet, &names::pool(&cluster.name, &pool.name));
     let made_from = world.named(ObjectKind::Pod, &node.pod).or_else(|| set.map(|set| &set["spec"]["template"]));

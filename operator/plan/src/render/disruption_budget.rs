@@ -1,4 +1,4 @@
-//! How many nodes Kubernetes may take down at once for maintenance, over all pools of a cluster.
+//! The PodDisruptionBudget, which covers all pools of a cluster.
 
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -9,8 +9,8 @@ use crate::model::Cluster;
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 
-/// The disruption budget of a cluster. A minimum, not a maximum: the latter needs a controller with a scale subresource for
-/// each pod, and pods left by a stateful set that is being replaced have none.
+/// Renders the budget. It uses `minAvailable`, because `maxUnavailable` requires every pod to have a controller with a
+/// scale subresource, and pods have none while their StatefulSet is being replaced.
 pub(super) fn render(cluster: &Cluster) -> Object {
     let nodes = i32::try_from(cluster.node_count()).unwrap_or(i32::MAX);
     let least = nodes.saturating_sub(cluster.nodes_down_max).max(0);

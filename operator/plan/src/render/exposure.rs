@@ -1,5 +1,5 @@
-//! What leads clients to listeners that are not only for pods: a service for each broker and one to begin with, and where routers choose by
-//! the name that a client asks for, a route to each of them.
+//! The objects that expose a listener: a Service per broker and one for bootstrapping and, for listener types that
+//! route by TLS server name, a route to each Service.
 
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::api::networking::v1::{
@@ -14,7 +14,7 @@ use crate::model::{Cluster, Entrance, Exposure, Listener, ListenerType, Metadata
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 
-/// Has the controllers of Ingresses hand on TLS as it is.
+/// The annotations that make Ingress controllers pass TLS through.
 const PASSED_THROUGH: [(&str, &str); 3] = [
     ("ingress.kubernetes.io/ssl-passthrough", "true"),
     ("nginx.ingress.kubernetes.io/backend-protocol", "HTTPS"),
@@ -25,14 +25,14 @@ const PASSED_THROUGH: [(&str, &str); 3] = [
 const SHARING_KEYS: [&str; 3] =
     ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip", "lbipam.cilium.io/sharing-key"];
 
-/// A way to one broker, or to any of them.
+/// A Service and its route, for one broker or for bootstrapping.
 struct Way<'a> {
     listener: &'a Listener,
     /// The name of the service.
     service: String,
     /// The name of the route.
     route: String,
-    /// The pods that it leads to.
+    /// The selector of the target pods.
     selector: Keys,
     labels: Keys,
     entrance: Entrance,
@@ -41,7 +41,7 @@ struct Way<'a> {
     templates: [&'a Metadata; 3],
 }
 
-/// The services and routes of all listeners that need them.
+/// Renders the Services and routes of all listeners that need them.
 pub(super) fn objects(cluster: &Cluster) -> Vec<Object> {
     let listeners = cluster.listeners.iter().chain(&cluster.awaited);
     let ways = listeners.filter(|listener| listener.kind != ListenerType::Internal).flat_map(|listener| {
@@ -92,7 +92,7 @@ fn to_broker<'a>(cluster: &'a Cluster, listener: &'a Listener, pool: &'a Pool, n
     }
 }
 
-/// The metadata of an object: what users say of this one wins over what they lay over all.
+/// Builds the metadata of a Service or route. The user's settings for this object override the general template.
 fn metadata_of(cluster: &Cluster, way: &Way<'_>, name: &str, template: &Metadata, own: &Keys) -> ObjectMeta {
     let Metadata { labels, annotations } = &way.entrance.metadata;
     let merged = |keys: [&Keys; 3]| keys.into_iter().flat_map(Keys::clone).collect();
@@ -161,7 +161,7 @@ fn render_route(cluster: &Cluster, way: &Way<'_>, kind: ObjectKind) -> Object {
             "rules": [{"backendRefs": [{"name": way.service, "port": port}]}],
         }),
     };
-    // OpenShift makes up a host where none is given.
+    // OpenShift generates a host if none is given.
     if let Some(host) = host.filter(|_| kind == ObjectKind::Route) {
         spec["host"] = host.into();
     }

@@ -1,4 +1,5 @@
-//! What a pod has for the sake of node ports: a file with an address of its machine, which the operator writes as an annotation.
+//! The parts of a pod that node port listeners need: a file with the machine's address, filled from an annotation that
+//! the operator sets.
 
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, EnvVar, EnvVarSource, ObjectFieldSelector};
 use serde_json::Value;
@@ -8,10 +9,10 @@ use crate::hosts;
 use crate::model::{Cluster, Listener, ListenerType, Node, Pool};
 use crate::names;
 
-/// The variable with the address by which Kubernetes itself knows the machine.
+/// The environment variable with the pod's `status.hostIP`.
 const HOST: &str = "OTTLA_MACHINE_ADDRESS";
 
-/// The listeners whose brokers are reached at their machines.
+/// Returns the listeners that advertise the machine's address.
 fn listeners<'a>(cluster: &'a Cluster, pool: &'a Pool) -> impl Iterator<Item = &'a Listener> {
     let needs_host = |listener: &&Listener| {
         let is_told = |node: &Node| listener.advertised.get(&node.id).is_some_and(|told| told.host.is_some());
@@ -20,7 +21,8 @@ fn listeners<'a>(cluster: &'a Cluster, pool: &'a Pool) -> impl Iterator<Item = &
     cluster.listeners.iter().filter(needs_host)
 }
 
-/// The options by which a broker learns the address of its machine. Should nobody tell it, it takes the one that Kubernetes knows.
+/// Returns the options from which a broker learns its machine's address. Without the annotation it falls back to the
+/// host IP.
 pub(super) fn options(cluster: &Cluster, pool: &Pool) -> Vec<String> {
     let of_listener = |listener: &Listener| {
         let file = format!("{}={POD_PATH}/{}", listener.identifier(), file(&hosts::annotation(listener)));
@@ -33,7 +35,7 @@ pub(super) fn options(cluster: &Cluster, pool: &Pool) -> Vec<String> {
     options
 }
 
-/// The variable that the options name.
+/// Returns the environment variable that the options refer to.
 pub(super) fn variable(cluster: &Cluster, pool: &Pool) -> Option<EnvVar> {
     listeners(cluster, pool).next()?;
     let address = ObjectFieldSelector { field_path: "status.hostIP".to_owned(), ..ObjectFieldSelector::default() };
@@ -41,7 +43,7 @@ pub(super) fn variable(cluster: &Cluster, pool: &Pool) -> Option<EnvVar> {
     Some(EnvVar { name: HOST.to_owned(), value: None, value_from: Some(source) })
 }
 
-/// The files with addresses. They are empty until the pod has the annotations.
+/// Returns the address files. They are empty until the pod has the annotations.
 pub(super) fn files(cluster: &Cluster, pool: &Pool) -> Vec<DownwardAPIVolumeFile> {
     let mut annotations: Vec<String> = listeners(cluster, pool).map(hosts::annotation).collect();
     annotations.sort();
@@ -62,7 +64,7 @@ fn file(annotation: &str) -> &str {
     annotation.strip_prefix(names::OTTLA).unwrap_or(annotation)
 }
 
-/// The annotations with addresses that a pod waits for.
+/// Returns the address annotations that a pod waits for.
 pub(crate) fn awaited(pod: &Value) -> impl Iterator<Item = &str> {
     let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
     let files = volumes.filter(|volume| volume["name"] == POD_VOLUME);

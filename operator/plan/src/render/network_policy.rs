@@ -1,5 +1,5 @@
-//! Who may connect to the nodes: each other and the operator on the ports between nodes, whom the user names (or everybody)
-//! on the listeners, everybody on the metrics.
+//! The NetworkPolicy. Inter-node ports admit the nodes and the operator. Listeners admit their `networkPolicyPeers`, or
+//! everyone. The metrics port admits everyone.
 
 use k8s_openapi::api::networking::v1::{
     NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
@@ -13,7 +13,7 @@ use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 use crate::settings::Settings;
 
-/// The network policy of a cluster.
+/// Renders the NetworkPolicy of a cluster.
 pub(super) fn render(cluster: &Cluster, settings: &Settings) -> Object {
     let nodes = peer(names::selector(&cluster.name), None);
     let namespace = names::keys([("kubernetes.io/metadata.name", &settings.operator_namespace)]);

@@ -1,5 +1,5 @@
-//! A node as a program needs it that runs nodes without Kubernetes: files, folders and options. Also what the plan sees of it later, in
-//! the form in which Kubernetes shows pods and claims, so that every rule reads both alike.
+//! Describes a node for running without Kubernetes: files, directories and options. Its state is reported back in the
+//! form of pods and claims, so that all rules work the same in both cases.
 
 use std::collections::BTreeMap;
 
@@ -16,73 +16,73 @@ use crate::object::{Object, ObjectKind};
 use crate::status;
 use crate::world::{self, World};
 
-/// A node that ought to run as a process.
+/// A node that should run as a local process.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WantedNode {
     /// The name that its pod would have.
     pub pod: String,
     /// Its cluster.
     pub cluster: String,
-    /// The stateful set that it would belong to: while that stands, its nodes are kept running.
+    /// The StatefulSet that it would belong to. Its nodes are kept running while that exists.
     pub stateful_set: String,
     /// Its `server.properties`.
     pub configuration: String,
-    /// Its key and the certificates that it trusts, by the names of their files.
+    /// Its key and trusted certificates, by file name.
     pub certificates: BTreeMap<String, ByteString>,
-    /// The folder that the configuration expects them in.
+    /// The directory in which the configuration expects them.
     pub certificates_folder: String,
-    /// The options by which its disks are formatted before each start.
+    /// The options for formatting its disks before each start.
     pub format: Vec<String>,
-    /// The options by which it starts.
+    /// Its command-line options.
     pub options: Vec<String>,
-    /// Variables of its environment.
+    /// Its environment variables.
     pub environment: Keys,
     /// Its volumes.
     pub volumes: Vec<WantedVolume>,
-    /// Where it tells whether it is alive and ready.
+    /// The address of its health and readiness endpoints.
     pub health: String,
-    /// When it counts as dead.
+    /// The settings of its liveness probe.
     pub liveness: Liveness,
     /// The label that names its rack, if it needs one.
     rack_label: Option<String>,
-    /// Its pod as Kubernetes would make it.
+    /// Its pod, as Kubernetes would create it.
     document: Value,
 }
 
-/// A folder for data of a node.
+/// A data directory of a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WantedVolume {
     /// Its path.
     pub folder: String,
-    /// The claim that stands for it, where it outlives its node: its name, and what Kubernetes would make.
+    /// The name and document of the equivalent claim, if the volume is persistent.
     pub claim: Option<(String, Value)>,
 }
 
-/// A node is killed after so many questions without an answer.
+/// The settings of a liveness probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Liveness {
-    /// Seconds between two questions.
+    /// The seconds between two probes.
     pub period_s: u64,
-    /// Seconds for an answer.
+    /// The timeout of a probe, in seconds.
     pub timeout_s: u64,
-    /// The number of questions.
+    /// The number of failed probes after which the node is killed.
     pub failures_max: u64,
 }
 
-/// What is seen of a node that runs as a process.
+/// The observed state of a node that runs as a process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
     /// Whether its disks were formatted.
     pub is_formatted: bool,
     /// Whether it is ready.
     pub is_ready: bool,
-    /// Since when it is ready, or is not.
+    /// When `is_ready` last changed.
     pub since: Timestamp,
-    /// Why it does not run, if it does not.
+    /// The reason why it is not running, if any.
     pub trouble: Option<String>,
 }
 
-/// The nodes that ought to run now.
+/// Returns the nodes that should run now.
 pub(crate) fn nodes(cluster: &Cluster, objects: &[Object], world: &World) -> Vec<WantedNode> {
     let of_pool = |pool: &Pool| {
         let nodes = pool.nodes.iter().take(pool.started);
@@ -101,10 +101,10 @@ fn wanted(cluster: &Cluster, pool: &Pool, node: &Node, objects: &[Object], world
     let secret = find(ObjectKind::Secret, names::pool_certificates(&cluster.name, &pool.name))?;
     let mut certificates: BTreeMap<String, ByteString> =
         serde_json::from_value(secret["data"].clone()).unwrap_or_default();
-    // The keys of others are not its business.
+    // A node must not get the keys of other nodes.
     let others = pool.nodes.iter().filter(|other| other.pod != node.pod);
     others.for_each(|other| drop(certificates.remove(&names::keystore(&other.pod))));
-    // One that runs may be started again, and has the volumes that it was made with.
+    // A running node may be restarted, and keeps the volumes that it was created with.
     let running = world.named(ObjectKind::Pod, &node.pod).and_then(|pod| config_of(pod, &node.pod));
     let file = running.unwrap_or_else(|| names::pod_config(&node.pod, &pool.storage_now.ids()));
     let quorum = config[names::QUORUM_KEY].as_str()?.to_owned();
@@ -162,7 +162,8 @@ fn volumes(cluster: &Cluster, pool: &Pool, node: &Node, templates: &Value) -> Ve
     volumes.collect()
 }
 
-/// The pod that a stateful set would make. The machine is named after it, since each has a rack of its own.
+/// Returns the pod that a StatefulSet would create. Each pod gets a machine of its own name, so that it can have its
+/// own rack.
 fn document(pool: &Pool, node: &Node, template: &Value) -> Value {
     let mut pod = template.clone();
     pod["metadata"]["name"] = json!(node.pod);
@@ -179,12 +180,13 @@ fn document(pool: &Pool, node: &Node, template: &Value) -> Value {
 }
 
 impl WantedNode {
-    /// Its pod as the plan sees it from the moment when it is made.
+    /// Returns its pod as the plan sees it right after creation.
     pub fn pod(&self) -> Object {
         Object { key: ObjectKind::Pod.named(&self.pod), body: self.document.clone() }
     }
 
-    /// Whether it must know its rack to start, and which that is as far as its pod says.
+    /// Returns the rack from the pod's label, which is empty until the label is set. Returns `None` if the node needs
+    /// no rack.
     pub fn rack(&self, pod: &Value) -> Option<String> {
         let label = self.rack_label.as_deref()?;
         Some(world::label(pod, label).unwrap_or_default().to_owned())
@@ -192,7 +194,7 @@ impl WantedNode {
 }
 
 impl Standing {
-    /// The status of its pod.
+    /// Returns the equivalent pod status.
     pub fn status(&self) -> Value {
         let is_ready = if self.is_ready { "True" } else { "False" };
         let since = status::text_of(self.since);

@@ -1,8 +1,8 @@
-//! The pods of a pool, which share one template. They are admitted under Pod Security *restricted* unless the user's own
-//! template says otherwise.
+//! The pod template of a pool. It meets the *restricted* Pod Security Standard unless the user's template overrides
+//! that.
 //!
-//! A pod finds its own entry of the pool's configuration by its name, and its node id in there. The first container formats
-//! empty log directories with the cluster's id and leaves formatted ones alone; the second is the node.
+//! A pod finds its configuration file, which contains its node id, by its own name. The init container formats empty
+//! log directories with the cluster id and skips formatted ones. The main container runs the node.
 
 use k8s_openapi::api::core::v1::Volume as PodVolume;
 use k8s_openapi::api::core::v1::{
@@ -24,34 +24,34 @@ use crate::names;
 use crate::relabel;
 use crate::settings::Settings;
 
-/// The user and group that nodes run as, and that their volumes belong to; Strimzi's images use the same.
+/// The user and group that nodes run as and that own their volumes. Strimzi's images use the same.
 const USER: i64 = 1001;
 /// Where the pool's configuration is mounted.
 const CONFIG_PATH: &str = "/etc/ottla";
 /// The volume of the certificates.
 const CERTIFICATES_VOLUME: &str = "node-certificates";
-/// The variable with the option by which disks are formatted.
+/// The environment variable with the option for formatting disks.
 const QUORUM: &str = "OTTLA_QUORUM";
 /// The volume of the pool's configuration.
 const CONFIG_VOLUME: &str = "kafka-config";
-/// The volume of `/tmp`; the root of the file system cannot be written.
+/// The volume for `/tmp`. The root file system is read-only.
 const TMP_VOLUME: &str = "strimzi-tmp";
-/// The largest size of `/tmp` when nobody says: it is memory.
+/// The default size limit of `/tmp`, which is backed by memory.
 const TMP_SIZE: &str = "5Mi";
-/// A node is asked to leave, hands its partitions over and flushes within this; then it is killed.
+/// The time that a node has to hand over its partitions and flush before it is killed.
 const TERMINATION_SECONDS: i64 = 30;
 
-/// A node that has shown no sign of life for so long since its start is started anew: longer than the largest disks take
-/// to be read through.
+/// A node that has not passed its startup probe by then is restarted. This is longer than recovering the largest disks
+/// takes.
 const STARTUP_SECONDS_MAX: i32 = 3600;
 
-/// The template of a pool's pods, but for its revision.
+/// Renders the pod template of a pool, without its revision.
 pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodTemplateSpec {
     let given = relabel::given(cluster, pool);
     let memory = relabel::memory(&given).map(|memory| (names::GIVEN.to_owned(), memory));
     let Metadata { mut labels, mut annotations } = given;
     annotations.extend(memory);
-    // By these the operator knows its own pods, and the stateful set and the services theirs.
+    // The operator, the StatefulSet and the Services select pods by these labels.
     labels.extend(names::labels(&cluster.name));
     labels.extend(names::keys([
         (names::POOL_NAME, pool.name.as_str()),
@@ -66,7 +66,7 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
     }
 }
 
-/// The volumes of data that a pod has.
+/// Returns the data volumes of a pod.
 pub(crate) fn volumes_of(pod: &Value) -> Vec<Option<i64>> {
     let mounts = container_of(pod).and_then(|container| container["volumeMounts"].as_array());
     let names = mounts
@@ -91,7 +91,7 @@ fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
         containers: vec![container(cluster, pool, settings)],
         volumes: Some(volumes),
         service_account_name: Some(names::component(&cluster.name)),
-        // A node asks nothing of the API server.
+        // Nodes never call the API server.
         automount_service_account_token: Some(false),
         termination_grace_period_seconds: laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS)),
         security_context: laid.security_context.clone().or_else(|| Some(pod_security(settings))),
@@ -125,7 +125,7 @@ fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
     ];
     volumes.extend(facts(cluster, pool));
     for volume in &pool.storage.volumes {
-        // Claims are mounted by the stateful set under the names of their templates.
+        // The StatefulSet controller adds the volumes for claims, named after their templates.
         if let VolumeSource::Ephemeral { size_limit } = &volume.source {
             let source = EmptyDirVolumeSource { size_limit: size_limit.clone().map(Quantity), medium: None };
             volumes.push(PodVolume { empty_dir: Some(source), ..named(&names::volume(volume.id)) });
@@ -134,7 +134,7 @@ fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
     volumes
 }
 
-/// The volume with what a pod learns of its machine once it has one: Kubernetes writes labels and annotations of the pod to files.
+/// Returns the downward API volume through which a scheduled pod learns its rack and its machine's address.
 fn facts(cluster: &Cluster, pool: &Pool) -> Option<PodVolume> {
     let files: Vec<_> = rack::file(cluster, pool).into_iter().chain(host::files(cluster, pool)).collect();
     let source = DownwardAPIVolumeSource { items: Some(files).filter(|files| !files.is_empty()), default_mode: None };
@@ -157,7 +157,7 @@ fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
         ports.extend(cluster.listeners.iter().map(of_listener));
     }
     let mut common = common(cluster, pool, &pool.templates.container, settings);
-    // Formatting a disk takes no key.
+    // Only this container gets the certificates: formatting needs no key.
     let mounts = common.volume_mounts.get_or_insert_default();
     mounts.insert(1, mount(CERTIFICATES_VOLUME, CERTIFICATES_PATH, true));
     mounts.extend(facts(cluster, pool).map(|volume| mount(&volume.name, rack::POD_PATH, true)));
@@ -189,7 +189,7 @@ fn init_container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Contai
         "--ignore-formatted".to_owned(),
     ];
     let mut container = common(cluster, pool, &pool.templates.init_container, settings);
-    // Read at each start of the container, not written into the pod: what was allowed to the first pod is not to a later one.
+    // Read at each container start rather than stored in the pod, because only the first pod may found the cluster.
     let quorum = EnvVarSource {
         config_map_key_ref: Some(ConfigMapKeySelector {
             name: names::pool_config(&cluster.name, &pool.name),
@@ -203,18 +203,18 @@ fn init_container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Contai
     Container {
         name: names::INIT_CONTAINER.to_owned(),
         args: Some(arguments.to_vec()),
-        // As for the node itself: a namespace whose quota demands limits takes no container without.
+        // The same as for the node: a namespace whose quota requires limits rejects containers without them.
         resources: pool.resources.clone(),
         ..container
     }
 }
 
-/// Where a pod of this pool finds its configuration, with its own name left open.
+/// Returns the path of a pod's configuration file, with a placeholder for the pod's name.
 fn config_file(pool: &Pool) -> String {
     format!("{CONFIG_PATH}/{}", names::pod_config("$(POD_NAME)", &pool.storage.ids()))
 }
 
-/// The entry of the configuration that a running pod was told to read.
+/// Returns the ConfigMap entry that a running pod reads.
 pub(super) fn config_of(pod: &Value, name: &str) -> Option<String> {
     let arguments = container_of(pod)?["args"].as_array()?;
     let place = arguments.iter().position(|argument| argument == "--config")?;
@@ -222,18 +222,19 @@ pub(super) fn config_of(pod: &Value, name: &str) -> Option<String> {
     Some(file.replace("$(POD_NAME)", name))
 }
 
-/// The container with the broker; others may have been put beside it.
+/// Returns the broker container. Webhooks may have added others.
 fn container_of(pod: &Value) -> Option<&Value> {
     pod["spec"]["containers"].as_array()?.iter().find(|container| container["name"] == names::CONTAINER)
 }
 
-/// Returns whether a running pod has certificates, and so speaks TLS to other nodes. Operators before TLS made pods without.
+/// Returns whether a pod has certificates, and so uses TLS between nodes. Releases without TLS created pods without
+/// them.
 pub(crate) fn has_certificates(pod: &Value) -> bool {
     let volumes = pod["spec"]["volumes"].as_array();
     volumes.is_some_and(|volumes| volumes.iter().any(|volume| volume["name"] == CERTIFICATES_VOLUME))
 }
 
-/// What both containers have.
+/// Returns the settings that both containers share.
 fn common(cluster: &Cluster, pool: &Pool, template: &ContainerTemplate, settings: &Settings) -> Container {
     let pod_name = EnvVarSource {
         field_ref: Some(ObjectFieldSelector {
@@ -243,7 +244,7 @@ fn common(cluster: &Cluster, pool: &Pool, template: &ContainerTemplate, settings
         ..EnvVarSource::default()
     };
     let mut environment = vec![EnvVar { name: "POD_NAME".to_owned(), value: None, value_from: Some(pod_name) }];
-    // What the pod needs to find itself is not the user's to change.
+    // Users cannot override the variables that the pod needs to find its configuration.
     let is_own = |name: &str| name == "POD_NAME" || name == QUORUM;
     environment.extend(template.environment.iter().filter(|variable| !is_own(&variable.name)).cloned());
     let mut mounts = vec![mount(CONFIG_VOLUME, CONFIG_PATH, true), mount(TMP_VOLUME, "/tmp", false)];
@@ -263,9 +264,9 @@ fn common(cluster: &Cluster, pool: &Pool, template: &ContainerTemplate, settings
     }
 }
 
-/// After a crash of its machine a node reads its logs again before it serves, which takes minutes where they are large.
-/// Until it was seen alive once, its liveness is not asked for, so it is not killed while it does so; and as it is asked
-/// each second, one that starts at once is not held up.
+/// Returns the startup probe. After a machine crash, a node recovers its logs before it serves, which can take minutes.
+/// The startup probe suspends the liveness probe during that time. It runs every second, so it does not delay a fast
+/// start.
 fn startup_probe() -> Probe {
     Probe {
         http_get: Some(ask("/healthz")),
@@ -276,7 +277,7 @@ fn startup_probe() -> Probe {
     }
 }
 
-/// Asks the node's own HTTP listener.
+/// Returns a request to the node's HTTP endpoint.
 fn ask(path: &str) -> HTTPGetAction {
     HTTPGetAction {
         path: Some(path.to_owned()),
@@ -286,7 +287,7 @@ fn ask(path: &str) -> HTTPGetAction {
     }
 }
 
-/// The user's numbers win over ours, which suit a node that is up in a second.
+/// Returns a probe. The user's values override the defaults, which suit a node that starts within a second.
 fn probe(path: &str, laid: &Probe) -> Probe {
     Probe {
         http_get: Some(ask(path)),

@@ -1,5 +1,5 @@
-//! `server.properties` of a node: the user's configuration, and what the operator sets itself. The text is Kafka's own
-//! format; the fingerprint of it with the node's id and pod left open tells whether the nodes of a pool must be restarted.
+//! Renders a node's `server.properties` from the user's configuration and the operator's own settings. The same text
+//! with placeholders for the node's id and pod is fingerprinted to decide whether a pool needs a restart.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -17,40 +17,43 @@ use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::names;
 use crate::reconfigure;
 
-/// The controllers that a node asks at its start.
+/// The controllers that a node contacts at startup.
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
-/// The only controller, where its metadata log does not say who votes.
+/// The static voter, for a metadata log that lists no voters.
 const VOTERS: &str = "controller.quorum.voters";
-/// The protocol that nodes speak among each other.
+/// The security protocol between nodes.
 const AMONG_NODES: &str = "SSL";
-/// What nodes tell others of their listeners.
+/// The addresses that a node advertises.
 const ADVERTISED: &str = "advertised.listeners";
-/// Stands for the address of a node in what is compared.
+/// The placeholder for a node's address in the fingerprinted text.
 const ADDRESS: &str = "{address}";
-/// Stands for the node's id in what is compared.
+/// The placeholder for a node's id in the fingerprinted text.
 const NODE_ID: &str = "{nodeId}";
-/// Stands for the node's pod in what is compared.
+/// The placeholder for a node's pod in the fingerprinted text.
 const NODE_POD: &str = "{nodePodName}";
 
-/// The configuration of one node.
+/// Renders the configuration of one node.
 pub(crate) fn of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> String {
     write_properties(&entries(cluster, pool, &node.id.to_string(), &node.pod))
 }
 
-/// The configuration with the node left open: equal texts need no restart. Where controllers are found first is no part of it, since a
-/// node that runs knows them from the metadata log, and neither is what brokers take up while they run. Addresses that single brokers have
-/// for clients are compared by themselves (see `reconfigure`).
+/// Renders the configuration that all nodes of a pool share. If this text is unchanged, no restart is needed.
+///
+/// It omits the bootstrap controllers, which a running node learns from the metadata log, and dynamic settings.
+/// Per-broker advertised addresses are compared separately; see `reconfigure`.
 pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     let mut entries = entries(cluster, pool, NODE_ID, NODE_POD);
     entries.remove(BOOTSTRAP);
     entries.remove(VOTERS);
-    // It never changes, and a node that started without it is too old to know it.
+    // These never change, and a node that started without them is too old to know them.
     entries.remove(UNBOUND_NODES);
     entries.remove(RESERVED_PRINCIPALS);
-    // They change with the number of brokers, and matter to topics that are made later. `copies` sees to those without a restart.
+    // These change with the number of brokers, and affect only topics created later. `copies` handles those without a
+    // restart.
     cluster.derived.iter().for_each(|key| drop(entries.remove(key)));
     let users = cluster.config.keys().cloned().chain(cluster.listener_settings().into_keys());
-    // A placeholder without a value stops a start. That must show in a rolling restart, and not when pods are evicted.
+    // An unresolved placeholder prevents a start. That must surface during a rolling restart, not when pods are
+    // evicted.
     let providers = Providers::read(&cluster.config.iter().collect()).unwrap_or_default();
     let has_placeholder = |key: &str| cluster.config.get(key).is_some_and(|value| providers.is_used_in(value));
     let unread = users.filter(|key| reconfigure::is_without_restart(key) && !has_placeholder(key));
@@ -69,12 +72,12 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     set("process.roles", roles.join(","));
     set("controller.listener.names", names::listener("controlplane", names::CONTROL_PLANE_PORT));
     set("inter.broker.listener.name", names::listener("replication", names::REPLICATION_PORT));
-    // Nodes that start may find nobody else who votes.
+    // Controllers of a deleted pool may be the only voters that a starting node can find.
     let departing = cluster.departing.iter().filter(|node| node.is_controller);
     let departing = departing.map(|node| control_plane(cluster, &node.pod));
     set(BOOTSTRAP, controllers(cluster).chain(departing).collect::<Vec<_>>().join(","));
     if pool.is_controller {
-        // The founder begins alone.
+        // The founder starts as the only voter, and the others add themselves.
         set("controller.quorum.auto.join.enable", "true".to_owned());
     }
     if pool.is_controller && cluster.founding.has_static_voter {
@@ -84,7 +87,7 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     let listing = |part: fn(&Socket) -> String| sockets.iter().map(part).collect::<Vec<_>>().join(",");
     set("listeners", listing(|socket| format!("{}://{}:{}", socket.name, socket.bind, socket.port)));
     set(ADVERTISED, listing(|socket| format!("{}://{}", socket.name, socket.advertised)));
-    // Nodes of one role connect to the listener of the other without having it.
+    // A node with one role connects to the other role's listener without serving it.
     let inner = [("controlplane", names::CONTROL_PLANE_PORT), ("replication", names::REPLICATION_PORT)];
     let inner = inner.map(|(name, port)| names::listener(name, port));
     let foreign = inner.iter().filter(|name| !sockets.iter().any(|socket| socket.name == **name));
@@ -109,7 +112,7 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     entries
 }
 
-/// A listener of a node as its configuration writes it.
+/// A listener as it appears in a node's configuration.
 struct Socket {
     name: String,
     bind: String,
@@ -133,7 +136,7 @@ fn sockets(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<Socket> {
     }
     if pool.is_broker {
         sockets.push(inner("replication", names::REPLICATION_PORT));
-        // One that has no address yet would only mislead clients.
+        // A listener without an address yet is left out, because it would mislead clients.
         sockets.extend(cluster.listeners.iter().filter_map(|listener| {
             Some(Socket {
                 name: listener.identifier(),
@@ -147,14 +150,14 @@ fn sockets(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<Socket> {
     sockets
 }
 
-/// What clients of a listener are told of a node.
+/// Returns the address that a node advertises for a listener.
 fn advertised(cluster: &Cluster, listener: &Listener, id: &str, pod: &str) -> Option<String> {
     let port = cluster.ground.port(pod, listener.port);
     if let Some(machine) = cluster.ground.machine() {
         return Some(format!("{}:{port}", ground::as_host(machine.host)));
     }
     if listener.kind != ListenerType::Internal {
-        // No part of what nodes have in common.
+        // The address is specific to each node, so the shared text has a placeholder.
         return if id == NODE_ID { Some(ADDRESS.to_owned()) } else { listener.addresses.get(pod).map(addresses::text) };
     }
     let own = id.parse().ok().and_then(|id| listener.advertised.get(&NodeId(id))).cloned().unwrap_or_default();
@@ -162,8 +165,8 @@ fn advertised(cluster: &Cluster, listener: &Listener, id: &str, pod: &str) -> Op
     Some(addresses::text(&Address { host, port: own.port.unwrap_or(port) }))
 }
 
-/// `advertised.listeners` as a broker that runs ought to have it, with the host of its machine where that is told to clients; nothing while
-/// its pod does not know that host.
+/// Returns the wanted `advertised.listeners` of a running broker, with its machine's address filled in for node ports.
+/// Returns `None` until the pod is annotated with that address.
 pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running: &Value) -> Option<String> {
     let told = sockets(cluster, pool, &node.id.to_string(), &node.pod).into_iter().map(|socket| {
         let Socket { name, mut advertised, .. } = socket;
@@ -176,18 +179,18 @@ pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running
     Some(told.collect::<Option<Vec<_>>>()?.join(","))
 }
 
-/// The addresses of all controllers.
+/// Returns the addresses of all controllers.
 fn controllers(cluster: &Cluster) -> impl Iterator<Item = String> {
     let pools = cluster.pools.iter().filter(|pool| pool.is_controller);
     pools.flat_map(|pool| &pool.nodes).map(|node| control_plane(cluster, &node.pod))
 }
 
-/// The address of a controller.
+/// Returns the address of a controller.
 fn control_plane(cluster: &Cluster, pod: &str) -> String {
     address(cluster, pod, names::CONTROL_PLANE_PORT)
 }
 
-/// The address by which other nodes reach one.
+/// Returns the address by which other nodes reach a node.
 fn address(cluster: &Cluster, pod: &str, port: u16) -> String {
     let host = cluster.ground.host(&cluster.name, &cluster.namespace, pod);
     format!("{host}:{}", cluster.ground.port(pod, port))
@@ -213,7 +216,7 @@ fn escape(part: &str, is_key: bool, text: &mut String) {
             '\r' => text.push_str("\\r"),
             '\t' => text.push_str("\\t"),
             '\u{c}' => text.push_str("\\f"),
-            // A value's first blank would be skipped; a key ends at a blank, a colon or an equals sign.
+            // A leading space in a value would be skipped. A key ends at a space, a colon or an equals sign.
             ' ' if is_key || place == 0 => text.push_str("\\ "),
             ':' | '=' if is_key => {
                 text.push('\\');

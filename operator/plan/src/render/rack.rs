@@ -1,4 +1,4 @@
-//! What pods have for the sake of racks: a broker's own rack, and a place in a rack that has few of the others.
+//! The rack-related parts of a pod: how a broker learns its rack, and how pods spread over racks.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +13,9 @@ use serde_json::Value;
 use crate::model::{Cluster, Pool, Rack};
 use crate::names;
 
-/// Where facts about the pod are mounted.
+/// The mount path of the downward API volume.
 pub(super) const POD_PATH: &str = "/etc/ottla-pod";
-/// The volume with facts about the pod.
+/// The name of the downward API volume.
 pub(super) const POD_VOLUME: &str = "pod-facts";
 /// The file with the pod's rack.
 const FILE: &str = "rack";
@@ -25,7 +25,7 @@ pub(super) fn options(cluster: &Cluster, pool: &Pool) -> Vec<String> {
     match cluster.rack.as_ref().filter(|_| pool.is_broker) {
         None => Vec::new(),
         Some(Rack::Label(_)) => vec!["--rack-file".to_owned(), format!("{POD_PATH}/{FILE}")],
-        // Kubernetes puts the variable's value in there.
+        // Kubernetes expands the variable.
         Some(Rack::Variable(name)) => vec!["--override".to_owned(), format!("broker.rack=$({name})")],
     }
 }
@@ -47,7 +47,8 @@ pub(crate) fn awaited(pod: &Value) -> Option<&str> {
     paths.find_map(|path| path.strip_prefix("metadata.labels['")?.strip_suffix("']"))
 }
 
-/// Has the pods of a pool run only where there is a rack, and spread over racks unless the user has said how they spread.
+/// Restricts brokers to machines with a rack label, and spreads pods over racks unless the user has set spread
+/// constraints.
 pub(super) fn place(cluster: &Cluster, pool: &Pool, spec: &mut PodSpec) {
     let Some(Rack::Label(key)) = &cluster.rack else { return };
     if pool.is_broker {
@@ -57,12 +58,12 @@ pub(super) fn place(cluster: &Cluster, pool: &Pool, spec: &mut PodSpec) {
         let role = if pool.is_broker { names::BROKER_ROLE } else { names::CONTROLLER_ROLE };
         let mut labels = names::selector(&cluster.name);
         labels.insert(role.to_owned(), "true".to_owned());
-        // Without constraints of their own, pods would spread over machines.
+        // Explicit constraints replace the scheduler's default spreading over machines, so that is added again.
         let keys = BTreeSet::from([key.as_str(), "kubernetes.io/hostname"]);
         let spread = |key: &str| TopologySpreadConstraint {
             max_skew: 1,
             topology_key: key.to_owned(),
-            // A rack that is full or gone must not keep a broker from running in another.
+            // A full or failed rack must not keep a broker from running in another.
             when_unsatisfiable: "ScheduleAnyway".to_owned(),
             label_selector: Some(LabelSelector { match_labels: Some(labels.clone()), ..LabelSelector::default() }),
             ..TopologySpreadConstraint::default()
@@ -71,7 +72,8 @@ pub(super) fn place(cluster: &Cluster, pool: &Pool, spec: &mut PodSpec) {
     }
 }
 
-/// Demands a label of the machine, beside whatever the user demands. One of several terms is enough for Kubernetes, so each gets it.
+/// Requires a label on the machine, in addition to the user's affinity. Terms are alternatives, so the requirement is
+/// added to each.
 fn require(key: &str, affinity: &mut Affinity) {
     let of_machines = affinity.node_affinity.get_or_insert_default();
     let terms = &mut of_machines.required_during_scheduling_ignored_during_execution.get_or_insert_default();

@@ -1,4 +1,4 @@
-//! The Secrets of a cluster: authorities, and the certificates that they issued. What is in them comes ready from `certificates`.
+//! The Secrets of a cluster: CAs and the certificates that they issued. `certificates` provides the contents.
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
@@ -9,7 +9,7 @@ use crate::model::{Cluster, Metadata, Pool};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 
-/// A Secret of an authority, under the labels by which Strimzi's users find it.
+/// Renders a Secret of a CA, with the labels that Strimzi uses.
 pub(crate) fn authority(cluster: &Cluster, role: Role, secret: Secret) -> Object {
     let [_, certificates] = names::authority(&cluster.name, role);
     let is_templated = role == Role::Cluster && secret.name == certificates;
@@ -18,17 +18,18 @@ pub(crate) fn authority(cluster: &Cluster, role: Role, secret: Secret) -> Object
     render(cluster, secret, &labels, template, cluster.authority(role).is_owned)
 }
 
-/// The Secret with the certificates of a pool's nodes. It is mounted whole, so a renewed certificate reaches nodes that run.
+/// Renders the Secret with a pool's node certificates. It is mounted whole, so renewed certificates reach running
+/// nodes.
 pub(crate) fn pool_certificates(cluster: &Cluster, pool: &Pool, secret: Secret) -> Object {
     render(cluster, secret, &names::keys([(names::POOL_NAME, &pool.name)]), Metadata::default(), true)
 }
 
-/// The Secret with the operator's own certificate.
+/// Renders the Secret with the operator's certificate.
 pub(crate) fn operator_certificates(cluster: &Cluster, secret: Secret) -> Object {
     render(cluster, secret, &of_operator("strimzi"), Metadata::default(), true)
 }
 
-/// The labels of what belongs to the whole cluster and to no component of it.
+/// Returns the labels of objects that belong to the whole cluster rather than to a component.
 fn of_operator(component_type: &str) -> Keys {
     names::keys([
         (names::NAME, "strimzi"),
@@ -43,7 +44,7 @@ fn render(cluster: &Cluster, secret: Secret, labels: &Keys, mut template: Metada
     let mut metadata = metadata(cluster, &secret.name, labels, &template);
     if !is_owned {
         metadata.owner_references = None;
-        // Tools of GitOps delete what carries their labels and belongs to nobody.
+        // GitOps tools delete objects that have their labels and no owner.
         metadata.labels.get_or_insert_default().retain(|key, _| !names::is_tracking(key));
     }
     Object::new(ObjectKind::Secret, &core::Secret { metadata, data: Some(data), ..core::Secret::default() })

@@ -1,6 +1,7 @@
-//! How the listeners of a node are secured, as broker configuration: protocols, certificates, passwords, and who may do everything.
+//! The security settings in a node's configuration: protocols, certificates, passwords and super users.
 //!
-//! Nodes among each other and the operator always show certificates of the cluster CA. Whose they are, brokers read off the subject.
+//! Nodes and the operator always authenticate with certificates from the cluster CA. Brokers identify them by the
+//! subject.
 
 use std::collections::BTreeMap;
 
@@ -10,20 +11,20 @@ use crate::ground::Ground;
 use crate::model::{Authentication, Authorization, CopiedFile, Listener};
 use crate::names;
 
-/// Has a listener show a node's certificate, and demand one of whoever connects. Nodes that connect to it use the same files.
+/// Returns the mutual TLS settings of an inter-node listener. Outgoing connections to that listener use the same files.
 pub(super) fn among_nodes(ground: &Ground, listener: &str, pod: &str) -> BTreeMap<String, String> {
     let mut entries = shown(ground, pod, &names::keystore(pod));
     entries.extend(demanded(ground, pod, names::TRUSTSTORE));
     prefixed(&names::listener_prefix(listener), entries)
 }
 
-/// The principal of nodes whose certificates an earlier operator issued without a node id. No other certificate can act as a node without
-/// one, not even the operator's.
+/// Returns the principal of nodes whose certificates an earlier release issued without a node id. No other certificate
+/// can act as a node without an id, not even the operator's.
 pub(super) fn unbound_nodes(cluster: &str) -> String {
     format!("User:CN={},O={}", names::component(cluster), ottla_pki::ORGANIZATION)
 }
 
-/// How a listener for clients is secured.
+/// Returns the security settings of a client listener.
 pub(super) fn for_clients(ground: &Ground, listener: &Listener, pod: &str) -> BTreeMap<String, String> {
     let mut entries = BTreeMap::new();
     if listener.has_tls {
@@ -33,7 +34,7 @@ pub(super) fn for_clients(ground: &Ground, listener: &Listener, pod: &str) -> BT
         };
         entries.extend(shown(ground, pod, &keystore));
         if listener.own_certificate.is_some() {
-            // Users may buy the next one from somebody else.
+            // The next certificate may have another subject or issuer.
             entries.insert("ssl.allow.dn.changes".to_owned(), "true".to_owned());
         }
     }
@@ -53,7 +54,7 @@ pub(super) fn for_clients(ground: &Ground, listener: &Listener, pod: &str) -> BT
     prefixed(&listener.prefix(), entries)
 }
 
-/// Has a node ask for rights. Nodes and the operator have all of them, and are told by the subjects of their certificates.
+/// Returns the authorizer settings. Nodes and the operator are super users, identified by their certificate subjects.
 pub(super) fn authorization(
     ground: &Ground,
     cluster: &str,
@@ -74,24 +75,24 @@ pub(super) fn own_principals(cluster: &str) -> [String; 2] {
         .map(|name| format!("User:CN={name},O={}", ottla_pki::ORGANIZATION))
 }
 
-/// Fills in the folder in which a node finds the files that settings name.
+/// Fills in the directory of the files that the settings refer to.
 fn with_folder(ground: &Ground, pod: &str, settings: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     let folder = ground.certificates(pod);
     settings.iter().map(|(key, value)| (key.clone(), value.replace(CopiedFile::FOLDER, &folder))).collect()
 }
 
-/// The certificate that a listener shows.
+/// Returns the keystore settings of a listener.
 fn shown(ground: &Ground, pod: &str, keystore: &str) -> BTreeMap<String, String> {
     let entries = [
         ("ssl.keystore.type", "PEM".to_owned()),
         ("ssl.keystore.location", format!("{}/{keystore}", ground.certificates(pod))),
-        // The operator knows which names a node has.
+        // The operator decides which names a node has.
         ("ssl.allow.san.changes", "true".to_owned()),
     ];
     entries.map(|(key, value)| (key.to_owned(), value)).into()
 }
 
-/// The authorities of which whoever connects must have a certificate.
+/// Returns the settings that require a client certificate signed by a CA in `truststore`.
 fn demanded(ground: &Ground, pod: &str, truststore: &str) -> [(String, String); 3] {
     [
         ("ssl.truststore.type", "PEM".to_owned()),

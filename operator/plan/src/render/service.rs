@@ -1,5 +1,5 @@
-//! The two services of a cluster: the headless one, by which nodes have names before they are ready, and the one that
-//! clients begin with, which leads to brokers only.
+//! The two main Services of a cluster: the headless Service, which gives nodes DNS names before they are ready, and the
+//! bootstrap Service, which selects only brokers.
 
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -10,7 +10,7 @@ use crate::model::{Cluster, Listener, ListenerType, ServiceTemplate};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 
-/// The headless service.
+/// Renders the headless Service.
 pub(super) fn brokers(cluster: &Cluster) -> Object {
     let mut ports =
         vec![port("tcp-ctrlplane", names::CONTROL_PLANE_PORT), port("tcp-replication", names::REPLICATION_PORT)];
@@ -18,7 +18,7 @@ pub(super) fn brokers(cluster: &Cluster) -> Object {
     let template = &cluster.templates.brokers_service;
     let spec = ServiceSpec {
         cluster_ip: Some("None".to_owned()),
-        // Nodes find each other by these names in order to become ready.
+        // Nodes must resolve each other's names to become ready.
         publish_not_ready_addresses: Some(true),
         selector: Some(names::selector(&cluster.name)),
         ports: Some(ports),
@@ -28,7 +28,7 @@ pub(super) fn brokers(cluster: &Cluster) -> Object {
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
-/// The service that clients begin with.
+/// Renders the bootstrap Service.
 pub(super) fn bootstrap(cluster: &Cluster) -> Object {
     let mut ports = vec![port("tcp-replication", names::REPLICATION_PORT)];
     ports.extend(for_pods(cluster).map(of_listener));
@@ -52,7 +52,7 @@ pub(super) fn bootstrap(cluster: &Cluster) -> Object {
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
-/// The listeners that clients reach by the names of pods. The others have services of their own.
+/// Returns the internal listeners. The others have their own Services.
 fn for_pods(cluster: &Cluster) -> impl Iterator<Item = &Listener> {
     cluster.listeners.iter().filter(|listener| listener.kind == ListenerType::Internal)
 }
@@ -70,7 +70,7 @@ fn of_listener(listener: &Listener) -> ServicePort {
     port(&names::listener_port(&listener.name, listener.port), listener.port)
 }
 
-/// A port that leads to the same port of pods.
+/// Returns a Service port that targets the same port on the pods.
 pub(super) fn port(name: &str, port: u16) -> ServicePort {
     let port = i32::from(port);
     ServicePort {

@@ -1,4 +1,4 @@
-//! The nodes of a pool: a stateful set that makes pods and never restarts one by itself.
+//! The StatefulSet of a pool. It creates pods but never restarts them.
 
 use k8s_openapi::api::apps::v1::{
     StatefulSet, StatefulSetOrdinals, StatefulSetPersistentVolumeClaimRetentionPolicy, StatefulSetSpec,
@@ -18,10 +18,10 @@ use crate::settings::Settings;
 use crate::upgrade::{self, Origin};
 use crate::world::World;
 
-/// Fields of a stateful set that nobody can change once it is made.
+/// The immutable fields of a StatefulSet.
 pub(crate) const FIXED: [&str; 4] = ["serviceName", "podManagementPolicy", "selector", "volumeClaimTemplates"];
 
-/// The stateful set of a pool, and where the template of its pods comes from.
+/// Renders the StatefulSet of a pool. Also returns the origin of its pod template.
 pub(super) fn render(
     cluster: &Cluster,
     pool: &Pool,
@@ -37,7 +37,7 @@ pub(super) fn render(
     template.annotations.insert(names::STORAGE.to_owned(), pool.storage.to_value().to_string());
     let made = Pool { storage: pool.storage_now.clone(), ..pool.clone() };
     let claims = claim::templates(cluster, &made);
-    // What goes with the cluster goes by an owner of its own.
+    // Claims with `deleteClaim` are deleted through their own owner reference.
     let retention = "Retain".to_owned();
     let spec = StatefulSetSpec {
         service_name: Some(names::brokers_service(&cluster.name)),
@@ -73,7 +73,7 @@ pub(super) fn render(
     let of_pods = &mut object.body["spec"]["template"]["metadata"]["annotations"];
     of_pods[names::REVISION] = Value::String(revision);
     carried.iter().for_each(|(key, value)| of_pods[key] = value.as_str().into());
-    // No part of the revision: these settings change without a restart.
+    // Not part of the revision, because these settings change without a restart.
     of_pods[names::STARTED_WITH] = reconfigure::text(&reconfigure::changeable(cluster)).into();
     if let Some(after) = origin.restart_after {
         object.body["metadata"]["annotations"][names::RESTART_AFTER] = after.to_string().into();

@@ -1,5 +1,5 @@
-//! What a KafkaUser asks for, checked: how the user proves who it is, and what it may do. Everything that is wrong is said at once, with
-//! the field, the rule and what to do.
+//! Validates the spec of a KafkaUser: authentication, access rules and quotas. All errors are reported at once, each
+//! with the field, the rule and a remedy.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -14,26 +14,26 @@ use crate::model::{Metadata, UserController};
 use crate::quotas::{self, Quotas};
 use crate::validate;
 
-/// A certificate's common name has at most so many characters (RFC 5280).
+/// The maximum length of a certificate's common name (RFC 5280).
 const COMMON_NAME_MAX: usize = 64;
 
-/// How a user proves who it is.
+/// How a user authenticates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Authentication {
-    /// By a certificate of the clients CA, which is valid for this long.
+    /// By a certificate from the clients CA, with this validity.
     Certificate(Term),
-    /// By a certificate that somebody else issues.
+    /// By an externally issued certificate.
     ForeignCertificate,
-    /// By a password: one of its own, or else a random one.
+    /// By a password: user-provided, or else random.
     Password(Option<PasswordSource>),
-    /// By something that the operator has no part in.
+    /// By a method that does not involve the operator.
     Other,
 }
 
-/// Where a user's own password stands.
+/// The location of a user-provided password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct PasswordSource {
-    /// The field that says it.
+    /// The path of the field that refers to it.
     pub(super) path: Path,
     /// The Secret.
     pub(super) secret: String,
@@ -41,21 +41,21 @@ pub(super) struct PasswordSource {
     pub(super) entry: String,
 }
 
-/// A user as it is asked for.
+/// The validated spec of a user.
 #[derive(Clone, Debug)]
 pub(super) struct Asked {
     pub(super) authentication: Authentication,
-    /// What brokers call it.
+    /// Its name on the brokers.
     pub(super) username: String,
-    /// What it may do, and may not.
+    /// Its access rules.
     pub(super) rules: BTreeSet<Rule>,
-    /// How much it may use of the brokers.
+    /// Its quotas.
     pub(super) quotas: Quotas,
-    /// What is laid over its Secret.
+    /// The template for its Secret.
     pub(super) template: Metadata,
 }
 
-/// Reads a resource that its schema allows. The result is of use only if nothing in it was refused.
+/// Reads a resource that has passed its schema check. The result is usable only if nothing was refused.
 pub(super) fn read(resource: &KafkaUser, controller: &UserController, findings: &mut Findings) -> Asked {
     let document = Document::new("spec", &resource.spec);
     let spec = document.place();
@@ -135,7 +135,7 @@ fn source(password: &Place<'_>, findings: &mut Findings) -> PasswordSource {
     PasswordSource { secret: part("name"), entry: part("key"), path: key.path().clone() }
 }
 
-/// The access rules of a principal. Those that can never decide anything are created all the same, and warned of.
+/// Reads the access rules of a principal. Rules that can never match are still created, with a warning.
 fn rules(listed: &Place<'_>, principal: &str, findings: &mut Findings) -> BTreeSet<Rule> {
     let mut rules = BTreeSet::new();
     for place in listed.elements() {
@@ -166,7 +166,7 @@ fn rules(listed: &Place<'_>, principal: &str, findings: &mut Findings) -> BTreeS
     rules
 }
 
-/// The operations of a rule, each with its place: one, as until 2022, or several.
+/// Reads the operations of a rule with their paths: `operations`, or the single `operation` used until 2022.
 fn operations(rule: &Place<'_>, findings: &mut Findings) -> Vec<(Path, Operation)> {
     let named = |place: &Place<'_>| {
         let word = place.text().unwrap_or_default();
@@ -212,7 +212,7 @@ fn resource_of(pattern: &Pattern) -> Resource<'_> {
     }
 }
 
-/// Whether somebody can come from there.
+/// Returns whether a rule's host can match a client address.
 fn is_host(host: &str) -> bool {
     host == host::ALL_HOSTS || host.parse::<IpAddr>().is_ok() || host::Range::parse(host).is_ok()
 }

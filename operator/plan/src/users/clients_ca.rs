@@ -1,4 +1,4 @@
-//! The clients CA as users need it: it is read once for many of them.
+//! The clients CA, read once for a batch of users.
 
 use ottla_pki::{Authority, Identity, Role, Term};
 use ottla_vocabulary::Timestamp;
@@ -9,27 +9,27 @@ use crate::model::UserController;
 use crate::names;
 use crate::object::Object;
 
-/// The entry with the certificates of an authority.
+/// The entry with the CA certificates.
 const CERTIFICATES: &str = "ca.crt";
 
-/// The authority that issues users' certificates, or why there is none that could.
+/// The CA that issues user certificates, or why it is unavailable.
 #[derive(Debug)]
 pub struct ClientsCa(Result<Readable, String>);
 
 #[derive(Debug)]
 struct Readable {
     authority: Authority,
-    /// As they are stored.
+    /// The CA certificates exactly as stored.
     certificates: Vec<u8>,
 }
 
 impl ClientsCa {
-    /// The names of its Secrets: that of its key, and that of its certificates.
+    /// Returns the names of its Secrets: the key, then the certificates.
     pub fn secrets(cluster: &str) -> [String; 2] {
         names::authority(cluster, Role::Clients)
     }
 
-    /// Reads it from these Secrets, in the same order.
+    /// Reads the CA from the Secrets that [`ClientsCa::secrets`] names, in the same order.
     pub fn read(cluster: &str, secrets: &[Option<Object>; 2], controller: &UserController) -> ClientsCa {
         if controller.has_external_ca {
             return ClientsCa::unreadable(format!(
@@ -52,7 +52,7 @@ impl ClientsCa {
         ClientsCa(authority())
     }
 
-    /// An authority that cannot be read.
+    /// Returns a CA that is unavailable for the given reason.
     pub fn unreadable(why: String) -> ClientsCa {
         ClientsCa(Err(why))
     }
@@ -61,7 +61,7 @@ impl ClientsCa {
         self.0.as_ref().ok().map(|readable| &readable.authority)
     }
 
-    /// The entry of a user's Secret with the certificates of the authority, if they are known.
+    /// Returns the entry of a user's Secret with the CA certificates, if they are known.
     pub(super) fn certificates(&self) -> Option<(String, Vec<u8>)> {
         let certificates = self.0.as_ref().ok().map(|readable| readable.certificates.clone());
         certificates.filter(|text| !text.is_empty()).map(|text| (CERTIFICATES.to_owned(), text))

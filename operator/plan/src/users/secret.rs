@@ -1,4 +1,4 @@
-//! What a user's Secret holds, entry by entry as Strimzi's users know it: a certificate with its key, or a password.
+//! The contents of a user's Secret, with the same entries as in Strimzi: a certificate with its key, or a password.
 
 use std::collections::BTreeMap;
 
@@ -17,16 +17,16 @@ use crate::object::{Object, ObjectKind};
 use crate::render;
 use crate::validate;
 
-/// What entries with a certificate begin with: `user.crt`, `user.key`.
+/// The base name of the certificate entries `user.crt` and `user.key`.
 const IDENTITY: &str = "user";
 const KEYSTORE: &str = "user.p12";
 const KEYSTORE_PASSWORD: &str = "user.password";
 /// The entry with the password.
 pub(super) const PASSWORD: &str = "password";
-/// The entry with the password as Java clients are configured with it.
+/// The entry with the JAAS configuration for Java clients.
 const JAAS: &str = "sasl.jaas.config";
 
-/// What a Secret is to hold.
+/// The wanted contents of a Secret.
 #[derive(Clone, Default, PartialEq)]
 pub(super) struct Contents {
     pub(super) data: Data,
@@ -47,7 +47,7 @@ pub(super) struct OwnPassword {
 
 type Data = BTreeMap<String, Vec<u8>>;
 
-/// Decides what the Secret of a user with a certificate holds. It cannot be decided without an authority, unless the user has a certificate.
+/// Decides the contents of a TLS user's Secret. Fails if the CA is unusable and the user has no certificate yet.
 pub(super) fn with_certificate(
     name: &str,
     term: Term,
@@ -91,7 +91,7 @@ pub(super) fn with_certificate(
     Ok(contents)
 }
 
-/// The same in the form of PKCS#12, with a password of its own.
+/// Returns the PKCS#12 keystore and its password.
 fn keystore(
     name: &str,
     identity: &Identity,
@@ -113,7 +113,7 @@ fn keystore(
     Ok([(KEYSTORE.to_owned(), store), (KEYSTORE_PASSWORD.to_owned(), password)])
 }
 
-/// Decides what the Secret of a user with a password holds. A random password stays until somebody asks for another one.
+/// Decides the contents of a SCRAM user's Secret. A random password is kept until a renewal is requested.
 pub(super) fn with_password(
     name: &str,
     own: Option<OwnPassword>,
@@ -138,7 +138,7 @@ pub(super) fn with_password(
     Ok(Contents { data: data.into(), consent, ..Contents::default() })
 }
 
-/// A text as Java's reader of such configurations takes it between quotation marks.
+/// Escapes a string for use between quotation marks in a JAAS configuration.
 fn quoted(text: &str) -> String {
     let mut quoted = String::new();
     for letter in text.chars() {
@@ -156,7 +156,7 @@ fn is_renewal_requested(stored: &Secret) -> bool {
     stored.annotations.get(FORCE_RENEW).is_some_and(|value| value == "true")
 }
 
-/// Renders the Secret of a user. It has the user's labels, as everything that is made for a resource.
+/// Renders the Secret of a user. Like all generated objects, it inherits the resource's labels.
 pub(super) fn render(
     resource: &KafkaUser,
     template: &Metadata,
@@ -166,7 +166,7 @@ pub(super) fn render(
 ) -> Object {
     let mut request = Secret::default();
     if contents.complaint.is_some() {
-        // It stays open.
+        // The request stays pending.
         request.annotations.insert(FORCE_RENEW.to_owned(), "true".to_owned());
     }
     let mut annotations = template.annotations.clone();

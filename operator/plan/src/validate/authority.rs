@@ -14,11 +14,11 @@ use crate::window::Window;
 const VALIDITY_DAYS: u32 = 365;
 const RENEWAL_DAYS: u32 = 30;
 
-/// What `clusterCa` or `clientsCa` says.
+/// Reads `clusterCa` or `clientsCa`.
 pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> Authority {
     let place = place.enter();
     let days = |name: &str, default: u32| match place.field(name).whole() {
-        // More days than fit are too many in any case.
+        // A value that overflows is too large anyway.
         Some(days) => u32::try_from(days).unwrap_or(u32::MAX),
         None => default,
     };
@@ -41,7 +41,7 @@ pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> Authority {
     }
 }
 
-/// Reads `certManager` of an authority of that type.
+/// Reads the `certManager` section of a CA of that type.
 fn cert_manager(authority: &Place<'_>, findings: &mut Findings) -> Option<CertManager> {
     let when = format!("when {} is cert-manager", authority.path().field("type"));
     let generate = authority.field("generateCertificateAuthority");
@@ -67,7 +67,8 @@ fn cert_manager(authority: &Place<'_>, findings: &mut Findings) -> Option<CertMa
     Some(CertManager { issuer: json!({"name": name?, "kind": kind, "group": group}), secret: secret?, entry: entry? })
 }
 
-/// Reads the algorithm of keys. A wrong value is refused: falling back to RSA would replace the keys of all nodes.
+/// Reads the key algorithm. An invalid value is refused, because falling back to RSA would replace the keys of all
+/// nodes.
 pub(super) fn key_algorithm(kafka: &Kafka, findings: &mut Findings) -> Option<KeyAlgorithm> {
     let text = kafka.annotation(names::KEY_ALGORITHM)?;
     let found = KeyAlgorithm::ALL.into_iter().find(|algorithm| algorithm.name().eq_ignore_ascii_case(text));
@@ -78,7 +79,7 @@ pub(super) fn key_algorithm(kafka: &Kafka, findings: &mut Findings) -> Option<Ke
     found
 }
 
-/// `maintenanceTimeWindows`. One that cannot be read is never open, as in Strimzi; unlike there, the user is told.
+/// Reads `maintenanceTimeWindows`. An invalid window never opens, as in Strimzi, but here the user gets a warning.
 pub(super) fn maintenance(place: &Place<'_>, findings: &mut Findings) -> Vec<Window> {
     let read = |element: Place<'_>| {
         let text = element.text()?;

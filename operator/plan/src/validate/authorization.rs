@@ -30,7 +30,7 @@ const KEYCLOAK_FIELDS: &Fields = &[
     ("grantsGcPeriodSeconds", "grants.gc.period.seconds"),
 ];
 
-/// Reads the authorization of a cluster, and closes all listeners if it is not served.
+/// Reads the authorization of a cluster, and closes all listeners if it is unsupported.
 pub(super) fn read(
     cluster: &str,
     place: &Place<'_>,
@@ -82,7 +82,8 @@ fn keycloak<'a>(cluster: &str, place: &Place<'a>) -> Service<'a> {
     service
 }
 
-/// A wrong setting refuses the resource, so that a running cluster keeps the authorization that it has.
+/// Validates the settings of OPA or Keycloak. An invalid setting refuses the resource, so that a running cluster keeps
+/// its authorization.
 fn by_service(class: &str, mut service: Service<'_>, findings: &mut Findings) -> Authorization {
     service.settings.insert(CLASS.to_owned(), class.to_owned());
     match try_out(service.settings.clone()) {
@@ -130,7 +131,7 @@ fn by_class(
     None
 }
 
-/// The name of a user that may do everything.
+/// Reads the name of a super user.
 fn read_user(place: &Place<'_>, findings: &mut Findings) -> Option<String> {
     let name = place.text()?;
     if name.is_empty() || name.contains(';') {

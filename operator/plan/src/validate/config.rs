@@ -1,9 +1,8 @@
-//! The broker configuration that users give in `spec.kafka.config`: what is theirs to set, what is the operator's, and
-//! what a cluster of this size can mean by it. Values are checked by the table of all keys (`ottla-config`), the same that
-//! the brokers read them by.
+//! Validates `spec.kafka.config`: which keys users may set, and which values suit the size of the cluster. Values are
+//! checked against the key table in `ottla-config`, which the brokers also use.
 //!
-//! A key that the operator sets itself is dropped with a warning, as Strimzi drops it; a value that a broker would refuse
-//! refuses the resource, so that no running broker is restarted into a wrong configuration.
+//! As in Strimzi, a key that the operator sets itself is dropped with a warning. A value that a broker would reject
+//! refuses the resource, so that no running broker is restarted with a broken configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +16,7 @@ use crate::finding::{Findings, Reason, Subject};
 use crate::model::Listener;
 use crate::reconfigure;
 
-/// Beginnings of keys that are the operator's: Strimzi's list, to the letter.
+/// The prefixes of keys that the operator manages: Strimzi's list, followed by two keys of our own.
 const FORBIDDEN: &[&str] = &[
     "listeners",
     "advertised.",
@@ -55,7 +54,7 @@ const FORBIDDEN: &[&str] = &[
     ottla_config::ottla::RESERVED_PRINCIPALS,
 ];
 
-/// Keys that are the user's although they begin so.
+/// The keys that users may set despite a forbidden prefix.
 const ALLOWED: &[&str] = &[
     "zookeeper.connection.timeout.ms",
     "sasl.server.max.receive.size",
@@ -77,10 +76,10 @@ const ALLOWED: &[&str] = &[
     "controller.quorum.fetch.timeout.ms",
 ];
 
-/// Ends of a listener's keys that are the user's.
+/// The per-listener keys that users may set.
 const ALLOWED_OF_LISTENERS: &[&str] = &["connections.max.reauth.ms", "max.connections", "max.connection.creation.rate"];
 
-/// Keys that name a number of copies, which no cluster can keep on fewer brokers.
+/// The keys whose values must not exceed the number of brokers.
 const COPIES: &[&str] = &[
     "default.replication.factor",
     "offsets.topic.replication.factor",
@@ -88,9 +87,8 @@ const COPIES: &[&str] = &[
     "transaction.state.log.min.isr",
 ];
 
-/// What holds when the user says nothing, on top of Kafka's own defaults. Kafka's three copies of its own topics are
-/// lowered to what the cluster has, or no group of a smaller cluster could ever commit. A factor comes before the minimum that is
-/// derived from it.
+/// The defaults for internal topics, which are capped by the number of brokers. With Kafka's fixed three replicas, no
+/// group of a smaller cluster could ever commit. Each factor must precede the minimum that is derived from it.
 const DEFAULTS: &[(&str, usize)] = &[
     ("offsets.topic.replication.factor", 3),
     ("transaction.state.log.replication.factor", 3),
@@ -99,16 +97,16 @@ const DEFAULTS: &[(&str, usize)] = &[
     ("share.coordinator.state.topic.min.isr", 2),
 ];
 
-/// Failover is decided within these: a broker that is gone for three seconds has lost its partitions to others.
+/// The defaults that determine failover time: a broker that is gone for three seconds loses its leaderships.
 const SESSION: [(&str, &str); 2] = [("broker.heartbeat.interval.ms", "500"), ("broker.session.timeout.ms", "3000")];
 
-/// The keys that the operator derives from the number of brokers, because the user does not set them.
+/// Returns the keys that the operator derives from the number of brokers, because the user does not set them.
 pub(super) fn derived(place: &Place<'_>) -> BTreeSet<String> {
     let keys = DEFAULTS.iter().map(|(key, _)| *key);
     keys.filter(|key| !place.field(key).is_present()).map(str::to_owned).collect()
 }
 
-/// The keys and values that every broker gets from the user, with the operator's defaults for what they leave open.
+/// Reads the configuration that all brokers share, and adds the operator's defaults for unset keys.
 pub(super) fn read(
     place: &Place<'_>,
     broker_count: usize,
@@ -128,13 +126,13 @@ pub(super) fn read(
     }
     warn_of_few_copies(place, &config, broker_count, findings);
     for (key, most) in DEFAULTS {
-        // A minimum of replicas in sync leaves one of them free to restart.
+        // The minimum must leave one replica free to restart.
         let factor = key.strip_suffix("min.isr").and_then(|topic| config.get(&format!("{topic}replication.factor")));
         let factor = factor.and_then(|factor| factor.trim().parse::<usize>().ok());
         let count = factor.map_or(broker_count, |factor| factor.saturating_sub(1));
         config.entry((*key).to_owned()).or_insert_with(|| count.clamp(1, *most).to_string());
     }
-    // Kafka's own default, written down as Strimzi writes it down.
+    // Kafka's default, written explicitly as Strimzi does.
     config.entry("min.insync.replicas".to_owned()).or_insert_with(|| "1".to_owned());
     if !SESSION.iter().any(|(key, _)| config.contains_key(*key)) {
         config.extend(SESSION.map(|(key, value)| (key.to_owned(), value.to_owned())));
@@ -142,12 +140,12 @@ pub(super) fn read(
     config
 }
 
-/// Keys by which users say how clients speak TLS.
+/// The keys by which users configure TLS for clients.
 const TLS: [&str; 4] =
     ["ssl.cipher.suites", "ssl.enabled.protocols", "ssl.protocol", "ssl.secure.random.implementation"];
 
-/// Hands what is said of TLS to the listeners for clients. Nodes among each other know which keys they have, and go on by all versions and
-/// ciphers.
+/// Moves the user's TLS settings to the client listeners. Inter-node listeners keep all versions and cipher suites, so
+/// that these settings cannot disconnect the nodes.
 pub(super) fn hand_to_listeners(
     place: &Place<'_>,
     config: &mut BTreeMap<String, String>,
@@ -165,9 +163,10 @@ pub(super) fn hand_to_listeners(
     }
 }
 
-/// What a broker would say of its whole configuration, told to the user where it is about a key that they gave.
+/// Loads a node's whole configuration as a broker would. Reports all errors, and the warnings about keys that the user
+/// set.
 pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
-    // What is said of TLS stands at each listener.
+    // The user's TLS settings were moved to the listeners.
     let as_given = |key: &str| match layers::listener_key(key) {
         Some((_, base)) if TLS.contains(&base) => base.to_owned(),
         _ => key.to_owned(),
@@ -215,7 +214,7 @@ fn take_placeholders(properties: &mut Properties) -> Vec<String> {
     keys
 }
 
-/// Whether a key is for something that brokers like ours do not have, such as threads for the network.
+/// Returns whether a key configures something that our brokers do not have, such as network threads.
 fn is_needless(key: &str) -> bool {
     let base = layers::listener_key(key).map_or(key, |(_, base)| base);
     catalogue::broker_key(base).is_some_and(|row| matches!(row.honoured, Honoured::NoEffect(_)))
@@ -230,7 +229,7 @@ fn is_forbidden(key: &str, listeners: &[Listener]) -> bool {
         && !listeners.iter().any(of_listener)
 }
 
-/// A value as text. Booleans and numbers are written both with quotes and without, and lists as YAML lists.
+/// Reads a value as a string. Booleans and numbers may be quoted or not, and lists may be YAML lists.
 fn read_value(key: &str, place: &Place<'_>, findings: &mut Findings) -> Option<String> {
     let value = place.take()?;
     let text = match value {
@@ -242,7 +241,7 @@ fn read_value(key: &str, place: &Place<'_>, findings: &mut Findings) -> Option<S
     if text.is_none() {
         findings.refuse(&Subject::Kafka, place.path(), "must be a plain value or a list of such");
     }
-    // A whole number that a tool wrote as 3.0 or 1e3 means the number; keys of decimals read either.
+    // Tools may write an integer as 3.0 or 1e3. Decimal keys accept either form.
     let is_whole = catalogue::broker_key(key).is_some_and(|row| row.kind != ottla_config::key::Kind::Double);
     match value.as_f64().filter(|number| is_whole && value.is_f64() && number.fract() == 0.0) {
         Some(number) => Some(format!("{number:.0}")),
@@ -250,7 +249,8 @@ fn read_value(key: &str, place: &Place<'_>, findings: &mut Findings) -> Option<S
     }
 }
 
-/// Kafka's defaults are those of a single broker: the loss of any one of several would lose records.
+/// Warns if a cluster of several brokers keeps Kafka's single-broker defaults, with which losing one broker loses
+/// records.
 fn warn_of_few_copies(
     place: &Place<'_>,
     config: &BTreeMap<String, String>,
@@ -268,7 +268,7 @@ fn warn_of_few_copies(
             "new topics have one replica unless they ask for more, and are gone with the disk of its broker";
         warn(Reason::DefaultReplicationFactor, "default.replication.factor", broker_count.min(3), consequence);
     }
-    // Of two brokers one could not restart without the other refusing records.
+    // With two brokers, a minimum of 2 would block writes whenever one of them restarts.
     if 2 < broker_count {
         let consequence = "records are acknowledged even while only one broker has them";
         warn(Reason::MinInSyncReplicas, "min.insync.replicas", 2, consequence);

@@ -1,9 +1,9 @@
-//! The ids of nodes. A node keeps its id for as long as anything remembers it: the configuration of its pool, its claims, or
-//! the StatefulSet that makes its pod.
+//! Assigns node ids. A node keeps its id as long as anything records it: its pool's ConfigMap, its claims, or its
+//! StatefulSet.
 //!
-//! A StatefulSet numbers its pods consecutively. A new pool takes the first free run of ids, so that the pod `my-cluster-a-3` is
-//! node 3. When a pool grows and the next number is taken by another pool, the new pod has that number in its name and another
-//! id; the pool's configuration, which is written before the pod starts, says which.
+//! A StatefulSet numbers its pods consecutively. A new pool takes the first free range of ids, so that the pod
+//! `my-cluster-a-3` is node 3. If a pool grows and another pool has the next id, the new pod's id differs from its
+//! ordinal. The pool's ConfigMap, which is written before the pod starts, records the id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,21 +19,21 @@ use crate::object::ObjectKind;
 use crate::ownership;
 use crate::world::{self, World};
 
-/// More nodes than any pool has; a range of all numbers must not fill memory.
+/// More nodes than any pool has. It keeps a huge range from filling memory.
 const IDS_MAX: usize = 1000;
 
-/// The ids of a cluster's nodes, as far as they are given out.
+/// The node ids that are assigned in a cluster.
 pub(super) struct Ids {
-    /// By pod, those that are remembered.
+    /// The recorded ids, by pod.
     known: BTreeMap<String, i32>,
     taken: BTreeSet<i32>,
 }
 
 impl Ids {
-    /// What is remembered of a cluster's nodes.
+    /// Collects the recorded ids of a cluster's nodes.
     pub(super) fn of_cluster(kafka: &Kafka, world: &World) -> Ids {
         let ours = |kind| world.of_kind(kind).filter(|(_, body)| world::is_marked_ours(body, kafka.name()));
-        // A configuration says what its pods were started with.
+        // The ConfigMaps have the ids that the pods were started with.
         let mut known: BTreeMap<String, i32> =
             ours(ObjectKind::ConfigMap).flat_map(|(_, config)| configured(config)).collect();
         let mut taken: BTreeSet<i32> = known.values().copied().collect();
@@ -41,7 +41,8 @@ impl Ids {
         let claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
         let claims = claims.filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, claim));
         let claims = claims.filter_map(|claim| claimed(kafka.name(), claim));
-        // A StatefulSet that was scaled by hand makes pods, and leaves claims, whose numbers are the ids of other nodes.
+        // A StatefulSet that was scaled by hand creates pods, and leaves claims, whose ordinals are the ids of other
+        // nodes.
         for (pod, id) in claims.chain(ours(ObjectKind::StatefulSet).flat_map(made)) {
             if !known.contains_key(&pod) && taken.insert(id) {
                 known.insert(pod, id);
@@ -50,7 +51,7 @@ impl Ids {
         Ids { known, taken }
     }
 
-    /// The nodes of a pool: those that it has, and further ones up to `count`, which take the `wanted` ids first.
+    /// Returns `count` nodes for a pool. Existing nodes keep their ids, and new ones take the `wanted` ids first.
     pub(super) fn of_pool(&mut self, cluster: &str, pool: &str, count: i64, wanted: &[i32]) -> Vec<Node> {
         let count = i32::try_from(count).unwrap_or(0).max(0);
         let set = names::pool(cluster, pool);
@@ -70,8 +71,8 @@ impl Ids {
     }
 }
 
-/// The nodes that a pool was started with, by their ordinals. A StatefulSet that was scaled by hand makes pods beyond them, which have
-/// no configuration, never run and hold nothing.
+/// Returns the nodes that a pool was started with, sorted by ordinal. This excludes extra pods of a StatefulSet that
+/// was scaled by hand: they have no configuration, never run and hold no data.
 pub(crate) fn started(cluster: &str, pool: &str, world: &World) -> Vec<Node> {
     let set = names::pool(cluster, pool);
     let ours = |kind, name: &str| world.named(kind, name).filter(|body| world::is_marked_ours(body, cluster));
@@ -89,14 +90,15 @@ pub(crate) fn started(cluster: &str, pool: &str, world: &World) -> Vec<Node> {
     nodes
 }
 
-/// The ids that a pool's configuration gives its pods.
+/// Returns the node ids that a pool's ConfigMap assigns to its pods.
 pub(crate) fn configured(config: &Value) -> Vec<(String, i32)> {
     let text = world::annotation(config, names::NODE_IDS);
     let bound = text.and_then(|text| serde_json::from_str::<BTreeMap<String, Value>>(text).ok()).unwrap_or_default();
     bound.into_iter().filter_map(|(pod, id)| Some((pod, whole(&id)?))).collect()
 }
 
-/// The id of the node whose data a claim holds. A claim is named for its volume and its pod, `data-0-my-cluster-a-3`.
+/// Returns the pod and node id of a claim. Claims are named after their volume and pod, such as
+/// `data-0-my-cluster-a-3`.
 fn claimed(cluster: &str, (name, claim): (&str, &Value)) -> Option<(String, i32)> {
     let start = name.find(&format!("-{cluster}-"))?;
     let pod = &name[start + 1..];
@@ -105,7 +107,7 @@ fn claimed(cluster: &str, (name, claim): (&str, &Value)) -> Option<(String, i32)
     Some((pod.to_owned(), id.parse().ok().filter(|id| 0 <= *id)?))
 }
 
-/// The pods that a StatefulSet makes. Without anything else to say it, a pod's number is its node's id.
+/// Returns the pods that a StatefulSet creates, with their ordinals as default node ids.
 pub(crate) fn made((name, set): (&str, &Value)) -> Vec<(String, i32)> {
     let start = whole(&set["spec"]["ordinals"]["start"]).unwrap_or(0);
     let count = whole(&set["spec"]["replicas"]).unwrap_or(0);
@@ -117,11 +119,11 @@ fn whole(value: &Value) -> Option<i32> {
     value.as_i64().and_then(|number| i32::try_from(number).ok()).filter(|number| 0 <= *number)
 }
 
-/// The ids that a pool's annotation asks for, such as `[0, 1, 10-15]`.
+/// Returns the ids that a pool's annotation asks for, such as `[0, 1, 10-15]`.
 pub(super) fn next(pool: &KafkaNodePool, subject: &Subject, findings: &mut Findings) -> Vec<i32> {
     let Some(text) = pool.annotation(names::NEXT_NODE_IDS) else { return Vec::new() };
     let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']'));
-    // A run of ids that begins here has to end within what a node id can be.
+    // A range of ids that starts here must end within the range of node ids.
     let last = i32::MAX.saturating_sub(i32::try_from(replicas(pool)).unwrap_or(i32::MAX));
     let number = |text: &str| text.trim().parse::<i32>().ok().filter(|id| (0..=last).contains(id));
     let range = |part: &str| match part.split_once('-') {
@@ -143,7 +145,7 @@ pub(super) fn next(pool: &KafkaNodePool, subject: &Subject, findings: &mut Findi
     }
 }
 
-/// Says which nodes leave where others were asked for.
+/// Warns that `strimzi.io/remove-node-ids` has no effect, and names the nodes that leave instead.
 pub(super) fn warn_of_removal(resource: &KafkaNodePool, pool: &Pool, findings: &mut Findings) {
     let (Some(asked), leaving) = (resource.annotation(names::REMOVE_NODE_IDS), &pool.nodes[pool.wanted..]) else {
         return;

@@ -1,8 +1,7 @@
-//! Listeners, in the two forms that they ever had: the list, and the object of the oldest ages with one listener of each
-//! of three kinds.
+//! Validates listeners in both forms: the list, and the legacy object with the fields `plain`, `tls` and `external`.
 //!
-//! Security fails closed: a listener that asks for what brokers do not serve is not opened rather than opened without it. How clients
-//! prove who they are is in `authentication`, what leads to a listener from outside in `exposure`.
+//! Security fails closed: a listener that asks for an unsupported feature stays closed rather than opening without it.
+//! `authentication` reads how clients authenticate, and `exposure` reads the settings for Services and routes.
 
 mod authentication;
 mod exposure;
@@ -25,24 +24,24 @@ use crate::model::{Advertised, Listener, ListenerType, Node, OwnCertificate, Poo
 use crate::names::RESERVED_PORTS;
 use crate::world::World;
 
-/// Fields of a listener that are configuration of the broker, and its keys.
+/// The listener fields that map to broker settings, with their keys.
 const LIMITS: [(&str, &str); 2] =
     [("maxConnections", "max.connections"), ("maxConnectionCreationRate", "max.connection.creation.rate")];
 
-/// Fields of a listener's configuration that count on one machine, too.
+/// The fields of a listener's `configuration` that also apply on one machine.
 pub(super) const OF_BROKER: [&str; 3] = ["brokerCertChainAndKey", LIMITS[0].0, LIMITS[1].0];
 
-/// A listener as it stands in either form.
+/// A declared listener, in either form.
 pub(crate) struct Asked<'a> {
     pub(crate) name: String,
     port: u16,
     pub(crate) kind: ListenerType,
     pub(crate) has_tls: bool,
-    /// What stands for the listener as a whole in a message.
+    /// The listener's place in the resource.
     pub(crate) place: Place<'a>,
 }
 
-/// The listeners that are opened.
+/// Reads the listeners, and returns those that can be opened.
 pub(super) fn read(part: &Place<'_>, pools: &[Pool], world: &World, findings: &mut Findings) -> Vec<Listener> {
     let place = part.field("listeners");
     let asked = declared(&place, findings);
@@ -63,7 +62,7 @@ pub(crate) fn declared<'a>(place: &Place<'a>, findings: &mut Findings) -> Vec<As
     }
 }
 
-/// The types of listeners that are asked for: objects of some of them have templates.
+/// Returns the declared listener types, which determine the templates that apply.
 pub(super) fn types(part: &Place<'_>) -> BTreeSet<ListenerType> {
     let place = part.field("listeners");
     let listeners = place.elements().into_iter().chain([place.field("external")]);
@@ -84,13 +83,13 @@ fn of_list<'a>(place: &Place<'a>, findings: &mut Findings) -> Vec<Asked<'a>> {
     place.elements().into_iter().filter_map(read).collect()
 }
 
-/// A port that a listener may take; the schema has checked its bounds already.
+/// Reads a listener's port and refuses reserved ones. The schema has already checked the range.
 fn read_port(listener: &Place<'_>, findings: &mut Findings) -> Option<u16> {
     let place = listener.field("port");
     let number = place.whole()?;
     let port = u16::try_from(number).ok().filter(|port| !RESERVED_PORTS.contains(port));
     if port.is_none() {
-        // Nothing else of a refused listener is worth a word.
+        // Suppress further warnings about a refused listener.
         listener.take();
         let why = format!("must be from 9092 to 65535, and neither 9404 nor 9999, and is {number}");
         findings.refuse(&Subject::Kafka, place.path(), why);
@@ -102,7 +101,7 @@ fn of_object<'a>(place: &Place<'a>) -> Vec<Asked<'a>> {
     let forms = [("plain", 9092, false), ("tls", 9093, true), ("external", 9094, true)];
     let read = |(name, port, has_tls): (&str, u16, bool)| {
         let place = place.field(name);
-        // `plain: {}` says all that there is to say.
+        // `plain: {}` is a complete declaration.
         if place.peek()?.as_object().is_some_and(serde_json::Map::is_empty) {
             place.take();
         }
@@ -137,7 +136,7 @@ fn read_one(
     findings: &mut Findings,
 ) -> Option<Listener> {
     let peers = asked.place.field("networkPolicyPeers");
-    // A machine has no networks inside and outside of it, only an address that others reach or do not.
+    // A machine has no internal and external networks, only an address that others can or cannot reach.
     let (is_machine, is_exposed) =
         (world.ground.machine().is_some(), world.ground.machine().is_some_and(Machine::is_exposed));
     if is_exposed && peers.is_present() {
@@ -165,7 +164,7 @@ fn read_one(
         ..Listener::default()
     };
     if is_machine {
-        // Whatever leads to a listener on Kubernetes, here it is a port.
+        // On one machine a listener is just a port, whatever exposes it on Kubernetes.
         for field in ["configuration", "overrides", "class"] {
             asked.place.field(field).take();
         }
@@ -190,20 +189,21 @@ fn read_one(
 }
 
 impl<'a> Asked<'a> {
-    /// Where something of its configuration stands. In the oldest form there were two sections, and a class beside them.
+    /// Returns the place of a setting. The legacy form has them in `configuration`, in `overrides`, or directly in the
+    /// listener.
     fn setting(&self, name: &str) -> Place<'a> {
         let sections = [self.place.field("configuration"), self.place.field("overrides"), self.place.clone()];
         let found = sections.iter().map(|section| section.field(name)).find(Place::is_present);
         found.unwrap_or_else(|| sections[0].field(name))
     }
 
-    /// What stands for single brokers, in either section.
+    /// Returns the per-broker settings from both sections.
     fn brokers(&self) -> Vec<Place<'a>> {
         let sections = ["configuration", "overrides"].map(|section| self.place.field(section).field("brokers"));
         sections.iter().flat_map(Place::elements).collect()
     }
 
-    /// Leaves the listener closed. Nothing of it is honoured, and the one message says so.
+    /// Leaves the listener closed, with one warning that covers all of its fields.
     fn close(&self, why: &str, findings: &mut Findings) -> Option<Listener> {
         self.place.take();
         let message = format!("listener {} is not opened: {why}", self.name);
@@ -212,7 +212,7 @@ impl<'a> Asked<'a> {
     }
 }
 
-/// The user's own certificate for the listener.
+/// Reads the listener's user-provided certificate.
 fn read_certificate(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) -> Option<OwnCertificate> {
     let text = |name: &str| place.field(name).text().map(str::to_owned);
     let (secret, certificate, key) = (text("secretName")?, text("certificate")?, text("key")?);
@@ -226,8 +226,8 @@ fn read_certificate(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Finding
     Some(OwnCertificate { secret, certificate, key, identity: None })
 }
 
-/// Who may connect, everybody when nobody is named. Nothing is given when an entry is refused: a listener without it would
-/// be open to everybody.
+/// Reads the peers that may connect; without the field, everyone may. Returns the outer `None` if an entry is refused,
+/// because ignoring it could open the listener to everyone.
 #[expect(clippy::option_option, reason = "outside: whether there is a listener at all; inside: whether it names peers")]
 fn read_peers(place: &Place<'_>, findings: &mut Findings) -> Option<Option<Vec<NetworkPolicyPeer>>> {
     if place.take().is_none() {
@@ -253,7 +253,7 @@ fn read_peer(place: &Place<'_>, findings: &mut Findings) -> Option<NetworkPolicy
     None
 }
 
-/// What brokers tell clients in the place of their own addresses: by the templates for all of them, or by what stands for one.
+/// Reads the overrides of advertised addresses, from the templates and from per-broker settings.
 fn read_advertised(asked: &Asked<'_>, brokers: &[&Node], findings: &mut Findings) -> BTreeMap<NodeId, Advertised> {
     let mut advertised: BTreeMap<NodeId, Advertised> = BTreeMap::new();
     let (hosts, ports) = (asked.setting("advertisedHostTemplate"), asked.setting("advertisedPortTemplate"));
@@ -280,18 +280,18 @@ fn read_advertised(asked: &Asked<'_>, brokers: &[&Node], findings: &mut Findings
         if let Some(text) = host.text() {
             own.host = check_host(&host, text, findings);
         }
-        // The schema lets nothing through that is no port.
+        // The schema admits only valid ports.
         own.port = element.field("advertisedPort").whole().and_then(|port| u16::try_from(port).ok()).or(own.port);
     }
     advertised
 }
 
-/// A template with what is known of a node filled in.
+/// Fills in the node's id and pod name in a template.
 fn filled(template: &str, node: &Node) -> String {
     template.replace("{nodeId}", &node.id.to_string()).replace("{nodePodName}", &node.pod)
 }
 
-/// The id of a broker that the cluster has.
+/// Reads a broker id. Returns `None` if the cluster has no such broker.
 fn known_broker(place: &Place<'_>, brokers: &[&Node]) -> Option<NodeId> {
     let id = place.whole()?;
     brokers.iter().find(|node| i64::from(node.id.0) == id).map(|node| node.id)
@@ -310,7 +310,7 @@ fn warn_of_unknown(element: &Place<'_>, brokers: &[&Node], findings: &mut Findin
     findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
 }
 
-/// A name or address that a certificate can list.
+/// Checks that a name or address can appear in a certificate.
 fn check_name(place: &Place<'_>, text: &str, findings: &mut Findings) -> Option<String> {
     if let Err(why) = text.parse::<Name>() {
         findings.refuse(&Subject::Kafka, place.path(), why);
@@ -319,7 +319,8 @@ fn check_name(place: &Place<'_>, text: &str, findings: &mut Findings) -> Option<
     Some(text.to_owned())
 }
 
-/// A host that clients can be told. It becomes part of a list in the configuration of brokers, where more than a name would mean more.
+/// Checks a host to advertise. It becomes part of a list in the broker configuration, so it must not be able to inject
+/// other entries.
 fn check_host(place: &Place<'_>, text: &str, findings: &mut Findings) -> Option<String> {
     if text.starts_with('*') {
         findings.refuse(&Subject::Kafka, place.path(), format!("must be one host, and is {text}"));

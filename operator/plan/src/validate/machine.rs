@@ -1,4 +1,4 @@
-//! What resources say of Kubernetes alone, where nodes run as processes of one machine: one warning for each resource names it all.
+//! Warns about Kubernetes-only fields when nodes run as local processes. One warning per resource lists them all.
 
 use ottla_crds::{Kafka, KafkaNodePool, Path};
 use serde_json::Value;
@@ -6,12 +6,12 @@ use serde_json::Value;
 use super::listeners::OF_BROKER;
 use crate::finding::{Findings, Reason, Subject};
 
-/// Fields of a Kafka resource's `kafka` part, or of a pool.
+/// The Kubernetes-only fields of `spec.kafka` and of a pool.
 const FIELDS: [&str; 6] = ["image", "resources", "affinity", "tolerations", "readinessProbe", "template"];
-/// Fields of storage.
+/// The Kubernetes-only fields of storage.
 const OF_STORAGE: [&str; 6] = ["size", "sizeLimit", "class", "selector", "overrides", "volumeAttributesClass"];
 
-/// Warns of fields that have no effect.
+/// Warns about fields that have no effect.
 pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findings) {
     let part = &kafka.spec["kafka"];
     let path = super::field(&["spec", "kafka"]);
@@ -66,7 +66,7 @@ fn of_storage(storage: &Value, path: &Path) -> Vec<Path> {
     OF_STORAGE.iter().filter(|field| !storage[**field].is_null()).map(|field| path.field(field)).collect()
 }
 
-/// Of a template, a broker's environment is honoured, as far as its values stand there.
+/// Returns the template fields without effect. Only the broker's environment variables with literal values are used.
 fn of_template(template: &Value, path: &Path) -> Vec<Path> {
     let mut paths = Vec::new();
     for (part, value) in template.as_object().into_iter().flatten() {

@@ -1,7 +1,6 @@
-//! Pools: which belong to a cluster, what their nodes are like, and whether so many can be run. Which ids the nodes have is in
-//! `ids`.
+//! Validates the pools of a cluster: their roles, settings and sizes. Node ids are assigned in `ids`.
 //!
-//! A cluster without pools is one pool named `kafka` in both roles.
+//! A cluster without pools has one implicit pool named `kafka` with both roles.
 
 use std::collections::BTreeSet;
 
@@ -19,10 +18,10 @@ use crate::settings::Settings;
 use crate::widen;
 use crate::world::{self, World};
 
-/// Enough for every cluster that is known, and few enough for a plan to be made at once.
+/// Enough for any known cluster, and small enough to keep planning fast.
 const NODES_MAX: i64 = 1000;
 
-/// The pools of a cluster among all that are given, in the order of their names.
+/// Returns the pools that belong to a cluster, sorted by name.
 pub(crate) fn pools_of<'a>(kafka: &Kafka, pools: &'a [KafkaNodePool]) -> Vec<&'a KafkaNodePool> {
     let is_of = |pool: &&KafkaNodePool| {
         pool.label(names::CLUSTER) == Some(kafka.name())
@@ -34,7 +33,7 @@ pub(crate) fn pools_of<'a>(kafka: &Kafka, pools: &'a [KafkaNodePool]) -> Vec<&'a
     pools
 }
 
-/// How many brokers are asked for, whether or not so many can be run.
+/// Returns the requested number of brokers, even if it exceeds the limit.
 pub(super) fn broker_count(part: &Place<'_>, pools: &[&KafkaNodePool]) -> usize {
     let count = match pools {
         [] => part.field("replicas").peek().and_then(Value::as_i64).unwrap_or(0),
@@ -43,11 +42,11 @@ pub(super) fn broker_count(part: &Place<'_>, pools: &[&KafkaNodePool]) -> usize 
     usize::try_from(count).unwrap_or(0)
 }
 
-/// Names of objects and values of labels are made of the names of a cluster and its pools, and have to fit.
+/// Checks that the names of a cluster and its pools yield valid object names and label values.
 pub(super) fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
-    /// A service's name has 63 characters, and the longest ends in `-kafka-bootstrap`.
+    /// A Service name has at most 63 characters, and the longest suffix is `-kafka-bootstrap`.
     const CLUSTER_LENGTH_MAX: usize = 63 - "-kafka-bootstrap".len();
-    /// A stateful set's name with a hash of eleven behind it is the value of a label.
+    /// A StatefulSet's name plus an 11-character hash must fit into a label value.
     const POOL_LENGTH_MAX: usize = 52;
     let is_inner = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
     let mut refuse =
@@ -78,8 +77,8 @@ pub(super) fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mu
     is_right
 }
 
-/// A cluster whose nodes are left to pools waits for the first: manifests are applied one by one, and those of the age
-/// when pools were new carry replicas and storage beside, of which nodes of another name would be made.
+/// Checks that a cluster with node pools enabled has at least one. Manifests are applied one by one, and older ones
+/// also have `spec.kafka.replicas` and `storage`, which would otherwise create nodes with other names.
 pub(super) fn check_pools(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
     let is_right = !pools.is_empty() || kafka.annotation(names::NODE_POOLS) != Some("enabled");
     if !is_right {
@@ -206,7 +205,7 @@ fn read_pool(
     pool
 }
 
-/// Adds to a pool what is known from its past: the nodes that are not asked for any more, and the storage that pods have now.
+/// Adds observed state to a pool: the nodes that are no longer wanted, and the storage of pods that are created now.
 fn complete(pool: &mut Pool, cluster: &str, world: &World) {
     pool.wanted = pool.nodes.len();
     let last = pool.nodes.last().map(|node| node.ordinal);
@@ -215,7 +214,7 @@ fn complete(pool: &mut Pool, cluster: &str, world: &World) {
     pool.storage_now = widen::storage_of_new_pods(pool, world);
 }
 
-/// Nodes that hold replicas or vote keep doing so: only nodes that leave hand them on.
+/// Keeps the roles of existing nodes. Only a node that leaves hands over its replicas and its vote.
 fn keep_roles(pool: &mut Pool, cluster: &str, subject: &Subject, world: &World, findings: &mut Findings) {
     let set = world.named(ObjectKind::StatefulSet, &names::pool(cluster, &pool.name));
     if set.is_some_and(|set| set["spec"]["replicas"] == 0) {
@@ -236,8 +235,8 @@ fn keep_roles(pool: &mut Pool, cluster: &str, subject: &Subject, world: &World, 
     }
 }
 
-/// Whether the nodes of a pool are brokers, and whether controllers: as their StatefulSet says, or while that is being made anew their
-/// configuration.
+/// Returns whether a pool's existing nodes are brokers and whether they are controllers. Reads the StatefulSet, or the
+/// ConfigMap while the StatefulSet is being recreated.
 pub(crate) fn present_roles(cluster: &str, pool: &str, world: &World) -> Option<[bool; 2]> {
     let is_ours = |body: &&Value| world::is_marked_ours(body, cluster);
     if let Some(set) = world.named(ObjectKind::StatefulSet, &names::pool(cluster, pool)).filter(is_ours) {
@@ -255,7 +254,7 @@ pub(crate) fn present_roles(cluster: &str, pool: &str, world: &World) -> Option<
     Some(["broker", "controller"].map(|role| roles.split(',').any(|one| one == role)))
 }
 
-/// Each role needs a node, and all nodes have to fit into a plan.
+/// Checks that each role has a node, and that the total is within [`NODES_MAX`].
 fn check_count(pools: &[&KafkaNodePool], findings: &mut Findings) {
     let total = total(pools.iter().copied());
     for role in ["broker", "controller"] {
@@ -277,7 +276,7 @@ fn check_count(pools: &[&KafkaNodePool], findings: &mut Findings) {
     }
 }
 
-/// How many nodes pools ask for. Each may ask for as many as a number holds, so the sum stops there.
+/// Returns the total number of requested nodes, saturating on overflow.
 fn total<'a>(pools: impl Iterator<Item = &'a KafkaNodePool>) -> i64 {
     pools.map(replicas).fold(0, i64::saturating_add)
 }

@@ -1,10 +1,10 @@
-//! `spec.kafka.rack`: from where a broker learns its rack.
+//! Validates `spec.kafka.rack`, the source of a broker's rack.
 
 use crate::document::Place;
 use crate::finding::{Findings, Subject};
 use crate::model::Rack;
 
-/// Reads the section. The form without `type` is that of all ages before there was a second one.
+/// Reads the section. Without `type`, it is the original form with a `topologyKey`.
 pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> Option<Rack> {
     if !place.is_present() {
         return None;

@@ -90,10 +90,11 @@ impl<'a> Service<'a> {
         });
     }
 
-    /// Returns a message of the brokers with fields in place of settings, from the first setting on; `None` if it names none.
+    /// Rewrites a broker message to name fields instead of settings, starting at the first setting. Returns `None` if
+    /// it names none.
     pub(super) fn translate(&self, message: &str) -> Option<String> {
         let start = self.origins.keys().filter_map(|setting| message.find(setting)).min()?;
-        // In reverse order a name comes before the names that it begins with.
+        // In reverse order, each name is replaced before any name that is its prefix.
         let origins = self.origins.iter().rev();
         Some(origins.fold(message[start..].to_owned(), |text, (setting, field)| text.replace(setting, field)))
     }

@@ -1,5 +1,5 @@
-//! Storage: what is asked for, and what is kept of it. Nodes that exist keep the storage they were made with unless the
-//! change is one that can be made: growing, adding a volume, removing one, what happens to claims at the end.
+//! Validates storage and changes to it. Existing nodes keep their storage unless the change is supported: growing a
+//! claim, adding or removing a volume, or changing `deleteClaim`.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::object::ObjectKind;
 use crate::quantity;
 use crate::world::{self, World};
 
-/// The storage of a pool, and the volumes of it that are to go; `None` when what is asked for is refused.
+/// Returns the storage of a pool and the volumes that are being removed, or `None` if the storage is refused.
 pub(super) fn read(
     place: &Place<'_>,
     subject: &Subject,
@@ -42,9 +42,8 @@ pub(super) fn read(
     })
 }
 
-/// The storage that a pool's nodes were made with: what their stateful set says, as it is what makes them. A stateful set
-/// that is being replaced, or that somebody deleted, is gone for a while with its pods left; then the pool's configuration
-/// says it, which was written before and is never replaced.
+/// Returns the storage that a pool's nodes were created with, from their StatefulSet. While that is being replaced or
+/// was deleted, the pool's ConfigMap is used, which is written earlier and never replaced.
 fn remembered(world: &World, cluster: &str, pool: &str) -> Option<Storage> {
     let stateful_set = world.named(ObjectKind::StatefulSet, &names::pool(cluster, pool));
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, pool));
@@ -53,8 +52,8 @@ fn remembered(world: &World, cluster: &str, pool: &str) -> Option<Storage> {
     [stateful_set, config].into_iter().flatten().filter(|body| world::is_marked_ours(body, cluster)).find_map(read)
 }
 
-/// A cluster that is made again over its claims, or taken over from another operator, has to have all of them: a node that lacked one
-/// would begin its replicas there anew, without their records.
+/// Refuses storage that omits a volume with data, for a recreated or adopted cluster. A node without that volume would
+/// recreate its replicas empty.
 fn refuse_forgotten(
     wanted: &Storage,
     place: &Place<'_>,
@@ -72,7 +71,7 @@ fn refuse_forgotten(
     };
     let claims: Vec<(u32, String, String)> = claims.filter_map(of_node).collect();
     let is_wanted = |volume: &str| wanted.ids().into_iter().any(|id| names::volume(id) == volume);
-    // A node without any of the wanted ones begins a cluster of its own.
+    // A node that reuses none of its claims starts a new cluster.
     let has_wanted = |node: u32| claims.iter().any(|(ordinal, volume, _)| *ordinal == node && is_wanted(volume));
     if let Some((_, volume, claim)) = claims.iter().find(|(node, volume, _)| !is_wanted(volume) && has_wanted(*node)) {
         let message =
@@ -81,7 +80,7 @@ fn refuse_forgotten(
     }
 }
 
-/// Stands where the storage was refused; nothing is made of it.
+/// Returns a placeholder for refused storage. It is never applied.
 pub(super) fn none() -> Storage {
     Storage { volumes: vec![Volume { id: None, source: VolumeSource::Ephemeral { size_limit: None } }], metadata: 0 }
 }
@@ -163,8 +162,8 @@ fn warn_of_loss(wanted: &Storage, place: &Place<'_>, subject: &Subject, findings
     }
 }
 
-/// Says which claims are not what is asked for: larger, because somebody made them grow by hand and no claim can shrink, or of another
-/// class, because they are older than the volume.
+/// Warns about claims that differ from the spec: larger because they were resized by hand and cannot shrink, or of
+/// another class because they predate the volume.
 pub(super) fn warn_of_others(
     pool: &Pool,
     place: &Place<'_>,
@@ -200,7 +199,7 @@ pub(super) fn warn_of_others(
     }
 }
 
-/// Why a pool that has nodes cannot have the storage that is asked for. It gets all of it, or nothing.
+/// Returns why existing nodes cannot change to the wanted storage. A change is applied entirely or not at all.
 fn why_refused(present: &Storage, wanted: &Storage) -> Option<String> {
     let metadata = present.metadata_volume();
     let refused =
@@ -215,8 +214,8 @@ fn why_refused(present: &Storage, wanted: &Storage) -> Option<String> {
     refused.or_else(|| is_moved.then(|| "moves the metadata log to another volume".to_owned()))
 }
 
-/// The wanted storage with the volumes that are no longer wanted, which stay until they are empty (see [`narrow`]). A volume that is
-/// wanted again comes back once no pod has it from before.
+/// Returns the wanted storage plus the removed volumes, which stay until they are empty (see [`narrow`]). A removed
+/// volume that is wanted again is added back once no pod still has it.
 fn merge(present: &Storage, wanted: Storage, in_use: &BTreeSet<Option<i64>>) -> (Storage, BTreeSet<Option<i64>>) {
     let metadata = wanted.metadata_volume();
     let [before, after] = [present, &wanted].map(|storage| storage.ids().into_iter().collect::<BTreeSet<_>>());

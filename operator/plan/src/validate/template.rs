@@ -1,8 +1,8 @@
-//! What users lay over the objects that are made: templates, and the fields that were their forerunners in older ages
-//! (affinity and tolerations beside the template).
+//! Reads the user's templates for generated objects, and their legacy predecessors `spec.kafka.affinity` and
+//! `tolerations`.
 //!
-//! Pieces that are Kubernetes' own go over into Kubernetes' own types; one that does not fit them refuses the resource
-//! with its path. A part of the template that a pool sets stands in the place of the same part of the Kafka resource.
+//! Embedded Kubernetes structures are parsed into the Kubernetes types, and an invalid one refuses the resource with
+//! its path. A template section in a pool replaces the same section of the Kafka resource.
 
 use std::collections::BTreeSet;
 
@@ -19,10 +19,10 @@ use crate::model::{
 use crate::names::{self, Keys};
 use crate::quantity;
 
-/// Where users may mount volumes of their own, as in Strimzi: elsewhere they would hide what the broker needs.
+/// The directory under which users may mount volumes, as in Strimzi. Elsewhere they could hide the broker's files.
 const MOUNTS: &str = "/mnt";
 
-/// The templates of the objects of the whole cluster.
+/// Reads the templates for cluster-wide objects.
 pub(super) fn of_cluster(template: &Place<'_>, types: &BTreeSet<ListenerType>, findings: &mut Findings) -> Templates {
     let subject = Subject::Kafka;
     let mut if_any = |applies: bool, name: &str| match applies {
@@ -45,13 +45,14 @@ pub(super) fn of_cluster(template: &Place<'_>, types: &BTreeSet<ListenerType>, f
     }
 }
 
-/// How many nodes may be down for maintenance at once.
+/// Reads how many nodes may be down for maintenance at once.
 pub(super) fn nodes_down_max(template: &Place<'_>) -> i32 {
     let most = template.field("podDisruptionBudget").field("maxUnavailable").whole();
     most.and_then(|most| i32::try_from(most).ok()).unwrap_or(1)
 }
 
-/// The templates of the objects of a pool: of its own resource where that says something, else of the Kafka resource.
+/// Reads the templates for a pool's objects. Each section comes from the pool if it has one, and otherwise from the
+/// Kafka resource.
 pub(super) fn of_pool(
     of_kafka: &Place<'_>,
     of_pool: Option<&Place<'_>>,
@@ -98,7 +99,7 @@ pub(super) fn of_pool(
     }
 }
 
-/// CPU and memory. Quantities come as texts and, in older ages, as numbers.
+/// Reads CPU and memory. Quantities are strings, or numbers in older manifests.
 pub(super) fn resources(
     place: &Place<'_>,
     subject: &Subject,
@@ -127,13 +128,13 @@ pub(super) fn resources(
     place.is_present().then(|| typed(&Value::Object(value), place, subject, findings)).flatten()
 }
 
-/// When a node counts as alive and as ready.
+/// Reads the liveness and readiness probes.
 pub(super) fn probes(part: &Place<'_>, findings: &mut Findings) -> Probes {
     let mut probe = |name: &str| {
         let place = part.field(name);
         let mut value = Map::new();
         for (field, place) in place.fields() {
-            // Older ages let zeroes through, and Kubernetes took them for nothing said.
+            // Older versions allowed zero, which Kubernetes treats as unset.
             let number = place.whole().filter(|number| *number != 0 || field == "initialDelaySeconds");
             value.extend(number.map(|number| (field.to_owned(), json!(number))));
         }
@@ -151,7 +152,7 @@ fn service(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Ser
     }
 }
 
-/// The labels and annotations that a template adds.
+/// Reads the labels and annotations that a template adds.
 pub(crate) fn metadata(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Metadata {
     let place = place.field("metadata");
     Metadata {
@@ -160,7 +161,8 @@ pub(crate) fn metadata(place: &Place<'_>, subject: &Subject, findings: &mut Find
     }
 }
 
-/// Labels or annotations that users give to an object. Those by which the operator knows its own are not theirs to set.
+/// Reads the user's labels or annotations for an object. The keys by which the operator identifies its objects cannot
+/// be set.
 pub(super) fn keys(place: &Place<'_>, are_labels: bool, subject: &Subject, findings: &mut Findings) -> Keys {
     let mut keys = place.keys();
     keys.retain(|key, _| {
@@ -179,8 +181,8 @@ pub(super) fn keys(place: &Place<'_>, are_labels: bool, subject: &Subject, findi
     keys
 }
 
-/// Which objects lead to the listeners of a cluster: services of their own, Ingresses, and other routes. Where there are none, their
-/// templates are not read, and the user is told.
+/// Returns whether the cluster has per-listener Services, Ingresses, and other routes. Templates for absent kinds stay
+/// unread, so that they are reported.
 fn exposed(types: &BTreeSet<ListenerType>) -> [bool; 3] {
     [
         types.iter().any(|kind| *kind != ListenerType::Internal),
@@ -189,7 +191,7 @@ fn exposed(types: &BTreeSet<ListenerType>) -> [bool; 3] {
     ]
 }
 
-/// Fields of the template that are fields of Kubernetes' pod spec under the same name.
+/// The template fields that map to pod spec fields of the same name.
 const POD_FIELDS: [&str; 12] = [
     "imagePullSecrets",
     "securityContext",
@@ -211,14 +213,14 @@ fn pod_spec(template: &Place<'_>, part: &Place<'_>, subject: &Subject, findings:
         lay(&template.field(name), name, subject, &mut spec, findings);
     }
     for name in ["affinity", "tolerations"] {
-        // Beside the template in the oldest ages; the template's own word counts more.
+        // The oldest versions have these next to the template. The template takes precedence.
         let (older, newer) = (part.field(name), template.field(name));
         lay(if newer.is_present() { &newer } else { &older }, name, subject, &mut spec, findings);
     }
     PodTemplate { spec, tmp_size_limit: template.field("tmpDirSizeLimit").text().map(str::to_owned) }
 }
 
-/// Lays one field of a pod's spec over it.
+/// Sets one field of the pod spec from the template.
 fn lay(place: &Place<'_>, name: &str, subject: &Subject, spec: &mut core::PodSpec, findings: &mut Findings) {
     let Some(value) = place.take() else { return };
     let mut value = value.clone();
@@ -248,7 +250,7 @@ fn lay(place: &Place<'_>, name: &str, subject: &Subject, spec: &mut core::PodSpe
     }
 }
 
-/// From 0.43 to 0.48 the size of an empty directory was an object of amount and format.
+/// Converts an `emptyDir` size limit to a string. In Strimzi 0.43 to 0.48 it was an object with `amount` and `format`.
 fn mend_size_limit(volume: &mut Value) {
     let Some(limit) = volume.get_mut("emptyDir").and_then(|directory| directory.get_mut("sizeLimit")) else { return };
     let part = |name: &str| limit.get(name).and_then(plain_text).unwrap_or_default();

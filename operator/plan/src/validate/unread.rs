@@ -1,11 +1,11 @@
-//! What nobody read: each place is told with its path and, where there is a lasting reason, with that reason.
+//! Reports the fields that validation did not read, each with its path and, if one is known, the reason.
 
 use crate::document::Document;
 use crate::finding::{Findings, Reason, Subject};
 
 const NO_LISTENER: &str = "no listener of the cluster makes use of it";
 
-/// Why places are without effect though the user may count on it: the longest beginning of a path decides.
+/// Reasons why fields that users may rely on have no effect. The longest matching path prefix wins.
 const REASONS: &[(&str, &str)] = &[
     ("spec.kafka.storage.overrides", "storage classes of single brokers are given by node pools"),
     ("spec.kafka.resources", "the node pools say what nodes may use"),
@@ -22,8 +22,8 @@ const REASONS: &[(&str, &str)] = &[
     ("spec.template.perPodRoute", NO_LISTENER),
 ];
 
-/// Why places are not needed: what they are for is done without them, or does not exist here. They stand in manifests that
-/// were written for Strimzi, and are nothing to warn of.
+/// Reasons why fields are unnecessary: their purpose is met anyway or does not exist here. They are common in Strimzi
+/// manifests, and get a note rather than a warning.
 const NEEDLESS: &[(&str, &str)] = &[
     ("spec.zookeeper", "no ZooKeeper is run: the brokers keep their metadata themselves"),
     ("spec.jmxTrans", "metrics are served to Prometheus by the brokers themselves"),
@@ -47,11 +47,11 @@ const NEEDLESS: &[(&str, &str)] = &[
     ("spec.kafka.template.statefulset.podManagementPolicy", "pods are always managed in parallel"),
 ];
 
-/// Tells of everything that was not read.
+/// Reports all unread fields.
 pub(super) fn report(document: &Document<'_>, subject: &Subject, findings: &mut Findings) {
     for path in document.unread() {
         let text = path.to_string();
-        // What the schema does not have is reported by its check.
+        // Unknown fields were already reported by the schema check.
         let is_unknown = |finding: &crate::finding::Finding| {
             finding.subject == *subject
                 && finding.reason == Reason::UnknownFields
@@ -73,7 +73,7 @@ pub(super) fn report(document: &Document<'_>, subject: &Subject, findings: &mut 
     }
 }
 
-/// Whether a path begins with another, whole fields only.
+/// Returns whether a path starts with another, comparing whole fields.
 fn begins(path: &str, beginning: &str) -> bool {
     path.strip_prefix(beginning).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
 }

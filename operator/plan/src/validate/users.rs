@@ -1,5 +1,5 @@
-//! The controller of users, where `entityOperator.userOperator` asks for it. What it has to know of the cluster besides is read here too,
-//! so that users need no plan of the cluster.
+//! Reads the user controller from `entityOperator.userOperator`. The cluster settings that it needs are read here too,
+//! so that planning for users needs no plan of the cluster.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::model::UserController;
 use crate::settings::{IGNORED_USERS, KeyPattern, Settings};
 use crate::users;
 
-/// Reads the controller of users.
+/// Reads the user controller.
 pub(crate) fn read(
     kafka: &Kafka,
     spec: &Place<'_>,
@@ -22,7 +22,7 @@ pub(crate) fn read(
 ) -> Option<UserController> {
     let section = spec.field("entityOperator").field("userOperator");
     let section = Some(section).filter(Place::is_present)?.enter();
-    // What is wrong with these two is said where the authorities are read.
+    // Errors in `clientsCa` and the maintenance windows are reported where the CAs are read.
     let said = &mut Findings::default();
     let clients_ca = authority::read(&spec.field("clientsCa"), said);
     let authorization = &kafka.spec["kafka"]["authorization"];
@@ -41,7 +41,7 @@ pub(crate) fn read(
     })
 }
 
-/// The pattern of users that are left alone: Strimzi's users set it as a variable of the container that would manage users.
+/// Reads the pattern of ignored users. In Strimzi it is an environment variable of the user operator's container.
 fn ignored(spec: &Place<'_>, settings: &Settings, findings: &mut Findings) -> Option<KeyPattern> {
     let container = spec.field("entityOperator").field("template").field("userOperatorContainer");
     let variables = container.field("env").elements().into_iter();

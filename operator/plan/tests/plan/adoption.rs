@@ -1,5 +1,5 @@
-//! Laws of what outlives a cluster: its claims say whose data they hold, a Kafka resource that is made again finds what was left
-//! behind, and no tool of GitOps is led to delete data.
+//! Objects that outlive a cluster: claims record whose data they hold, a recreated Kafka resource adopts what was left
+//! behind, and GitOps tools are never led to delete data.
 
 use ottla_crds::Kafka;
 use ottla_plan::ObjectKind;
@@ -41,7 +41,7 @@ fn what_a_deleted_resource_left_behind_is_taken_over_without_a_restart() {
     for is_orphaned in [true, false] {
         let mut namespace = start.clone();
         if is_orphaned {
-            // kubectl delete --cascade=orphan; otherwise the garbage collector has not come round yet.
+            // As after `kubectl delete --cascade=orphan`. In the other case, the garbage collector has not run yet.
             let objects: Vec<_> = namespace.world.iter().map(|(key, body)| (key.clone(), body.clone())).collect();
             for (key, mut body) in objects.into_iter().filter(|(key, _)| key.kind != ObjectKind::Pod) {
                 body["metadata"]["ownerReferences"] = json!([]);
@@ -91,11 +91,11 @@ fn claims_of_strimzi_are_taken_over_when_an_annotation_asks_for_it() {
     assert_eq!(state(&plan.status), "NotReady InvalidAnnotation");
     assert!(messages(&plan.status)[0].contains("meta.properties"), "{:#}", plan.status);
     annotate(&mut kafka, ID);
-    // Strimzi's controllers are static voters: their metadata log does not say who votes, so the configuration of the first
-    // start must, and Kafka's format takes none of its options about controllers beside it.
+    // Strimzi's controllers are static voters. Their metadata log lists no voters, so the configuration of the first
+    // start must, and the format command then accepts none of its controller options.
     namespace.is_without_image = true;
     namespace.reconcile(&mut kafka, &mut []);
-    // The annotation may go as soon as the claims are ours.
+    // The annotation may be removed as soon as the claims are adopted.
     kafka.metadata.annotations = None;
     let config = |namespace: &Namespace| {
         namespace.world.named(ObjectKind::ConfigMap, "my-cluster-kafka-config").unwrap()["data"].clone()
@@ -122,7 +122,7 @@ fn claims_of_strimzi_are_taken_over_when_an_annotation_asks_for_it() {
     let config = config(&namespace);
     assert_eq!(config["quorum"], "--no-initial-controllers", "what is there is not founded again");
     assert!(!config["my-cluster-kafka-3.tls.properties"].as_str().unwrap().contains("quorum.voters"), "{config:#}");
-    // The annotation has done its work, and what is left of Strimzi's is in nobody's way.
+    // The annotation is no longer needed, and Strimzi's leftovers cause no conflict.
     kafka.metadata.annotations = None;
     let plan = namespace.plan(&kafka, &[]);
     assert!(plan.is_settled() && state(&plan.status) == "Ready", "{plan}");
@@ -143,7 +143,7 @@ fn keys_by_which_gitops_tools_track_objects_never_reach_claims() {
     let kafka = with(&smallest(), "/kafka/template", json!({"persistentVolumeClaim": claims}));
     let mut kafka = labelled(&kafka, &tracking);
     let mut namespace = Namespace::default();
-    // A user who says which labels are not handed on may well not think of these.
+    // A user who sets the exclusion pattern may not think of these labels.
     namespace.settings.labels_exclusion = ottla_plan::settings::KeyPattern::read("nothing").unwrap();
     namespace.converge(&mut kafka, &mut []);
     let set = namespace.world.named(ObjectKind::StatefulSet, "my-cluster-kafka").unwrap();

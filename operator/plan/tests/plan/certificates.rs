@@ -1,5 +1,5 @@
-//! Laws of certificates in a cluster: each is there before it is needed, none is made without need, nodes trust each other at every
-//! moment, and what a user brings is never written.
+//! Certificates in a cluster: each exists before it is needed, none is issued needlessly, nodes always trust each
+//! other, and user-provided Secrets are never written.
 
 mod algorithm;
 mod bad_input;
@@ -35,7 +35,7 @@ fn restarts(plans: &[Plan]) -> usize {
     actions.filter(|action| matches!(action, Action::RestartPod { .. })).count()
 }
 
-/// A user annotates a Secret.
+/// Sets a request annotation on a Secret, as a user would.
 fn ask(namespace: &mut Namespace, name: &str, annotation: &'static str) {
     namespace.act(&Action::Annotate { key: secret(name), annotation, value: Some("true".to_owned()) });
 }
@@ -44,7 +44,7 @@ fn annotations(namespace: &Namespace, name: &str) -> Value {
     namespace.world.get(&secret(name)).unwrap()["metadata"]["annotations"].clone()
 }
 
-/// Three nodes that speak TLS to each other.
+/// Returns a cluster of three nodes.
 fn several() -> (Namespace, Kafka, [KafkaNodePool; 1]) {
     let mut pools = [pool("dual", 3, &json!(["controller", "broker"]))];
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
@@ -77,14 +77,14 @@ fn trusts(truststore: &[u8], keystore: &[u8]) -> bool {
     Certificate::read_all(truststore).unwrap().iter().any(|issuer| shown.is_signed_by(issuer))
 }
 
-/// Somebody else writes a Secret.
+/// Writes a Secret, as someone other than the operator would.
 fn store(namespace: &mut Namespace, name: &str, data: BTreeMap<String, Vec<u8>>) {
     let mut body = namespace.world.remove(&secret(name)).unwrap_or(json!({"metadata": {"name": name, "uid": name}}));
     body["data"] = data.into_iter().map(|(entry, value)| (entry, json!(k8s_openapi::ByteString(value)))).collect();
     namespace.world.insert(Object { key: secret(name), body });
 }
 
-/// Checks that the conditions of a resource say something.
+/// Asserts that the conditions of a resource contain a text.
 #[track_caller]
 fn check_said(kafka: &Kafka, expected: &str) {
     assert!(messages(&kafka.status).join("; ").contains(expected), "{expected}: {:#}", kafka.status);
@@ -105,7 +105,7 @@ fn a_key_is_written_before_its_certificate_and_that_before_what_it_signs() {
     assert!(order.map(place).is_sorted(), "{targets:?}");
     assert!(place("Secret my-cluster-clients-ca") < place("Secret my-cluster-clients-ca-cert"));
 
-    // And where one is refused, what depends on it waits.
+    // If a write is rejected, the writes that depend on it wait.
     let (mut namespace, mut kafka) = (Namespace::default(), smallest());
     namespace.refused.insert(secret(KEY), "forbidden".to_owned());
     namespace.reconcile(&mut kafka, &mut []);
@@ -217,7 +217,7 @@ fn nodes_demand_certificates_of_each_other_whether_or_not_clients_may_connect() 
     }
 }
 
-/// The Secrets of an authority as a user makes them: without our labels.
+/// Copies a CA Secret as a user would create it, without our labels.
 fn bring(namespace: &mut Namespace, from: &Namespace, name: &str) {
     let data = from.world.get(&secret(name)).unwrap()["data"].clone();
     let metadata = json!({"name": name, "uid": format!("{name} of the user")});
@@ -245,7 +245,7 @@ fn an_authority_that_the_user_brings_is_read_and_never_written() {
     assert_eq!([CERTIFICATE, KEY].map(|name| namespace.world.get(&secret(name)).cloned()), brought);
     check_mutual_trust(&namespace);
 
-    // What runs goes on, and can be changed, while the authority is broken.
+    // A running cluster keeps working, and can be changed, while the CA is broken.
     namespace.world.remove(&secret(KEY)).unwrap();
     let nodes = namespace.data(NODES);
     kafka = with(&kafka, "/kafka/config", json!({"num.partitions": 3}));
@@ -263,7 +263,7 @@ fn the_authorities_of_strimzi_are_taken_over_unchanged() {
     for name in names {
         bring(&mut namespace, &other, name);
         let mut body = namespace.world.get(&secret(name)).unwrap().clone();
-        // As with generateSecretOwnerReference: false, nobody owns them.
+        // They have no owner, as with `generateSecretOwnerReference: false`.
         body["metadata"]["labels"] =
             json!({"strimzi.io/cluster": "my-cluster", "app.kubernetes.io/managed-by": "strimzi-cluster-operator"});
         body["metadata"]["annotations"] =
@@ -314,7 +314,7 @@ fn no_plan_shows_a_key_or_deletes_a_secret() {
     }
 }
 
-/// Somebody deletes Secrets of the cluster CA. Nodes go on trusting each other, at every moment.
+/// Nodes keep trusting each other at every step after Secrets of the cluster CA are deleted.
 #[test]
 fn an_authority_that_was_deleted_by_hand_is_made_anew_and_nobody_is_cut_off() {
     for lost in [&[KEY][..], &[CERTIFICATE], &[KEY, CERTIFICATE]] {

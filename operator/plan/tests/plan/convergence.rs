@@ -1,5 +1,5 @@
-//! Laws of the road from a plan to a world: it ends, it ends in the same world from wherever it is broken off, and a plan
-//! from an older world never breaks what a newer one holds.
+//! Convergence: reconciliation ends, it ends in the same state wherever it is interrupted, and a plan from a stale
+//! world never breaks a newer one.
 
 use ottla_crds::Kafka;
 use ottla_plan::roll::RestartReason;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, labelled, messages, pool, pooled, shown, smallest, state, with, write};
 
-/// Roads that differ in how much they have to change: each is a world to begin with and the resource that is then wanted.
+/// Returns changes of different sizes, each with a name, the initial resource and the changed resource.
 fn roads() -> Vec<(&'static str, Kafka, Kafka)> {
     let base = smallest();
     let jbod = with(
@@ -115,7 +115,7 @@ fn a_crash_after_any_action_changes_nothing_of_where_it_ends() {
                     namespace.settle();
                 }
                 plans[stop].actions[..actions_done].iter().for_each(|action| namespace.act(action));
-                // The operator is gone and comes back with no memory and with the last status that was written.
+                // The operator restarts with no memory except the last written status.
                 namespace.converge(&mut kafka, &mut []);
                 let what = format!("{name}: crash in plan {stop} after {actions_done} actions");
                 crate::support::assert_same(&shown(&namespace.world), &expected, &what);
@@ -246,7 +246,7 @@ fn nothing_is_written_where_somebody_elses_object_stands() {
     );
     let labels =
         json!({"strimzi.io/cluster": "my-cluster", "app.kubernetes.io/managed-by": "strimzi-cluster-operator"});
-    // Strimzi's objects belong to the Kafka resource, as ours do.
+    // Strimzi's objects are owned by the Kafka resource, as ours are.
     let owner = json!({"kind": "Kafka", "name": "my-cluster", "uid": smallest().metadata.uid});
     let kafka = with(&smallest(), "/entityOperator", json!({"topicOperator": {}}));
     for (key, owners) in keys.iter().flat_map(|key| [(key, json!([])), (key, json!([owner]))]) {
@@ -271,7 +271,7 @@ fn secrets_of_an_authority_that_the_user_brings_stand_in_nobodys_way() {
     assert_ne!(state(&namespace.plan(&kafka, &[]).status), "NotReady ForeignObject");
 }
 
-/// Labels by which the operator knows its own are not given away, neither to templates nor to what the resource hands on.
+/// Neither templates nor inherited labels can override the labels by which the operator identifies its objects.
 #[test]
 fn our_labels_are_ours_whatever_users_write() {
     let label = "app.kubernetes.io/managed-by";
@@ -282,13 +282,13 @@ fn our_labels_are_ours_whatever_users_write() {
     let kafka = with(&smallest(), "/kafka/template", Value::Object(template));
     let mut kafka = labelled(&kafka, &[(label, "Helm"), ("app.kubernetes.io/instance", "other")]);
     let mut namespace = Namespace::default();
-    // Whoever says what is not handed on may well not think of these.
+    // A user who sets the exclusion pattern may not think of these labels.
     namespace.settings.labels_exclusion = ottla_plan::settings::KeyPattern::read("nothing").unwrap();
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(state(&kafka.status), "Ready");
     for (key, body) in namespace.world.iter() {
         assert_eq!(body["metadata"]["labels"][label], "ottla-operator", "{key}");
-        // Argo CD would take a claim with this label for its own.
+        // Argo CD would treat a claim with this label as its own.
         let instance = if key.kind == ObjectKind::PersistentVolumeClaim { Value::Null } else { json!("my-cluster") };
         assert_eq!(body["metadata"]["labels"]["app.kubernetes.io/instance"], instance, "{key}");
     }
@@ -357,7 +357,7 @@ fn a_pool_gives_its_nodes_their_names_and_ids() {
     assert_eq!(pools[0].status["nodeIds"], json!([7]));
     assert_eq!(pools[1].status["replicas"], json!(0));
     assert_eq!(kafka.status["kafkaNodePools"], json!([{"name": "dual"}, {"name": "spare"}]));
-    // The annotation is about further nodes; those that are there keep their ids.
+    // The annotation applies to new nodes; existing nodes keep their ids.
     pools[0].metadata.annotations = None;
     assert!(namespace.plan(&kafka, &pools).is_settled());
 }
@@ -378,7 +378,8 @@ fn nodes_keep_their_ids_whatever_is_lost_of_what_remembers_them() {
         assert_eq!(state(&kafka.status), "Ready", "{lost}: {:#}", kafka.status);
         assert_eq!(shown(&namespace.world), before, "{lost}");
     }
-    // Where nothing says which pods are nodes, all may be: a number that somebody wrote by hand neither fills memory nor overflows.
+    // Without the ConfigMap, any pod may be a node. A huge replica count set by hand must neither fill memory nor
+    // overflow.
     let key = ObjectKind::StatefulSet.named("my-cluster-dual");
     let mut set = namespace.world.get(&key).unwrap().clone();
     set["spec"]["replicas"] = json!(i32::MAX);
@@ -388,7 +389,7 @@ fn nodes_keep_their_ids_whatever_is_lost_of_what_remembers_them() {
     assert_eq!(shown(&namespace.world), before);
 }
 
-/// `kubectl scale statefulset`, or an autoscaler: the pods beyond those of the resource have no configuration and never run.
+/// After `kubectl scale statefulset` or an autoscaler, the extra pods have no configuration and never run.
 #[test]
 fn a_stateful_set_that_was_scaled_by_hand_is_scaled_back() {
     let (start, kafka) = built(&smallest());

@@ -1,4 +1,5 @@
-//! Listeners outside of pods: each broker is told the address that it got, and what cannot be had costs no other listener anything.
+//! External listeners: each broker advertises its assigned address, and an unavailable address does not affect other
+//! listeners.
 
 mod listener_fields;
 
@@ -11,14 +12,14 @@ use serde_json::{Value, json};
 
 use crate::support::{Namespace, messages, pool, pooled, state, with};
 
-/// A Kubernetes that gives every sort of address.
+/// Returns a namespace that assigns every kind of address.
 fn complete() -> Namespace {
     let mut namespace = Namespace::default();
     (namespace.has_balancers, namespace.has_routers) = (true, true);
     namespace
 }
 
-/// A cluster of several brokers with a listener beside that in plaintext.
+/// Returns a cluster of two brokers with a plaintext listener and one of the given type.
 fn exposed(kind: &str, configuration: &Value) -> (Kafka, [KafkaNodePool; 1]) {
     let plain = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
     let listener = json!({"name": "out", "port": 9100, "type": kind, "tls": true, "configuration": configuration});
@@ -40,7 +41,7 @@ fn restarted(plans: &[Plan]) -> BTreeSet<String> {
     restarted.collect()
 }
 
-/// What a broker tells clients of the listener.
+/// Returns the address that a broker advertises for the listener.
 fn told(namespace: &Namespace, pod: &str) -> String {
     let config = namespace.world.named(ObjectKind::ConfigMap, "my-cluster-a-config").unwrap();
     let text = config["data"][format!("{pod}.tls.properties")].as_str().unwrap();
@@ -125,7 +126,7 @@ fn clients_of_node_ports_are_told_the_machine_of_each_broker() {
         let service = namespace.world.named(ObjectKind::Service, name).unwrap();
         service["spec"]["ports"][0]["nodePort"].as_u64().unwrap()
     };
-    // The host is where the pod runs, which the broker reads from a file.
+    // The host is empty, because the broker reads its machine's address from a file.
     assert_eq!(told(&namespace, "my-cluster-a-1"), format!(":{}", port("my-cluster-a-out-1")));
     let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-a-1").unwrap();
     assert_eq!(pod["metadata"]["annotations"]["ottla.io/machine-address"], "192.0.2.1");
@@ -155,14 +156,14 @@ fn what_a_kubernetes_cannot_give_closes_one_listener_alone() {
         ),
     ] {
         let (mut namespace, (mut kafka, mut pools)) = (Namespace::default(), exposed(kind, &json!({})));
-        // What is not known is asked for, and a kind that does not exist is no answer.
+        // In a partial world the route is looked up, which fails if its kind does not exist.
         namespace.world = World::partial();
         converge(&mut namespace, &mut kafka, &mut pools);
         assert_eq!((state(&kafka.status).as_str(), bootstrap(&kafka).len()), ("Ready", 1), "{:#}", kafka.status);
         let said = messages(&kafka.status);
         assert!(said.iter().any(|said| said.starts_with(expected)), "{said:#?}");
 
-        // Once it can, the listener opens, at the price of one restart of each broker.
+        // Once addresses are available, the listener opens at the cost of one restart per broker.
         (namespace.has_balancers, namespace.has_routers) = (true, true);
         namespace.settle();
         assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 2);
@@ -178,7 +179,7 @@ fn the_address_of_one_broker_is_no_matter_of_the_others() {
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0, "a broker is added");
     assert_eq!(told(&namespace, "my-cluster-a-2"), "my-cluster-a-out-2.balancer.example:9100");
 
-    // Somebody deletes a service. Until the new one has an address, the broker keeps the one that it tells.
+    // A Service is deleted. The broker keeps its advertised address until the new Service has one.
     let key = ObjectKind::Service.named("my-cluster-a-out-1");
     namespace.world.remove(&key).unwrap();
     namespace.has_balancers = false;

@@ -1,5 +1,4 @@
-//! Laws of failures: what the API server refuses delays only what depends on it, and what others add to our objects is no
-//! difference.
+//! Failures: a rejected write delays only what depends on it, and additions by other controllers are not a difference.
 
 use ottla_plan::{Action, ObjectKind};
 use serde_json::{Value, json};
@@ -56,7 +55,7 @@ fn what_depends_on_a_refused_object_waits_and_is_named_with_it() {
     assert_eq!(state(&kafka.status), "Ready");
 }
 
-/// Policies and webhooks add to the objects of everybody. Fighting them would restart the brokers for ever.
+/// Policies and webhooks add to all objects. Reverting their changes would restart the brokers forever.
 #[test]
 fn additions_of_others_are_no_difference() {
     let (mut namespace, kafka) = built(&smallest());
@@ -76,7 +75,7 @@ fn additions_of_others_are_no_difference() {
     let plan = namespace.plan(&kafka, &[]);
     assert!(plan.is_settled(), "{plan}");
 
-    // A port is no such addition: it lets somebody in.
+    // An added port is a difference, because it grants access.
     let key = ObjectKind::Service.named("my-cluster-kafka-bootstrap");
     let mut service = namespace.world.get(&key).unwrap().clone();
     service["spec"]["ports"].as_array_mut().unwrap().push(json!({"name": "more", "port": 8}));

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Namespace, smallest, with};
 
-/// What kstatus says of a resource of a kind that it does not know.
+/// Returns the verdict of kstatus on a resource of an unknown kind.
 fn kstatus(resource: &Value) -> &'static str {
     if resource["status"]["observedGeneration"] != resource["metadata"]["generation"] {
         return "InProgress";
@@ -24,12 +24,12 @@ fn kstatus(resource: &Value) -> &'static str {
     }
     match conditions.iter().find(|condition| condition["type"] == "Ready") {
         Some(ready) if ready["status"] != "True" => "InProgress",
-        // Also without any condition that it knows.
+        // This includes a status without any condition that kstatus knows.
         _ => "Current",
     }
 }
 
-/// What Argo CD says.
+/// Returns Argo CD's health status and message.
 fn argo(resource: &Value) -> (String, String) {
     let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/gitops.md")).unwrap();
     let manifest = page.split("```yaml\n").nth(2).unwrap().split("```").next().unwrap();

@@ -1,7 +1,7 @@
-//! What is made of the users' manifests and of small cases, as text that a reviewer reads line by line.
+//! Snapshots of the plans for users' manifests and for small cases, for line-by-line review.
 //!
-//! A case is a folder in `cases/`; its file `base`, if there is one, names the case that it differs from, and then only
-//! the difference is kept. `cargo insta review` shows what a change changes.
+//! A case is a directory in `cases/`. If it has a file `base`, that names another case, and the snapshot is the diff
+//! against it. `cargo insta review` shows the effect of a change.
 
 use std::path::{Path, PathBuf};
 
@@ -15,11 +15,11 @@ fn folder(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
 }
 
-/// The plan of a cluster of which nothing stands yet; every plan is inspected before it is compared.
+/// Returns the plan for an empty namespace, after inspecting its objects.
 fn plan(resources: &Resources) -> Plan {
     let kafka = resources.kafkas.first().expect("a case has a Kafka");
     let mut namespace = Namespace::default();
-    // The default names the release, and a release is no reason to read all of these again.
+    // The default image includes the version, and a release should not change every snapshot.
     namespace.settings.image = "localhost/ottla/broker:of-this-release".to_owned();
     let plan = namespace.plan(kafka, &resources.pools);
     let faults = inspect::inspect(&plan.objects);
@@ -27,7 +27,7 @@ fn plan(resources: &Resources) -> Plan {
     plan
 }
 
-/// The head of a plan's text, without the objects.
+/// Returns the summary of a plan, without the objects.
 fn summary(plan: &Plan) -> String {
     plan.to_string().lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect()
 }
@@ -55,7 +55,7 @@ fn cases() {
     }
 }
 
-/// Nothing is switched on that the brokers of this release refuse.
+/// The rendered configuration enables nothing that this release's brokers reject.
 #[test]
 fn brokers_take_the_configuration_that_they_get() {
     let plan = Namespace::default().plan(&crate::support::smallest(), &[]);
@@ -91,7 +91,7 @@ fn manifests() {
     }
 }
 
-/// Every manifest that is not refused reaches a state in which nothing is left to be done.
+/// Every manifest converges.
 #[test]
 fn every_manifest_settles() {
     for file in std::fs::read_dir(folder("../../tests/manifests")).expect("they are there").flatten() {

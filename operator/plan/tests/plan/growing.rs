@@ -1,4 +1,4 @@
-//! Clusters that get further nodes: which node they join, and what must not be lost on the way.
+//! Clusters that get more nodes: which quorum the new nodes join, and what must not be lost on the way.
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
@@ -13,7 +13,7 @@ fn quorum(namespace: &Namespace, pool: &str) -> Value {
     config.unwrap()["data"]["quorum"].clone()
 }
 
-/// Its controller listens in plaintext, and the others speak TLS.
+/// The old controller listens in plaintext, and new nodes use TLS.
 #[test]
 fn a_node_of_an_operator_before_tls_is_restarted_before_others_join_it() {
     let (mut namespace, kafka) = built(&smallest());
@@ -33,7 +33,7 @@ fn a_node_of_an_operator_before_tls_is_restarted_before_others_join_it() {
         if plan.is_settled() {
             break;
         }
-        // The turn of the cluster comes.
+        // Advance towards the cluster's turn to restart.
         namespace.clock += 60_000;
     }
     assert_eq!((state(&kafka.status).as_str(), &kafka.status["readyBrokers"]), ("Ready", &json!("3/3")));
@@ -56,7 +56,7 @@ fn a_pool_that_is_added_later_founds_no_second_cluster() {
     }
 }
 
-/// A pool of nodes with both roles.
+/// Returns a pool of nodes with both roles.
 fn dual(name: &str, replicas: i64, is_ephemeral: bool) -> KafkaNodePool {
     let mut pool = pool(name, replicas, &json!(["controller", "broker"]));
     if is_ephemeral {

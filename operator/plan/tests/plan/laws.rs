@@ -1,5 +1,4 @@
-//! The law that nothing is ignored in silence: every leaf of the schema, set by itself, changes the plan or is named by a
-//! condition.
+//! Nothing is silently ignored: setting any leaf of the schema either changes the plan or is reported by a condition.
 
 use ottla_config::key::{Honoured, Key};
 use ottla_config::{Properties, catalogue};
@@ -11,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::support::{NOW, Namespace, messages, set, smallest};
 
-/// The paths above a leaf that are narrow enough to tell a person where to look: below the first section.
+/// Returns the prefixes of a leaf's path that are specific enough for a message: all but `spec` and `spec.kafka`.
 fn narrow_paths(leaf: &Leaf) -> Vec<String> {
     let mut paths = Vec::new();
     let mut path = Path::root();
@@ -43,7 +42,7 @@ fn all_messages(plan: &Plan) -> Vec<String> {
     all
 }
 
-/// The objects without what means nothing: keys that brokers do not honour, and fingerprints of the rest.
+/// Returns the objects without ineffective differences: keys that brokers ignore, and fingerprints.
 fn effective(plan: &Plan) -> Vec<Object> {
     let is_honoured = |key: &str| {
         let base = ottla_config::layers::listener_key(key).map_or(key, |(_, base)| base);
@@ -76,7 +75,7 @@ fn effective(plan: &Plan) -> Vec<Object> {
     objects
 }
 
-/// Whether a plan shows that something was wanted that the base did not want.
+/// Returns whether a plan differs from the base in effect, or reports the leaf.
 fn shows(plan: &Plan, base: &Plan, leaf: &Leaf) -> bool {
     let has_changed = !plan.objects.is_empty()
         && (effective(plan) != effective(base)
@@ -91,10 +90,10 @@ fn shows(plan: &Plan, base: &Plan, leaf: &Leaf) -> bool {
     has_changed || new.into_iter().any(|message| paths.iter().any(|path| names(&message, path)))
 }
 
-/// Leaves that say of the base what holds anyway: the only volume holds the metadata log.
+/// Leaves that cannot change the base, whose only volume holds the metadata log anyway.
 const HOLDS_ANYWAY: [&str; 2] = ["spec.kafka.storage.kraftMetadata", "spec.storage.kraftMetadata"];
 
-/// The leaves of a kind's spec for which `is_shown` fails, found on all cores.
+/// Returns the leaves of a kind's spec for which `is_shown` is false. Uses all cores.
 fn silent(kind: Kind, is_shown: impl Fn(&Leaf) -> bool + Sync) -> Vec<String> {
     let is_of_spec = |leaf: &Leaf| leaf.path.steps()[0] == Step::Field("spec".to_owned());
     let leaves: Vec<Leaf> = kind.schema().leaves().into_iter().filter(is_of_spec).collect();
@@ -120,12 +119,12 @@ fn plan_in(world: &World, kafka: &Kafka, pools: &[KafkaNodePool]) -> Plan {
     plan_kafka(kafka, pools, world, &Settings::default(), NOW)
 }
 
-/// The same when certificates are about to expire, which is when some fields show.
+/// Plans at a time when certificates are about to expire. Some fields take effect only then.
 fn plan_later(world: &World, kafka: &Kafka) -> Plan {
     plan_kafka(kafka, &[], world, &Settings::default(), Timestamp(NOW.0 + 340 * 24 * 60 * 60 * 1000))
 }
 
-/// The world in which a cluster stands: some fields show only there, such as labels of claims.
+/// Returns the world of a running cluster. Some fields take effect only there, such as labels of claims.
 fn standing(kafka: &Kafka, pools: &[KafkaNodePool]) -> World {
     let mut namespace = Namespace::default();
     namespace.converge(&mut kafka.clone(), &mut pools.to_vec());
@@ -135,7 +134,7 @@ fn standing(kafka: &Kafka, pools: &[KafkaNodePool]) -> World {
 #[test]
 fn no_field_of_a_kafka_is_ignored_in_silence() {
     let base = smallest();
-    // The two forms of listeners are bases of their own.
+    // Each form of `listeners` has its own base.
     let mut by_kind = base.clone();
     by_kind.spec["kafka"]["listeners"] = json!({"plain": {}});
     let worlds = [World::default(), standing(&base, &[])];
@@ -194,7 +193,7 @@ fn no_field_of_a_topic_is_ignored_in_silence() {
     assert!(silent.is_empty(), "{} are ignored in silence:\n{}", silent.len(), silent.join("\n"));
 }
 
-/// Every setting of a topic and of a broker either does something in our brokers or is named by a condition.
+/// Every topic and broker setting either has an effect in our brokers or is reported by a condition.
 #[test]
 fn no_setting_without_effect_is_taken_in_silence() {
     let names = ["7", "0.7", "true", "false", "uncompressed", "compact", "a:1", "x"];
@@ -212,7 +211,7 @@ fn no_setting_without_effect_is_taken_in_silence() {
             let plan = plan(&kafka, &[]);
             let said = all_messages(&plan);
             let path = Path::root().field("spec").field("kafka").field("config").field(row.name).to_string();
-            // Some values contradict another key's, which is then what the refusal begins with.
+            // Some values conflict with another key, and the refusal then starts with that key.
             let is_about = |message: &String| {
                 message.starts_with(&path) || (plan.objects.is_empty() && message.contains(row.name))
             };
@@ -258,7 +257,7 @@ fn values_and_limits_are_named_only_if_brokers_refuse_them() {
     assert!(messages(&refused.status).iter().any(|message| message.starts_with(path)), "{:#}", refused.status);
 }
 
-/// What a user asks for in the name of security is either given or nothing is opened.
+/// If a security setting cannot be honoured, the listener stays closed.
 #[test]
 fn security_fails_closed() {
     let base = smallest();
@@ -284,7 +283,8 @@ fn security_fails_closed() {
     closed(&kafka, "spec.kafka.authorization.authorizerClass must be one of");
 }
 
-/// What was meant to guard a listener and is not understood leaves nothing open: nothing is built, and what runs stays.
+/// An unknown field that may have been meant to protect a listener refuses the resource, and a running cluster stays as
+/// it is.
 #[test]
 fn what_is_not_understood_of_a_listener_opens_nothing() {
     let list = |more: &Value| {

@@ -1,4 +1,4 @@
-//! Listeners for clients: how they are secured, and what becomes of one whose certificate or authority is not to be had.
+//! Client listeners: how they are secured, and what happens if a certificate or CA is unavailable.
 
 mod services;
 
@@ -12,20 +12,20 @@ use crate::support::{NOW, Namespace, Resources, built, messages, smallest, state
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
-/// A cluster with a listener in plaintext and another one.
+/// Returns a cluster with a plaintext listener and the given one.
 fn beside_plain(listener: &Value) -> Kafka {
     let plain = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
     with(&smallest(), "/kafka/listeners", json!([plain, listener]))
 }
 
-/// A listener with TLS, and more of it.
+/// Returns a TLS listener with additional fields.
 fn tls(more: &Value) -> Value {
     let mut listener = json!({"name": "tls", "port": 9093, "type": "internal", "tls": true});
     listener.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     listener
 }
 
-/// The value of a key in the configuration of the first broker.
+/// Returns the value of a key in the first broker's configuration.
 fn setting(namespace: &Namespace, key: &str) -> Option<String> {
     let config = namespace.world.named(ObjectKind::ConfigMap, "my-cluster-kafka-config").unwrap();
     let text = config["data"]["my-cluster-kafka-0.tls.properties"].as_str().unwrap();
@@ -37,12 +37,12 @@ fn restarts(plans: &[Plan]) -> usize {
     actions.filter(|action| matches!(action, Action::RestartPod { .. })).count()
 }
 
-/// The listeners that the status names.
+/// Returns the names of the listeners in the status.
 fn open(kafka: &Kafka) -> Vec<&str> {
     kafka.status["listeners"].as_array().unwrap().iter().map(|listener| listener["name"].as_str().unwrap()).collect()
 }
 
-/// A certificate of an authority that nobody here knows.
+/// Issues a certificate from an unrelated CA.
 fn issue(name: &str, now: Timestamp) -> Identity {
     issue_for(PrivateKey::sample().unwrap(), name, now)
 }
@@ -56,7 +56,7 @@ fn issue_for(own: PrivateKey, name: &str, now: Timestamp) -> Identity {
     authority.signer(now).unwrap().issue(&wanted, own, term, now).unwrap()
 }
 
-/// A user stores a certificate with its key.
+/// Stores a certificate and a key in the user's Secret.
 fn store(namespace: &mut Namespace, certificate: &Identity, key: &Identity) {
     store_as(["my.crt", "my.key"], namespace, certificate, key);
 }
@@ -106,7 +106,7 @@ fn a_listener_with_tls_shows_a_certificate_that_has_every_name_of_the_broker() {
     assert_eq!(kafka.status["listeners"][0]["certificates"], Value::Null);
 }
 
-/// Nodes know which keys they have. What users allow their clients must not part them.
+/// Restrictions meant for clients must not disconnect the nodes from each other.
 #[test]
 fn ciphers_and_versions_are_for_clients_and_change_without_a_restart() {
     let ciphers = "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384";
@@ -122,7 +122,7 @@ fn ciphers_and_versions_are_for_clients_and_change_without_a_restart() {
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
     assert_eq!(of(&namespace, "listener.name.tls-9093.").as_deref(), Some("TLS_AES_256_GCM_SHA384"));
 
-    // What leaves nothing to speak is refused with the field that says so, and what runs goes on.
+    // Settings that leave no usable cipher suite are refused with their field, and the cluster keeps running.
     kafka = with(&kafka, "/kafka/config", json!({"ssl.cipher.suites": "TLS_RSA_WITH_AES_128_CBC_SHA"}));
     let plan = namespace.reconcile(&mut kafka, &mut []);
     assert!(plan.actions.is_empty(), "{plan}");
@@ -144,7 +144,7 @@ fn users_are_known_by_certificates_of_the_clients_authority() {
     let first = trusted(&namespace);
     assert_eq!(first, namespace.data("my-cluster-clients-ca-cert")["ca.crt"]);
 
-    // Users who have not got a new certificate yet go on.
+    // Users whose certificates are not renewed yet can still connect.
     let key = ObjectKind::Secret.named("my-cluster-clients-ca");
     namespace.act(&Action::Annotate { key, annotation: "strimzi.io/force-replace", value: Some("true".to_owned()) });
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
@@ -213,7 +213,7 @@ fn nodes_and_the_operator_have_all_rights_beside_whom_the_user_names() {
     let expected =
         "User:CN=my-cluster-kafka,O=io.strimzi;User:CN=cluster-operator,O=io.strimzi;User:CN=admin,O=example;User:root";
     assert_eq!(setting(&namespace, "super.users").as_deref(), Some(expected));
-    // These are the subjects that brokers read off the certificates.
+    // Brokers derive the principals above from these subjects.
     let shown = &Certificate::read_all(&namespace.keystores["my-cluster-kafka-0"][1]).unwrap()[0];
     assert_eq!(shown.subject, "O=io.strimzi, CN=my-cluster-kafka");
     let operator = &namespace.data("my-cluster-cluster-operator-certs")["cluster-operator.crt"];
@@ -261,7 +261,7 @@ fn the_certificate_of_a_user_is_copied_and_a_broken_one_costs_nobody_anything() 
     let keystore = setting(&namespace, "listener.name.tls-9093.ssl.keystore.location").unwrap();
     assert_eq!(keystore, "/etc/ottla-certificates/tls-9093.pem");
 
-    // A renewed one reaches the broker while it runs.
+    // A renewed certificate reaches the running broker.
     store(&mut namespace, &second, &second);
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
     assert_eq!(copied(&namespace), second.keystore().into_bytes());
@@ -306,7 +306,7 @@ fn a_certificate_of_a_user_that_is_misnamed_incomplete_or_unfit_for_the_ciphers_
     }
 }
 
-/// Three sorts of listeners, each known by another certificate, and rights for users.
+/// The manifest has three kinds of listeners, different certificates, and authorization.
 #[test]
 fn the_manifest_of_a_large_cluster_becomes_what_it_says() {
     let text = include_str!("../../../../tests/manifests/kafka-full.yaml");
@@ -342,7 +342,7 @@ fn the_manifest_of_a_large_cluster_becomes_what_it_says() {
     assert_eq!(closed.collect::<Vec<_>>(), [""; 0]);
 }
 
-/// What cannot be right is refused with the field, the value, the rule and a remedy; what is not served closes its listener alone.
+/// Invalid settings are refused with the field, value, rule and remedy. Unsupported settings close only their listener.
 #[test]
 fn wrong_and_unserved_listeners_are_named() {
     let refused = |listener: &Value, expected: &[&str]| {

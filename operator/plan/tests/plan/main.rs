@@ -1,4 +1,4 @@
-//! Plans against a simulated namespace. One program for all subjects, so that `support` is compiled once.
+//! Tests of plans against a simulated namespace. They are one binary, so that `support` is compiled once.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -15,6 +15,7 @@ mod listeners;
 mod new_disks;
 mod nodes;
 mod odd;
+mod pages;
 mod platform;
 mod questions;
 mod quotas;

@@ -1,4 +1,4 @@
-//! A user asks for new disks of a node (`strimzi.io/delete-pod-and-pvc`): it gets them when others have what it had, and never before.
+//! `strimzi.io/delete-pod-and-pvc`: a node gets new disks once other nodes have all of its data, and never earlier.
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
@@ -10,7 +10,7 @@ use crate::support::{Namespace, built_of, crash_after_any_action, pool, state};
 
 const POD: &str = "my-cluster-dual-0";
 
-/// Three nodes, with a partition on these of them. The first is to get new disks.
+/// Returns three nodes and a partition with these replicas. The first node is annotated for new disks.
 fn asked(replicas: &[i32]) -> (Namespace, Kafka, Vec<KafkaNodePool>) {
     let mut pools = vec![pool("dual", 3, &json!(["controller", "broker"]))];
     let (mut namespace, kafka) = built_of(&mut pools);
@@ -24,7 +24,7 @@ fn asked(replicas: &[i32]) -> (Namespace, Kafka, Vec<KafkaNodePool>) {
     (namespace, kafka, pools)
 }
 
-/// What tells the claims of the three nodes from their successors.
+/// Returns the uids of the three nodes' claims.
 fn claims(namespace: &Namespace) -> Vec<String> {
     let claim = |ordinal| {
         let claim =
@@ -71,7 +71,7 @@ fn the_only_replica_and_a_vote_that_is_needed_keep_their_disks() {
     namespace.converge(&mut kafka, &mut pools);
     assert_ne!(claims(&namespace), before);
 
-    // A claim that somebody deleted by hand goes with its pod, whatever that is restarted for.
+    // A claim that was deleted by hand disappears with its pod, whatever the reason for the restart.
     let (mut namespace, mut kafka, mut pools) = asked(&[0]);
     let key = ObjectKind::Pod.named(POD);
     let mut body = namespace.world.get(&key).unwrap().clone();

@@ -1,4 +1,4 @@
-//! Laws of clusters with several nodes: ids, the founding of a cluster, and volumes that are added.
+//! Clusters with several nodes: node ids, founding, and added volumes.
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
@@ -43,7 +43,7 @@ fn a_pool_that_grows_into_taken_ids_gives_its_pod_another_and_writes_it_down_fir
     let text = entry(&namespace, "my-cluster-a-config", "my-cluster-a-4.tls.properties");
     assert!(text.contains("node.id=6\n") && text.contains("log.dirs=/var/lib/kafka/data/kafka-log6\n"), "{text}");
 
-    // The claims alone remember it all.
+    // The claims alone are enough to restore the ids.
     let keys: Vec<_> = namespace.world.iter().map(|(key, _)| key.clone()).collect();
     keys.iter()
         .filter(|key| key.kind != ObjectKind::PersistentVolumeClaim)
@@ -65,7 +65,7 @@ fn a_cluster_is_founded_once_and_by_one_controller() {
     assert_eq!(state(&kafka.status), "NotReady Creating", "{:#}", kafka.status);
     assert_eq!((quorum(&namespace).as_str(), pods(&namespace)), ("--standalone", vec!["my-cluster-a-0"]));
     assert_eq!(entry(&namespace, "my-cluster-b-config", "quorum"), "--no-initial-controllers");
-    // The founder has done its work. Nobody else starts before that is written down.
+    // The founder has formatted its disk. No other node starts before that is recorded.
     namespace.reconcile(&mut kafka, &mut pools);
     assert_eq!((quorum(&namespace).as_str(), pods(&namespace).len()), ("--no-initial-controllers", 1));
     assert!(state(&kafka.status).starts_with("NotReady"), "{:#}", kafka.status);
@@ -125,7 +125,7 @@ fn the_only_controller_that_lost_its_disk_waits_for_a_word_of_the_user() {
     assert!(!is_told(&kafka, ""), "{:#}", kafka.status);
 }
 
-/// The image cannot be pulled, say: the claim is there, and nobody has ever written to it.
+/// For example, the image cannot be pulled: the claim exists but was never written to.
 #[test]
 fn a_cluster_that_is_made_again_before_its_disk_was_formatted_is_founded() {
     let (mut namespace, mut kafka) = (Namespace::default(), smallest());
@@ -150,7 +150,7 @@ fn a_cluster_that_is_made_again_before_its_disk_was_formatted_is_founded() {
     assert_eq!(state(&again.status), "Ready");
 }
 
-/// Kubernetes deletes what belonged to the old resource in any order, and a claim only after the pod that uses it.
+/// Kubernetes deletes the old resource's objects in any order, but a claim only after the pod that uses it.
 #[test]
 fn a_claim_that_goes_with_a_deleted_cluster_says_nothing_about_the_next_one() {
     let storage = json!({"type": "persistent-claim", "size": "1Gi", "deleteClaim": true});
@@ -192,7 +192,7 @@ fn an_ephemeral_controller_that_is_alone_founds_its_cluster_at_each_start() {
     assert_eq!(entry(&namespace, "my-cluster-kafka-config", "quorum"), "--standalone");
 }
 
-/// Their metadata log is where their pods are.
+/// Their metadata log lives only in their pods.
 #[test]
 fn controllers_without_disks_found_their_cluster_anew_only_when_all_have_gone_at_once() {
     let mut pools = [pool("a", 3, &json!(["controller", "broker"]))];
@@ -211,7 +211,7 @@ fn controllers_without_disks_found_their_cluster_anew_only_when_all_have_gone_at
         assert_eq!(quorum(&namespace), "--no-initial-controllers", "{gone:?}");
     }
 
-    // Those that come are not ready, for none of them has a log to join.
+    // The new pods are not ready, because there is no quorum to join.
     namespace.is_without_image = true;
     delete(&mut namespace, &[0, 1, 2]);
     namespace.is_without_image = false;
@@ -225,7 +225,7 @@ fn controllers_without_disks_found_their_cluster_anew_only_when_all_have_gone_at
     assert_eq!(quorum(&namespace), "--no-initial-controllers");
 }
 
-/// The operator may be gone after any step, and comes back without a memory.
+/// The operator may crash after any step, and restarts without memory.
 #[test]
 fn a_crash_after_any_action_changes_nothing_for_several_nodes_either() {
     let of = |replicas: [i64; 2], volumes: &[i64]| {
@@ -252,7 +252,7 @@ fn jbod(ids: &[i64]) -> Value {
     json!({"type": "jbod", "volumes": volumes})
 }
 
-/// The pods that have so many volumes of data.
+/// Returns the pods that have `count` data volumes.
 fn with_volumes(namespace: &Namespace, count: usize) -> Vec<String> {
     let has = |pod: &Value| {
         let volumes = pod["spec"]["volumes"].as_array().unwrap().iter();
@@ -261,7 +261,8 @@ fn with_volumes(namespace: &Namespace, count: usize) -> Vec<String> {
     namespace.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| has(pod)).map(|(name, _)| name.to_owned()).collect()
 }
 
-/// The controller of StatefulSets stops at the first pod without the new volume, and an evicted one behind it would be lost.
+/// The StatefulSet controller stops at the first pod without the new volume, and would not recreate an evicted pod
+/// after it.
 #[test]
 fn while_a_volume_is_added_an_evicted_pod_always_comes_back() {
     let mut pools = [pool("a", 4, &json!(["controller", "broker"]))];
@@ -294,7 +295,7 @@ fn while_a_volume_is_added_an_evicted_pod_always_comes_back() {
     }
 }
 
-/// Every pod finds the configuration that it was told to read, with the directories that it has.
+/// Asserts that each pod's configuration file exists and lists as many directories as the pod has claims.
 fn check_configurations(namespace: &Namespace, pool: &KafkaNodePool) {
     for (name, pod) in namespace.world.of_kind(ObjectKind::Pod) {
         let file = pod["spec"]["containers"][0]["args"][1].as_str().unwrap();

@@ -1,6 +1,6 @@
-//! The law that no resource stops the operator for everybody: whatever stands anywhere in it, a plan comes out.
+//! No resource can crash the operator: planning succeeds for any value in any field.
 //!
-//! Every place gets some of the odd values. `cargo xtask long odd-values` gives it all of them.
+//! Each field gets some of the odd values. `cargo xtask long odd-values` tries all of them.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::support::{NOW, Namespace, messages, pool, pooled, set, smallest, state};
 
-/// What no schema of ours asks for, and what the largest types of ours cannot hold.
+/// Returns values that violate our schemas or overflow our types.
 fn odd_values() -> Vec<Value> {
     let numbers = [i64::MIN, -1, 0, 9404, 65_536, 2_147_483_648, i64::MAX].map(Value::from);
     let others = [
@@ -31,7 +31,7 @@ fn odd_values() -> Vec<Value> {
     numbers.into_iter().chain(others).collect()
 }
 
-/// Every place of a kind's spec: leaves, and the sections that they are in.
+/// Returns all paths in a kind's spec: the leaves and their sections.
 fn places(kind: Kind) -> Vec<Path> {
     let mut places = BTreeSet::new();
     for leaf in kind.schema().leaves().into_iter().filter(|leaf| leaf.path.steps()[0] == Step::Field("spec".into())) {
@@ -47,14 +47,14 @@ fn places(kind: Kind) -> Vec<Path> {
     places.into_iter().collect()
 }
 
-/// The values for the place with this index: every `step`th in turn, or all in a long run.
+/// Returns the values for the place with this index: every `step`th in turn, or all in a long run.
 fn in_turn(values: &[Value], place: usize, step: usize) -> impl Iterator<Item = &Value> {
     let step = if std::env::var_os("OTTLA_ALL_ODD_VALUES").is_some() { 1 } else { step };
     values.iter().skip(place % step).step_by(step)
 }
 
-/// Runs a check for every place of a kind with odd values there, on all cores. Templates and the sections of what is not built
-/// have many places that the plan hardly reads, so each of those gets one value.
+/// Runs a check with odd values at every path of a kind, on all cores. Templates and unsupported sections have many
+/// fields that the plan hardly reads, so each of those gets one value.
 fn everywhere(kind: Kind, check: impl Fn(&Path, Value) + Sync) {
     const UNBUILT: [&str; 4] = ["spec.zookeeper", "spec.cruiseControl", "spec.kafkaExporter", "spec.jmxTrans"];
     let is_unbuilt = |text: &str| UNBUILT.iter().any(|section| text.starts_with(section));
@@ -110,7 +110,7 @@ fn no_value_in_a_topic_stops_the_operator() {
     });
 }
 
-/// Whoever may write to a namespace may write what they like into the objects there.
+/// Anyone with write access to a namespace can put any value into its objects.
 #[test]
 fn no_value_in_what_stands_stops_the_operator() {
     fn pointers(value: &Value, pointer: &str, all: &mut Vec<String>) {
@@ -135,7 +135,7 @@ fn no_value_in_what_stands_stops_the_operator() {
         let mut places = Vec::new();
         pointers(&body, "", &mut places);
         for (at, place) in places.iter().enumerate() {
-            // What we read of an object is in its metadata and in numbers; elsewhere the values take turns.
+            // The plan mostly reads annotations and replica counts. Other fields get one value each, in turn.
             let step = if place.contains("annotations") || place.contains("replicas") { 1 } else { values.len() };
             for value in in_turn(&values, at, step) {
                 let mut odd = body.clone();

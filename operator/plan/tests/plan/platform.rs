@@ -1,4 +1,4 @@
-//! What differs between platforms.
+//! Differences between platforms.
 
 use ottla_crds::Kafka;
 use ottla_plan::{ObjectKind, Settings, World, plan_kafka};

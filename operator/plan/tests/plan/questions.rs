@@ -1,4 +1,4 @@
-//! Laws of questions: a plan asks for what it needs and does nothing before it is answered.
+//! Questions: a plan asks for the facts that it needs, and has no actions until they are answered.
 
 use ottla_plan::question::{Answer, ObservedPartition};
 use ottla_plan::{Action, ObjectKey, ObjectKind, Plan, Question, Settings, World, plan_kafka};
@@ -7,7 +7,8 @@ use serde_json::json;
 
 use crate::support::{NOW, Namespace, built, built_of, messages, pool, smallest, state, with};
 
-/// The world as the shell first sees it: what carries the cluster's label, but for Secrets, which nobody lists.
+/// Returns the world as the shell first sees it: the objects with the cluster's label, except Secrets, which are never
+/// listed.
 fn listed(namespace: &Namespace) -> World {
     let mut world = World::partial();
     let is_listed = |key: &ObjectKey, body: &serde_json::Value| {
@@ -45,7 +46,7 @@ fn answers_lead_to_the_plan_of_a_world_that_is_known_whole() {
     }
 }
 
-/// An object without our label would be overwritten if nobody asked for it by name.
+/// An object without our label would be overwritten unless it is looked up by name.
 #[test]
 fn everything_that_can_stand_in_the_way_is_asked_for_before_anything_is_created() {
     let (built, _) = built(&smallest());
@@ -81,12 +82,13 @@ fn a_broker_is_restarted_only_while_its_partitions_can_do_without_it() {
     changed.actions.iter().for_each(|action| namespace.act(action));
     namespace.settle();
 
-    // Broker 2 is not in sync, so neither 0 nor 1 may go; 2 may, since nothing is lost by it.
+    // Broker 2 is not in sync, so neither 0 nor 1 may restart. Restarting 2 loses nothing.
     namespace.partitions = vec![partition(&[0, 1])];
     let plan = namespace.plan(&kafka, &pools);
     let [Action::RestartPod { pod, .. }] = plan.actions.as_slice() else { panic!("{plan}") };
     assert_eq!(pod, "my-cluster-dual-2");
-    // The active controller, 0, comes last. One of a partition with no replica to spare could never be restarted otherwise, but only while all are in sync.
+    // The active controller, 0, comes last. If a partition has no replica to spare, an in-sync broker may restart only
+    // while all are in sync.
     for (in_sync, restarted) in
         [(&[0, 1, 2][..], "my-cluster-dual-1"), (&[1, 2], "my-cluster-dual-0"), (&[2], "my-cluster-dual-1")]
     {
@@ -103,7 +105,7 @@ fn a_broker_is_restarted_only_while_its_partitions_can_do_without_it() {
     let message = "pod my-cluster-dual-1 is restarted once partition orders-3 has enough other replicas in sync";
     assert!(messages(&plan.status).iter().any(|said| said.ends_with(message)), "{:#}", plan.status);
 
-    // Silence is no permission.
+    // No answer is not a permission to restart.
     let mut world = namespace.world.clone();
     let asked = plan_kafka(&kafka, &pools, &world, &namespace.settings, NOW);
     assert!(asked.actions.is_empty() && asked.questions.len() == 1, "{asked}");

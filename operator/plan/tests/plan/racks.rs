@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Namespace, built_of, messages, pool, smallest, state, with};
 
-/// The label that a pod has got, by which its broker knows its rack.
+/// Returns a pod's rack label.
 fn rack(namespace: &Namespace, pod: &str) -> Value {
     namespace.world.named(ObjectKind::Pod, pod).unwrap()["metadata"]["labels"]["rack"].clone()
 }
@@ -31,14 +31,14 @@ fn pods_get_the_label_of_their_machine_and_one_without_it_is_named() {
                     no such label";
     assert!(said.iter().any(|message| message == expected), "{said:#?}");
 
-    // A label that Kubernetes has copied is nobody's to ask for.
+    // Once a pod has the label, its machine is not looked up again.
     namespace.machines.insert("machine-2".to_owned(), "r2".to_owned());
     let plan = namespace.reconcile(&mut kafka, &mut pools);
     assert!(matches!(plan.actions.as_slice(), [Action::Relabel { pod, .. }] if pod == "my-cluster-a-2"), "{plan}");
     namespace.machines.clear();
     assert!(namespace.plan(&kafka, &pools).is_settled());
 
-    // A pod that comes back starts, whatever is wrong with the resource.
+    // A recreated pod can start even if the resource is paused or invalid.
     namespace.machines.insert("machine-1".to_owned(), "r1".to_owned());
     let key = ObjectKind::Pod.named("my-cluster-a-1");
     let labels = kafka.metadata.labels.clone();

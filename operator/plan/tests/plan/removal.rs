@@ -1,5 +1,5 @@
-//! Laws of nodes that leave: what they hold is elsewhere before they go, whoever is interrupted or changes his mind. The namespace of
-//! these tests fails when a pod is stopped for good that has a replica or a vote.
+//! Removing nodes: their replicas and votes move first, even if the operator is interrupted or the user reverts the
+//! change. The simulated namespace panics if a pod with a replica or a vote is removed for good.
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
@@ -14,7 +14,7 @@ fn partition(name: &str, replicas: &[i32]) -> ObservedPartition {
     ObservedPartition { name: name.to_owned(), in_sync: replicas.clone(), replicas, in_sync_min: 1 }
 }
 
-/// A cluster of one pool whose nodes are brokers and controllers.
+/// Returns a cluster of one pool whose nodes are brokers and controllers.
 fn mixed(replicas: i64) -> (Namespace, Kafka, [KafkaNodePool; 1]) {
     let mut pools = [pool("a", replicas, &json!(["controller", "broker"]))];
     let (mut namespace, kafka) = built_of(&mut pools);
@@ -46,7 +46,7 @@ fn nodes_are_emptied_lose_their_vote_stop_and_are_forgotten() {
     let claims = namespace.world.of_kind(ObjectKind::PersistentVolumeClaim).count();
     assert_eq!(claims, 3, "a claim outlives its node unless it is told not to");
 
-    // They come back with their ids and disks. Until then the cluster is what it was.
+    // The nodes come back with their ids and disks. The cluster stays ready in the meantime.
     pools[0].spec["replicas"] = json!(3);
     let (mut growing, mut reported) = (namespace.clone(), kafka.clone());
     growing.is_without_image = true;
@@ -113,7 +113,7 @@ fn nodes_keep_the_roles_that_others_rely_on() {
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(crate::support::shown(&namespace.world), before);
 
-    // Also while the StatefulSet is made anew, as for another volume.
+    // The roles also stay while the StatefulSet is being recreated, as for a new volume.
     for roles in [json!(["broker"]), json!(["controller"])] {
         let (mut namespace, mut kafka) = (namespace.clone(), kafka.clone());
         let mut both = [pools[0].clone(), more.clone()];
@@ -163,7 +163,7 @@ fn a_pod_that_was_stopped_is_not_started_again_because_brokers_are_silent() {
     }
 }
 
-/// This is how pools are replaced: by one with other disks or other roles.
+/// Users replace a pool in this way to change its disks or roles.
 #[test]
 fn the_nodes_of_a_deleted_pool_hand_everything_on() {
     for delete_claim in [false, true] {
@@ -173,7 +173,7 @@ fn the_nodes_of_a_deleted_pool_hand_everything_on() {
         let (mut namespace, mut kafka) = built_of(&mut [old.clone()]);
         namespace.partitions.push(partition("orders-0", &[0]));
         let new = pool("new", 3, &json!(["controller", "broker"]));
-        // Both steps may well come at once.
+        // The new pool may be added before the old one is deleted, or at the same time.
         let mut both = [old, new.clone()];
         namespace.clone().converge(&mut kafka.clone(), &mut both);
         let mut pools = [new];
@@ -189,7 +189,7 @@ fn the_nodes_of_a_deleted_pool_hand_everything_on() {
     }
 }
 
-/// Scaled to and fro at any time, and by an operator that forgets everything after each pass.
+/// The replica count changes again after any number of passes.
 #[test]
 fn whoever_changes_his_mind_loses_nothing() {
     for [before, then, last] in [[3, 1, 3], [3, 1, 2], [3, 2, 1], [1, 3, 1], [2, 1, 2], [2, 3, 2]] {

@@ -1,4 +1,4 @@
-//! Laws of restarts: none that is not needed, none that looks like an outage, and never all clusters at once.
+//! Restarts: none is needless, none looks like an outage, and clusters never all restart at once.
 
 use std::collections::BTreeSet;
 
@@ -24,19 +24,20 @@ fn configure(kafka: &mut Kafka, config: Value) {
     write(kafka, &with(&smallest(), "/kafka/config", config));
 }
 
-/// Whatever is changed in whatever order, the broker ends with exactly what the resource says.
+/// After any sequence of changes, the broker has exactly the settings in the resource.
 #[test]
 fn settings_that_change_at_run_time_restart_nothing_and_are_in_force_whatever_came_before() {
     let (mut namespace, mut kafka) = built(&smallest());
     for (config, expected_restarts) in [
         (json!({"log.retention.ms": 5000, "compression.zstd.level": 7}), 0),
         (json!({"log.retention.ms": 6000}), 0),
-        // With a setting that is read at the start only; the older value of the other is still in the metadata log.
+        // Together with a setting that is read only at startup. The old value of the other one is still in the metadata
+        // log.
         (json!({"log.retention.ms": 7000, "num.partitions": 3}), 1),
         (json!({"log.retention.ms": 7000, "num.partitions": 3, "message.max.bytes": 2_000_000}), 0),
-        // The broker was started with the other one, and no value means "not set".
+        // The broker was started with `log.retention.ms`, and only a restart can unset it.
         (json!({"num.partitions": 3}), 1),
-        // Never acted on, so nothing is to be taken up.
+        // Brokers ignore this key, so there is nothing to apply.
         (json!({"num.partitions": 3, "num.network.threads": 9}), 0),
         (json!({}), 1),
     ] {
@@ -85,7 +86,7 @@ fn labels_and_annotations_are_changed_on_running_pods() {
     }
 }
 
-/// As GKE Autopilot does, which raises requests to its own least.
+/// GKE Autopilot does this: it raises requests to its minimum.
 #[test]
 fn a_webhook_that_changes_our_pods_is_named_and_stops_no_later_change() {
     let (mut namespace, mut kafka) = (Namespace::default(), smallest());
@@ -102,7 +103,7 @@ fn a_webhook_that_changes_our_pods_is_named_and_stops_no_later_change() {
     let field = "spec.template.spec.containers[0].resources.requests.cpu";
     assert!(messages(&kafka.status).iter().any(|said| said.contains(field)), "{:#}", kafka.status);
 
-    // What a person changes is still changed back.
+    // A manual change is still reverted.
     let key = ObjectKind::StatefulSet.named("my-cluster-kafka");
     let mut set = namespace.world.get(&key).unwrap().clone();
     set["spec"]["template"]["spec"]["containers"][0]["image"] = json!("another");
@@ -163,7 +164,7 @@ fn a_planned_restart_is_told_by_a_condition_of_its_own_and_is_no_outage_unless_i
     assert_eq!(restarting["reason"], "ConfigChangeRequiresRestart");
     assert_ne!(kafka.status["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
 
-    // The pod is gone, and its controller takes its time.
+    // The pod is gone, and the StatefulSet controller is slow to recreate it.
     let waiting = namespace.plan(&kafka, &[]);
     assert_eq!(
         (state(&waiting.status).as_str(), condition(&waiting.status, "Restarting")),
@@ -177,12 +178,12 @@ fn a_planned_restart_is_told_by_a_condition_of_its_own_and_is_no_outage_unless_i
     namespace.clock = 1000;
     namespace.converge(&mut kafka, &mut []);
     assert_eq!((state(&kafka.status).as_str(), condition(&kafka.status, "Restarting")), ("Ready", None));
-    // Nobody planned this one.
+    // This deletion is unplanned.
     namespace.world.remove(&pod).unwrap();
     assert_eq!(state(&namespace.plan(&kafka, &[]).status), "NotReady Updating");
 }
 
-/// Claim templates differ too then, so that the StatefulSets are made anew.
+/// The claim templates differ too in that case, so the StatefulSets are recreated.
 #[test]
 fn the_upgrade_from_an_operator_that_remembered_less_is_spread_as_well() {
     let (mut namespace, mut kafka) = built(&smallest());
@@ -242,7 +243,7 @@ fn are_restarted_one_by_one(change: fn(&mut Settings)) {
     assert!(20 < times.len(), "40 clusters restart within {} of 40 parts of the time", times.len());
 }
 
-/// A cluster of one pool with as many nodes in both roles, whose pods have to be restarted for another configuration.
+/// Returns a cluster of dual-role nodes whose pods need a restart for a configuration change.
 fn reconfigured(replicas: i64) -> (Namespace, Kafka) {
     let (mut namespace, mut kafka) = built(&with(&smallest(), "/kafka/replicas", json!(replicas)));
     kafka.spec = with(&kafka, "/kafka/config", json!({"num.partitions": 3})).spec;
@@ -250,7 +251,7 @@ fn reconfigured(replicas: i64) -> (Namespace, Kafka) {
     (namespace, kafka)
 }
 
-/// As when the machines cannot reach the API server for a minute, or logs are read after a loss of power.
+/// This happens when machines cannot reach the API server for a minute, or logs are recovered after a power loss.
 #[test]
 fn pods_that_run_and_are_not_ready_are_left_alone_and_then_restarted_one_by_one() {
     let (mut namespace, mut kafka) = reconfigured(3);

@@ -1,4 +1,4 @@
-//! What users read of a cluster: columns, conditions, and nothing that they need not act on.
+//! The status of a cluster: columns and conditions, without warnings that need no action.
 
 use ottla_crds::Kafka;
 use ottla_plan::ObjectKind;

@@ -1,5 +1,5 @@
-//! Roads on which data could be lost: whatever becomes of the objects that remember it, nodes keep the storage that they
-//! were made with, and claims go with their cluster only.
+//! Scenarios that could lose data. Nodes keep the storage that they were created with, whatever happens to the objects
+//! that record it, and claims are deleted only with their cluster.
 
 use ottla_crds::Kafka;
 use ottla_plan::{Action, ObjectKind};
@@ -28,7 +28,7 @@ fn storage_that_cannot_be_changed_stays_and_says_so() {
     }
 }
 
-/// Storage that was refused once must be refused for ever, whatever becomes of the objects that remember it.
+/// A refused storage change must stay refused, whatever happens to the objects that record the storage.
 #[test]
 fn a_refused_change_of_storage_is_never_carried_out_later() {
     type Accident = fn(&mut Namespace, &mut Kafka);
@@ -94,7 +94,7 @@ fn a_refused_change_of_storage_is_never_carried_out_later() {
     }
 }
 
-/// Templates of claims cannot be changed, so what users lay over claims reaches them without, the first time too.
+/// Claim templates are immutable, so the user's metadata is always applied to the claims directly.
 #[test]
 fn claims_carry_the_users_labels_though_their_templates_do_not() {
     let claims = json!({"metadata": {"labels": {"a": "b"}, "annotations": {"e": "f"}}});
@@ -116,7 +116,7 @@ fn claims_carry_the_users_labels_though_their_templates_do_not() {
     assert_eq!(metadata["annotations"]["e"], Value::Null);
 }
 
-/// Earlier operators put users' labels into the templates of claims, and no fingerprint beside them.
+/// Earlier releases put users' labels into claim templates, and wrote no fingerprint.
 #[test]
 fn a_stateful_set_of_an_earlier_operator_is_replaced_once_and_its_pod_stays() {
     let (mut namespace, kafka) = built(&labelled(&smallest(), &[("team", "a")]));
@@ -159,14 +159,14 @@ fn a_claim_that_was_made_larger_by_hand_stays_and_stops_nothing() {
     assert_eq!(claim["spec"]["resources"]["requests"]["storage"], "200Gi");
     let expected = "spec.kafka.storage asks for 10Gi, and the claim data-my-cluster-kafka-0 has 200Gi already: a claim cannot shrink, so it stays";
     assert!(messages(&kafka.status).contains(&expected.to_owned()), "{:#}", kafka.status);
-    // Once the resource asks for more than that, it is asked for.
+    // Once the resource asks for more than that, the claim grows.
     kafka.spec["kafka"]["storage"]["size"] = json!("0.3Ti");
     namespace.converge(&mut kafka, &mut []);
     let claim = namespace.world.get(&key).unwrap();
     assert_eq!(claim["spec"]["resources"]["requests"]["storage"], "329853488333");
 }
 
-/// Data goes with the resource that asked for it, volume by volume, and with nothing else.
+/// With `deleteClaim`, a volume is deleted with the Kafka resource and with nothing else.
 #[test]
 fn claims_that_are_to_be_deleted_belong_to_the_resource_and_to_no_stateful_set() {
     let claim =
@@ -207,7 +207,7 @@ fn a_cluster_made_again_over_its_claims_finds_its_id() {
     assert_eq!(in_sync_min, "2", "what its metadata log says from before does not win");
 }
 
-/// A node that lacked one of its volumes would begin the replicas there anew.
+/// A node that lacked one of its volumes would recreate the replicas there empty.
 #[test]
 fn a_cluster_made_again_over_its_claims_needs_all_of_them() {
     let claim = |id: i64| json!({"id": id, "type": "persistent-claim", "size": "1Gi"});

@@ -1,4 +1,4 @@
-//! KafkaTopics against topics in memory: what the brokers are asked, and what the status says in the end.
+//! KafkaTopics against in-memory topics: the commands sent to brokers, and the final status.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::support::{NOW, messages};
 
-/// Topics as brokers keep them: commands change them as brokers would.
+/// In-memory topics that commands change as brokers would.
 #[derive(Clone, Default)]
 struct Brokers(BTreeMap<String, ObservedTopic>);
 
@@ -60,7 +60,7 @@ fn resource(name: &str, spec: Value) -> KafkaTopic {
     topic
 }
 
-/// Plans and obeys until nothing is left to do; gives every command on the way as text, and the control in the end.
+/// Plans and executes until nothing is left to do. Returns all commands as strings, and the final control.
 fn run(resource: &mut KafkaTopic, siblings: &[KafkaTopic], brokers: &mut Brokers) -> (Vec<String>, Control) {
     let mut said = Vec::new();
     for _ in 0..10 {
@@ -195,11 +195,11 @@ fn the_oldest_of_two_resources_has_the_say() {
     let mut winner = old;
     run(&mut winner, &siblings, &mut brokers);
     assert_eq!(condition(&winner), "Ready True");
-    // The loser goes without the topic, and the winner leaves the topic to its heir.
+    // Deleting the younger resource keeps the topic. Deleting the older one hands the topic to the younger.
     assert!(!takes_topic_along(&young, std::slice::from_ref(&winner)));
     assert!(!takes_topic_along(&winner, std::slice::from_ref(&young)));
     assert!(takes_topic_along(&winner, &[]));
-    // Strimzi's operator once made resources for the topics of coordinators.
+    // Older Strimzi releases created resources for internal topics.
     assert!(!takes_topic_along(&resource("__consumer_offsets", Value::Null), &[]));
 }
 
@@ -289,7 +289,7 @@ fn a_broker_that_refuses_is_quoted() {
     assert_eq!(status["conditions"][0]["lastTransitionTime"], "2026-01-01T00:00:00Z");
 }
 
-/// Brokers answer settings in Kafka's own form, which need not be the user's.
+/// Brokers return settings in Kafka's normalized form, which may differ from the user's.
 #[test]
 fn a_setting_is_the_same_however_it_is_written() {
     for (key, wanted, answered) in [

@@ -1,4 +1,4 @@
-//! Clusters of an earlier operator go on running under this one.
+//! Clusters created by an earlier release keep running under this one.
 
 use ottla_plan::{Action, Object, ObjectKind};
 use serde::Deserialize;

@@ -1,4 +1,4 @@
-//! KafkaUsers against Secrets and brokers in memory: who gets which certificate, password and rights, and what the status says in the end.
+//! KafkaUsers against in-memory Secrets and brokers: certificates, passwords, access rules, and the final status.
 
 use k8s_openapi::ByteString;
 use ottla_config::jaas::LoginModule;
@@ -19,7 +19,7 @@ fn scram() -> Value {
     json!({"authentication": {"type": "scram-sha-512"}})
 }
 
-/// Reads may be about one topic.
+/// Returns a spec with one rule that allows reading a topic, with `more` fields overridden.
 fn rule(more: &Value) -> Value {
     let mut rule = json!({"resource": {"type": "topic", "name": "my-topic"}, "operation": "Read"});
     more.as_object().expect("fields").iter().for_each(|(name, value)| rule[name] = value.clone());
@@ -73,7 +73,7 @@ fn a_certificate_outlives_those_of_its_authority_but_not_its_key() {
     assert_eq!(cluster.settle(&mut alice).issued, None);
     assert_eq!(cluster.certificate("alice"), before.0);
     assert_ne!(cluster.entry("alice", "ca.crt"), before.1, "clients are told the new one");
-    // Like a CA of the user's own, this one does not keep its previous key.
+    // Like a user-provided CA, this one does not keep its previous key.
     cluster.renew_authority(&Renewal::ReplaceKey(ottla_pki::Cause::Requested));
     let trusting = |generation| ottla_pki::Carried { trusts: Some(generation), uses: None };
     cluster.controller.trust = [trusting(0), trusting(1)].into();
@@ -224,7 +224,7 @@ fn without_authorization_in_the_cluster_the_secret_is_made_and_the_rules_are_not
     let said = messages(&alice.status).join("\n");
     assert!(said.contains("Kafka my-cluster has no spec.kafka.authorization"), "{said}");
 
-    // Brokers take it up one after the other.
+    // The brokers enable the authorizer one after the other.
     let mut cluster = Cluster { has_authorizer: false, ..Cluster::default() };
     let plan = cluster.settle(&mut alice);
     assert!(plan.is_waiting && state(&alice.status) == "NotReady NoAuthorization", "{:#}", alice.status);
@@ -315,7 +315,7 @@ fn a_secret_of_somebody_else_is_not_touched_and_strimzi_s_is_taken_over() {
 
     let labels = json!({"strimzi.io/kind": "KafkaUser", "strimzi.io/cluster": "my-cluster"});
     cluster.store(&stored, &json!({"labels": labels}));
-    // Its brokers may have had another one since.
+    // The brokers may have been given another password since.
     cluster.passwords.insert("alice".to_owned(), "after".to_owned());
     cluster.settle(&mut alice);
     assert_eq!((state(&alice.status).as_str(), cluster.passwords["alice"].as_str()), ("Ready", "before"));
@@ -424,7 +424,7 @@ fn a_copied_password_carries_the_consent_of_its_source_until_it_is_replaced() {
 fn a_password_is_set_again_when_a_change_that_failed_halfway_is_taken_back() {
     let (mut cluster, mut alice) = (Cluster::default(), user("alice", scram()));
     cluster.settle(&mut alice);
-    // The brokers took a new password, and the API server refused its Secret.
+    // The brokers accepted a new password, and the API server rejected its Secret.
     cluster.passwords.insert("alice".to_owned(), "never written".to_owned());
     alice.status = ottla_plan::not_ready(&alice.status, &alice.status, ottla_plan::REFUSED, "immutable", cluster.now);
     cluster.settle(&mut alice);

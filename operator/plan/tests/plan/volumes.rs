@@ -1,5 +1,5 @@
-//! Laws of volumes that are removed: they are empty before they go, whoever is interrupted or changes his mind. The namespace of these
-//! tests fails when a pod starts without a volume on which one of its replicas lies.
+//! Removing volumes: they are drained first, even if the operator is interrupted or the user reverts the change. The
+//! simulated namespace panics if a pod starts without a volume that holds one of its replicas.
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
@@ -20,7 +20,7 @@ fn directory(volume: i64, node: usize) -> String {
     format!("/var/lib/kafka/data-{volume}/kafka-log{node}")
 }
 
-/// Two nodes with three volumes, and on each volume a partition that only this node has.
+/// Returns two nodes with three volumes each. Every volume holds a partition with a single replica.
 fn built() -> (Namespace, Kafka, Vec<KafkaNodePool>) {
     let mut pools = vec![pool("dual", 2, &json!(["controller", "broker"]))];
     pools[0].spec["storage"] = jbod(&[0, 1, 2]);
@@ -62,7 +62,7 @@ fn a_volume_is_emptied_on_all_nodes_before_the_first_loses_it() {
     expected.extend(["data-2-my-cluster-dual-0", "data-2-my-cluster-dual-1"]);
     assert_eq!(claims(&namespace), expected, "the claims of the removed volume said deleteClaim");
 
-    // It can come back, and takes new partitions then.
+    // The volume can be added again, and then accepts new partitions.
     pools[0].spec["storage"] = jbod(&[0, 1, 2]);
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!((state(&kafka.status).as_str(), claims(&namespace).len()), ("Ready", 6));
@@ -124,7 +124,7 @@ fn a_volume_stays_while_brokers_are_silent_or_others_lack_what_a_broken_pod_has(
     assert_eq!(claims(&namespace).len(), 6);
     namespace.silence = None;
 
-    // A pod that does not start is one with a broken volume, perhaps.
+    // A pod that does not start may have a broken volume.
     let key = ObjectKind::Pod.named(PODS[1]);
     let mut body = namespace.world.get(&key).unwrap().clone();
     let waiting = json!([{"state": {"waiting": {"reason": "ContainerCreating", "message": "cannot mount data-1"}}}]);

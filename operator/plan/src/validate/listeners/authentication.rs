@@ -13,10 +13,10 @@ use crate::names;
 use crate::validate::{configured, services};
 use crate::world::World;
 
-/// The keys of a listener's certificate, which the operator sets itself.
+/// The prefix of a listener's keystore settings, which the operator sets itself.
 const KEYSTORE: &str = "ssl.keystore.";
 
-/// Reads how clients prove who they are, or says why the listener cannot be opened.
+/// Reads how clients authenticate, or returns why the listener cannot be opened.
 pub(super) fn read(asked: &Asked<'_>, world: &World, findings: &mut Findings) -> Result<Authentication, String> {
     let place = asked.place.field("authentication");
     let kind = place.field("type");
@@ -34,7 +34,7 @@ pub(super) fn read(asked: &Asked<'_>, world: &World, findings: &mut Findings) ->
         }
         Some("scram-sha-512") => Ok(Authentication::ScramSha512),
         Some("oauth") => oauth::read(asked, &place, findings).inspect_err(|why| {
-            // The resource is refused, so that a mistake does not close a listener that runs.
+            // Refuse the resource, so that a mistake does not close a running listener.
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, why.clone());
         }),
         Some(_) => read_custom(asked, &place, findings).inspect_err(|why| {
@@ -74,13 +74,13 @@ fn read_custom(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) ->
     let authentication = Authentication::Custom { is_sasl, settings };
     match find_fault(asked, &authentication) {
         None => Ok(authentication),
-        // A rule may be about keys that the operator sets for this sort of listener.
+        // The error may be about a key that the operator sets for this kind of listener.
         Some((key, why)) if !config.field(&key).is_present() => Err(format!("brokers refuse {}: {why}", place.path())),
         Some((key, why)) => Err(format!("brokers refuse {}: {why}", config.field(&key).path())),
     }
 }
 
-/// A value as text; a list as brokers read it.
+/// Converts a scalar or a list to the string that brokers expect.
 fn listed(value: &serde_json::Value) -> Option<String> {
     match value.as_array() {
         Some(elements) => Some(elements.iter().map(plain_text).collect::<Option<Vec<_>>>()?.join(",")),
@@ -88,8 +88,8 @@ fn listed(value: &serde_json::Value) -> Option<String> {
     }
 }
 
-/// Tries the settings of a listener out on the code by which brokers read them. What it does not know, or does not act on, may have been
-/// meant to keep somebody out. Returns the first key that would not do what it says, and why.
+/// Checks a listener's settings with the brokers' own code. An unknown or unsupported setting is an error, because it
+/// may have been meant to restrict access. Returns the first offending key and the reason.
 fn find_fault(asked: &Asked<'_>, authentication: &Authentication) -> Option<(String, String)> {
     let Authentication::Custom { settings, .. } = authentication else { return None };
     for key in settings.keys() {

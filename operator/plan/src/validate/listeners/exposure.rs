@@ -1,4 +1,5 @@
-//! What a listener says of the services and routes that lead to it. Only what its type makes use of is read, so that the rest is told.
+//! Reads a listener's settings for Services and routes. Fields that its type does not use stay unread, so that they are
+//! reported.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -14,7 +15,8 @@ use crate::model::{Entrance, Exposure, ListenerType, Metadata, Node};
 use crate::names::{self, Keys};
 use crate::validate::template;
 
-/// Reads what is said of services and routes. `template` is that of the whole cluster, which said some of it in older ages.
+/// Reads the settings for Services and routes. `template` is the cluster's template, where older versions kept some of
+/// them.
 pub(super) fn read(asked: &Asked<'_>, template: &Place<'_>, brokers: &[&Node], findings: &mut Findings) -> Exposure {
     let kind = asked.kind;
     let is_balanced = kind == ListenerType::LoadBalancer;
@@ -71,7 +73,7 @@ pub(super) fn read(asked: &Asked<'_>, template: &Place<'_>, brokers: &[&Node], f
     exposure
 }
 
-/// What is said of the way to each broker: by the templates for all of them, and by what stands for one.
+/// Reads the settings for each broker's Service and route, from the templates and from per-broker entries.
 fn read_brokers(asked: &Asked<'_>, brokers: &[&Node], findings: &mut Findings) -> BTreeMap<NodeId, Entrance> {
     let mut entrances: BTreeMap<NodeId, Entrance> = BTreeMap::new();
     let hosts = asked.setting("hostTemplate");
@@ -102,7 +104,7 @@ fn read_brokers(asked: &Asked<'_>, brokers: &[&Node], findings: &mut Findings) -
     entrances
 }
 
-/// What is said of one service, and of the route to it.
+/// Reads the settings for one Service and its route.
 fn read_entrance(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) -> Entrance {
     let find = |applies: bool, name: &str| applies.then(|| place.field(name)).filter(Place::is_present);
     let is_balanced = asked.kind == ListenerType::LoadBalancer;
@@ -110,7 +112,7 @@ fn read_entrance(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) 
     let mut keys =
         |name: &str, are_labels: bool| template::keys(&place.field(name), are_labels, &Subject::Kafka, findings);
     let (labels, mut annotations) = (keys("labels", true), keys("annotations", false));
-    // Their name in the oldest form.
+    // The legacy name of the field.
     annotations.extend(keys("dnsAnnotations", false));
     let external_ips = find(has_ports, "externalIPs").and_then(|place| place.take()?.as_array());
     Entrance {
@@ -124,7 +126,8 @@ fn read_entrance(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) 
     }
 }
 
-/// Kubernetes takes only DNS names as the hosts of routes, and clients send no IP address as a server name.
+/// Checks the host of a route. Kubernetes accepts only DNS names there, and clients never send an IP address as a
+/// server name.
 fn check_route_host(place: &Place<'_>, text: &str, findings: &mut Findings) -> Option<String> {
     let host = check_host(place, text, findings)?;
     if host.parse::<IpAddr>().is_ok() || !host.split('.').all(names::is_valid) {
@@ -134,7 +137,7 @@ fn check_route_host(place: &Place<'_>, text: &str, findings: &mut Findings) -> O
     Some(host)
 }
 
-/// Routes tell brokers apart by the name that a client asks for when it begins to speak TLS.
+/// Checks that a routed listener has TLS and hosts, because routes select the broker by the TLS server name.
 fn check_routes(asked: &Asked<'_>, exposure: &Exposure, brokers: &[&Node], findings: &mut Findings) {
     let kind = asked.kind.name();
     let mut refuse = |path: &Path, why: String| findings.refuse(&Subject::Kafka, path, why);
@@ -143,7 +146,7 @@ fn check_routes(asked: &Asked<'_>, exposure: &Exposure, brokers: &[&Node], findi
             format!("must be true for type {kind}: brokers are told apart by the name that clients ask for in TLS");
         refuse(asked.place.field("tls").path(), why);
     }
-    // OpenShift makes up the hosts that are not given.
+    // OpenShift generates missing hosts.
     if asked.kind == ListenerType::Route {
         return;
     }

@@ -1,4 +1,5 @@
-//! A listener's `authentication` of type `oauth`, as the options of Strimzi's login handlers, which brokers have built in.
+//! Translates a listener's `authentication` of type `oauth` into the options of Strimzi's login handlers, which our
+//! brokers implement.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +40,7 @@ const VALIDATION: &Fields = &[
     ("validTokenType", "valid.token.type"),
 ];
 
-/// The fields by which PLAIN requests tokens.
+/// The fields for requesting tokens on behalf of PLAIN clients.
 const EXCHANGE: &Fields = &[
     ("tokenEndpointUri", "token.endpoint.uri"),
     ("clientAudience", "audience"),

@@ -1,11 +1,11 @@
-//! Ports that follow from the id of a broker, such as `9000 + {nodeId}`: sums, differences and products of whole numbers, with brackets.
+//! Evaluates port templates such as `9000 + {nodeId}`: sums, differences and products of integers, with parentheses.
 
 use ottla_vocabulary::NodeId;
 
-/// Stands for the id of a broker.
+/// The placeholder for the broker id.
 const NODE_ID: &str = "{nodeId}";
 
-/// Returns the port that a template gives a broker, or what is wrong with it.
+/// Evaluates a template for a broker, or returns what is wrong with it.
 pub(super) fn port(template: &str, node: NodeId) -> Result<u16, String> {
     let text = template.replace(NODE_ID, &format!(" {node} "));
     let mut rest = Reader(text.as_bytes());
@@ -19,7 +19,7 @@ pub(super) fn port(template: &str, node: NodeId) -> Result<u16, String> {
     port.ok_or_else(|| format!("gives broker {node} port {number}, and a port is from 1 to 65535"))
 }
 
-/// The part of a calculation that was not read yet.
+/// The unparsed rest of an expression.
 struct Reader<'a>(&'a [u8]);
 
 impl Reader<'_> {
@@ -52,7 +52,7 @@ impl Reader<'_> {
     }
 
     fn part(&mut self) -> Option<i64> {
-        // A bracket in a bracket serves nobody, and endless ones would end the stack.
+        // Nobody needs deep nesting, and unlimited nesting would overflow the stack.
         const BRACKETS_MAX: usize = 16;
         if self.take(b"(").is_some() {
             let is_shallow = self.0.iter().filter(|byte| **byte == b'(').count() < BRACKETS_MAX;

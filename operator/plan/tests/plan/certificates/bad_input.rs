@@ -1,4 +1,4 @@
-//! Wrong certificates and Secrets are named or replaced, while the cluster goes on.
+//! Invalid certificates and Secrets are reported or replaced while the cluster keeps running.
 
 use super::*;
 

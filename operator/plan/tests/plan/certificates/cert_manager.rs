@@ -1,4 +1,5 @@
-//! An issuer of cert-manager signs. The tests act as cert-manager: they read Certificates and write Secrets.
+//! Certificates signed by a cert-manager issuer. The tests act as cert-manager: they read Certificates and write
+//! Secrets.
 
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
@@ -68,7 +69,8 @@ fn publish(namespace: &mut Namespace, issuers: &[&Issuer]) {
     store(namespace, "company-ca", [("bundle.pem".to_owned(), bundle.into_bytes())].into());
 }
 
-/// Reconciles to the end while nodes load their files one at a time. None restarts, and none ever refuses another.
+/// Reconciles until settled while nodes load their files one at a time. Asserts that no node restarts or rejects
+/// another.
 fn settle(namespace: &mut Namespace, kafka: &mut Kafka, pools: &mut [KafkaNodePool]) {
     namespace.stale = namespace.keystores.keys().cloned().collect();
     for pod in namespace.stale.clone().iter().cycle().take(30) {

@@ -10,7 +10,8 @@ const CLIENTS_CERTIFICATE: &str = "my-cluster-clients-ca-cert";
 const RENEW: &str = "strimzi.io/force-renew";
 const REPLACE: &str = "strimzi.io/force-replace";
 
-/// A controller and two brokers that know users by certificates, a day old. No node loads its files unless the test says so.
+/// Returns a day-old cluster of a controller and two brokers with TLS authentication. Nodes load their files only when
+/// the test says so.
 fn cluster() -> (Namespace, Kafka, [KafkaNodePool; 2]) {
     let listener =
         json!({"name": "tls", "port": 9093, "type": "internal", "tls": true, "authentication": {"type": "tls"}});
@@ -30,7 +31,7 @@ fn outline(namespace: &Namespace) -> String {
     for (key, body) in namespace.world.iter() {
         if matches!(key.kind, ObjectKind::Secret | ObjectKind::StatefulSet | ObjectKind::Pod) {
             let annotations = body["metadata"]["annotations"].as_object().unwrap().iter();
-            // The mark of what was applied covers generations and the names of entries.
+            // The `applied` fingerprint covers the generations and the entry names.
             let telling = annotations
                 .filter(|(name, _)| ["applied", "generation", "force"].iter().any(|part| name.contains(part)));
             text += &format!("{key} {:?}\n", telling.collect::<Vec<_>>());
@@ -45,7 +46,8 @@ fn outline(namespace: &Namespace) -> String {
     text
 }
 
-/// All that can happen next: the operator stops after any action of its plan, or a node loads its files, or a pod is replaced.
+/// Returns all possible next states: the operator stops after any action of its plan, a node loads its files, or a pod
+/// is replaced.
 fn successors(namespace: &Namespace, plan: &Plan) -> Vec<Namespace> {
     let (mut all, mut acting) = (Vec::new(), namespace.clone());
     for action in &plan.actions {
@@ -177,7 +179,7 @@ fn nodes_that_cannot_report_are_restarted_for_a_new_key_only_and_only_until_they
         let (mut namespace, mut kafka, mut pools) = cluster();
         namespace.has_old_nodes = true;
         for pod in namespace.stale.clone() {
-            // An earlier operator did not write it.
+            // An earlier release did not write this annotation.
             let annotation = "ottla.io/clients-ca-key-generation";
             namespace.act(&Action::Annotate { key: ObjectKind::Pod.named(pod), annotation, value: None });
         }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::{messages, pool, pooled, state, with};
 
-/// The cases name pieces of text by the object that must contain them.
+/// Returns the cases. Each lists, by object, the text fragments that the object must contain.
 fn cases() -> Vec<Value> {
     ottla_crds::manifest::documents(include_str!("cases.yaml")).unwrap()
 }

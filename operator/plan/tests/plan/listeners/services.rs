@@ -1,4 +1,4 @@
-//! OAuth, Open Policy Agent and Keycloak: from the fields to what brokers make of their configuration.
+//! OAuth, Open Policy Agent and Keycloak: from the resource's fields to the configuration that brokers load.
 
 use ottla_config::broker::oauth::Method;
 use ottla_config::broker::policy::PolicyConfig;

@@ -1,5 +1,5 @@
-//! A Kubernetes in memory for tests of the plan: it applies actions as an API server does, and makes pods and claims as the
-//! controller of stateful sets does. It knows nothing of the plan's reasons.
+//! An in-memory Kubernetes for testing plans. It applies actions as an API server does, and creates pods and claims as
+//! the StatefulSet controller does. It is independent of the plan's logic.
 
 #![allow(unreachable_pub, reason = "all of it is for the tests beside it")]
 
@@ -29,26 +29,26 @@ pub use self::resources::{Resources, again, labelled, pool, pooled, set, smalles
 
 /// A fixed time: 2026-01-01T00:00:00Z.
 pub const NOW: Timestamp = Timestamp(1_767_225_600_000);
-/// A controller without a vote asks for it again after a minute.
+/// The number of passes after which a removed voter rejoins. A real controller does so after a minute.
 const REJOINS_AFTER: usize = 4;
 /// The uid of every Kafka resource here.
 pub const UID: &str = "6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11";
 
-/// A cluster of several pools that stands.
+/// Returns a running cluster with these pools, and its resource.
 pub fn built_of(pools: &mut [KafkaNodePool]) -> (Namespace, Kafka) {
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
     namespace.converge(&mut kafka, pools);
     (namespace, kafka)
 }
 
-/// Fails where two worlds differ, and shows the objects that do.
+/// Asserts that two worlds are equal, and shows the objects that differ.
 pub fn assert_same(found: &str, expected: &str, what: &str) {
     let [found, expected] = [found, expected].map(|text| text.lines().collect::<BTreeSet<_>>());
     let differing: Vec<_> = found.symmetric_difference(&expected).collect();
     assert!(differing.is_empty(), "{what}:\n{differing:#?}");
 }
 
-/// The world without what differs from one road to another: uids and generations.
+/// Formats a world without the fields that depend on its history, such as uids and generations.
 pub fn shown(world: &World) -> String {
     let mut text = String::new();
     for (key, body) in world.iter() {
@@ -57,7 +57,7 @@ pub fn shown(world: &World) -> String {
             body["metadata"][field] = Value::Null;
         }
         body["status"] = Value::Null;
-        // Keys are random, and certificates with them.
+        // Keys are random, and so are certificates.
         body = Object { key: key.clone(), body }.shown();
         // These annotations record earlier steps and contain uids, so they may differ between two worlds in the same state.
         let asked = ["ottla.io/set-at-run-time", "ottla.io/configured"];
@@ -70,7 +70,7 @@ pub fn shown(world: &World) -> String {
     text
 }
 
-/// A cluster that stands, and its resource.
+/// Returns a running cluster, and its resource.
 pub fn built(kafka: &Kafka) -> (Namespace, Kafka) {
     let (mut namespace, mut kafka) = (Namespace::default(), kafka.clone());
     namespace.converge(&mut kafka, &mut []);
@@ -95,39 +95,39 @@ pub struct Namespace {
     pub clock: i64,
     /// Why brokers do not answer, if they do not.
     pub silence: Option<String>,
-    /// What a webhook does to stateful sets.
+    /// A mutating webhook for StatefulSets.
     pub webhook: Option<fn(&mut Value)>,
     /// Whether pods are created and never start, as when their image cannot be pulled.
     pub is_without_image: bool,
     /// Whether there are load balancers.
     pub has_balancers: bool,
-    /// Whether there are routes of OpenShift, and routers that take them up.
+    /// Whether OpenShift Routes exist and are admitted by a router.
     pub has_routers: bool,
-    /// A volume for which no disk can be had: its claims are never bound, and pods wait for them.
+    /// A volume that cannot be provisioned: its claims are never bound, and pods wait for them.
     pub is_out_of_disks_for: Option<&'static str>,
-    /// What each pod's broker read at its start.
+    /// The configuration that each pod's broker read at startup.
     files: BTreeMap<String, BTreeMap<String, String>>,
     /// The certificates that each pod has loaded: the cluster CA, its own, and the clients CA.
     pub keystores: BTreeMap<String, [Vec<u8>; 3]>,
     /// Pods that do not load changed certificates by themselves.
     pub stale: BTreeSet<String>,
-    /// Whether nodes are of a release that reports no fingerprints.
+    /// Whether nodes run a release that reports no fingerprints.
     pub has_old_nodes: bool,
-    /// Whether RSA keys are made where they are asked for. Otherwise all keys are elliptic, which is quicker.
+    /// Whether requests for RSA keys are honoured. Otherwise all keys are elliptic, which is faster.
     pub makes_rsa: bool,
-    /// What was changed at run time, for all brokers and for single ones.
+    /// The dynamic settings, cluster-wide and per broker.
     pub dynamic: BTreeMap<(Option<NodeId>, String), String>,
     /// The quotas of users that have none of their own.
     pub default_quotas: Quotas,
-    /// Objects that the API server lets nobody change, and why.
+    /// The objects for which the API server rejects writes, with the reasons.
     pub refused: BTreeMap<ObjectKey, String>,
     /// The partitions of its brokers.
     pub partitions: Vec<ObservedPartition>,
-    /// In which directory of a pod a partition lies, where that matters.
+    /// The log directory of each replica, by pod and partition, in tests that need it.
     pub lying: BTreeMap<(String, String), String>,
-    /// Where such partitions are on their way.
+    /// The target directories of replicas that are moving.
     relocating: BTreeMap<(String, String), String>,
-    /// Those that are being copied to other replicas, with these.
+    /// The partitions that are being reassigned, with their target replicas.
     pub moving: BTreeMap<String, Vec<NodeId>>,
     /// The registered brokers, with their pods.
     pub brokers: BTreeMap<NodeId, String>,
@@ -135,20 +135,20 @@ pub struct Namespace {
     pub voters: BTreeMap<NodeId, String>,
     /// Controllers that are cut off from the others.
     pub lagging: BTreeSet<NodeId>,
-    /// The uids of pods whose controllers were told to vote no more, and after how many passes they ask for their votes again.
+    /// The uids of the pods of removed voters, with the number of passes until they rejoin.
     retired: BTreeMap<String, usize>,
-    /// Whether nodes may go with what they hold.
+    /// Whether nodes may be removed while they hold replicas or votes.
     pub may_lose: bool,
     pub settings: Settings,
     /// The racks of machines, by their names; pods run on `machine-0` to `machine-2` by their ordinals.
     pub machines: BTreeMap<String, String>,
     uids: u64,
-    /// What was applied to each object, by which server-side apply knows what is no longer applied.
+    /// The last applied document of each object, from which server-side apply finds removed fields.
     applied: BTreeMap<ObjectKey, Value>,
 }
 
 impl Namespace {
-    /// Plans for this world, and answers what the plan asks.
+    /// Plans for this world, answering all questions.
     pub fn plan(&self, kafka: &Kafka, pools: &[KafkaNodePool]) -> Plan {
         let mut world = self.world.clone();
         for _ in 0..ROUNDS_MAX {
@@ -161,7 +161,7 @@ impl Namespace {
         panic!("the plan goes on asking");
     }
 
-    /// What the API server or the brokers answer.
+    /// Answers a question as the API server or the brokers would.
     pub fn answer(&self, question: &Question) -> Answer {
         match question {
             Question::Object(key) if key.kind == ObjectKind::Route && !self.has_routers => {
@@ -214,7 +214,7 @@ impl Namespace {
         }
     }
 
-    /// What lies in the log directories of a pod.
+    /// Returns the log directories of a pod, with their replicas.
     fn directories(&self, pod: &str) -> Vec<ObservedDirectory> {
         let file = &self.files[pod];
         let id = NodeId(file["node.id"].parse().expect("an id"));
@@ -251,7 +251,7 @@ impl Namespace {
         ObservedVoter { directory: directory(id), is_caught_up: !self.lagging.contains(&id) }
     }
 
-    /// A setting as it is in force in a broker.
+    /// Returns the current value of a setting in a broker.
     pub fn setting(&self, broker: NodeId, address: &str, key: &str) -> Setting {
         let dynamic = [Some(broker), None].iter().find_map(|scope| self.dynamic.get(&(*scope, key.to_owned())));
         let pod = address.split('.').next().expect("an address begins with the pod");
@@ -261,12 +261,12 @@ impl Namespace {
         Setting { value: value.or(row.default.text().map(str::to_owned)), is_dynamic: dynamic.is_some() }
     }
 
-    /// The time.
+    /// Returns the current time.
     pub fn now(&self) -> Timestamp {
         Timestamp(NOW.0 + self.clock)
     }
 
-    /// Does one action, as the API server and its garbage collector do.
+    /// Carries out one action, as the API server, its garbage collector and the brokers would.
     pub fn act(&mut self, action: &Action) {
         match action {
             Action::Apply(object) => self.apply(object),
@@ -381,7 +381,7 @@ impl Namespace {
         }
     }
 
-    /// The pod that uses a claim.
+    /// Returns the pod that uses a claim.
     fn user_of(&self, claim: &str) -> Option<&str> {
         let uses = |pod: &Value| {
             let mut volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
@@ -390,7 +390,7 @@ impl Namespace {
         self.world.of_kind(ObjectKind::Pod).find(|(_, pod)| uses(pod)).map(|(name, _)| name)
     }
 
-    /// Claims that were deleted while a pod used them go after it, and all that was on them.
+    /// Removes the claims that were deleted while a pod used them, with all of their data.
     fn free_claims(&mut self, pod: &str) {
         let claims = self.world.of_kind(ObjectKind::PersistentVolumeClaim);
         let deleted = claims.filter(|(name, claim)| {
@@ -407,7 +407,7 @@ impl Namespace {
         deleted.iter().for_each(|name| drop(self.world.remove(&ObjectKind::PersistentVolumeClaim.named(name))));
     }
 
-    /// Lets a pod run on without being ready, from now on.
+    /// Makes a running pod unready from now on.
     pub fn unsettle(&mut self, pod: &str) {
         let key = ObjectKind::Pod.named(pod);
         let mut body = self.world.get(&key).expect("it is there").clone();
@@ -426,7 +426,7 @@ impl Namespace {
         self.set_status(key, status);
     }
 
-    /// Lets the controllers of Kubernetes do their work to the end; pods become ready.
+    /// Runs the Kubernetes controllers to completion. Pods become ready.
     pub fn settle(&mut self) {
         let sets: Vec<(String, Value)> =
             self.world.of_kind(ObjectKind::StatefulSet).map(|(name, body)| (name.to_owned(), body.clone())).collect();
@@ -454,7 +454,7 @@ impl Namespace {
         self.world.insert(Object { key, body });
     }
 
-    /// Gives services and routes the addresses that they get outside of the cluster: a port of each machine, a load balancer, a host.
+    /// Assigns external addresses to Services and routes: node ports, load balancers and hosts.
     fn give_addresses(&mut self) {
         let ways = [ObjectKind::Service, ObjectKind::Route]
             .into_iter()
@@ -488,7 +488,7 @@ impl Namespace {
         }
     }
 
-    /// Stops pods for good, by their names and owners. What only they held would be lost.
+    /// Removes pods for good, selected by name and owner. Asserts that they hold no replica or vote.
     fn stop(&mut self, is_condemned: impl Fn(&str, &str) -> bool) {
         let owner = |pod: &Value| pod["metadata"]["ownerReferences"][0]["uid"].as_str().unwrap_or_default().to_owned();
         let pods = self.world.of_kind(ObjectKind::Pod).filter(|(name, pod)| is_condemned(name, &owner(pod)));
@@ -504,7 +504,7 @@ impl Namespace {
         }
     }
 
-    /// Brokers register, controllers vote, and partitions arrive where they were sent.
+    /// Registers brokers, adds voters, and completes partition moves.
     fn take_part(&mut self) {
         for (name, pod) in self.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| ottla_plan::world::is_ready(pod)) {
             let Some(file) = self.files.get(name) else { continue };
@@ -523,7 +523,7 @@ impl Namespace {
                 self.voters.insert(id, name.to_owned());
             }
         }
-        // One at a time, so that tests see brokers that are half-way.
+        // One at a time, so that tests see partly drained brokers.
         if let Some((partition, path)) = self.relocating.pop_first() {
             self.lying.insert(partition, path);
         }
@@ -535,7 +535,8 @@ impl Namespace {
         }
     }
 
-    /// One reconciliation: plans, acts as far as nothing is refused, reports, and lets Kubernetes do its work.
+    /// Reconciles once: plans, carries out the actions that are not rejected, writes the statuses, and runs the
+    /// controllers.
     pub fn reconcile(&mut self, kafka: &mut Kafka, pools: &mut [KafkaNodePool]) -> Plan {
         let mut plan = self.plan(kafka, pools);
         let mut progress = Progress::default();
@@ -554,7 +555,7 @@ impl Namespace {
         plan
     }
 
-    /// Reconciles until nothing is left to do; the plans on the way.
+    /// Reconciles until nothing is left to do. Returns all plans.
     pub fn converge(&mut self, kafka: &mut Kafka, pools: &mut [KafkaNodePool]) -> Vec<Plan> {
         let mut plans = Vec::new();
         loop {
@@ -584,7 +585,7 @@ impl Namespace {
         match self.world.get(&object.key) {
             Some(old) => {
                 if object.key.kind == ObjectKind::PersistentVolumeClaim {
-                    // Only what is or was applied changes; the rest of a claim is the stateful set's.
+                    // Only applied fields change; the rest of a claim comes from the StatefulSet.
                     let mut merged = old.clone();
                     if let Some(before) = self.applied.get(&object.key) {
                         withdraw(&mut merged, before, &body);
@@ -598,7 +599,7 @@ impl Namespace {
                         assert_eq!(old, new, "422: updates to spec.{field} of {} are forbidden", object.key);
                     }
                 }
-                // What was given to a service stays with it.
+                // A Service keeps its assigned node port.
                 let given = &old["spec"]["ports"][0]["nodePort"];
                 if object.key.kind == ObjectKind::Service && body["spec"]["type"] != "ClusterIP" && given.is_number() {
                     body["spec"]["ports"][0]["nodePort"] = given.clone();
@@ -608,7 +609,7 @@ impl Namespace {
                 body["metadata"]["uid"] = old["metadata"]["uid"].clone();
                 body["metadata"]["generation"] = json!(generation);
                 body["status"] = old["status"].clone();
-                // What other managers have set stays, unless we have taken it over.
+                // Fields of other managers stay, unless we have taken them over.
                 let applied = self.applied.get(&object.key).unwrap_or(&Value::Null);
                 let entries = old["data"].as_object().filter(|_| object.key.kind == ObjectKind::Secret);
                 for (entry, value) in entries.into_iter().flatten() {
@@ -654,7 +655,7 @@ impl Namespace {
         }
     }
 
-    /// What a pod finds at its start where it was told to look.
+    /// Reads the configuration file that a pod's arguments name.
     fn read_configuration(&self, pod: &str, body: &Value) -> BTreeMap<String, String> {
         let file = body["spec"]["containers"][0]["args"][1].as_str().unwrap_or_default();
         let file = file.trim_start_matches("/etc/ottla/").replace("$(POD_NAME)", pod);
@@ -664,7 +665,7 @@ impl Namespace {
         properties.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
     }
 
-    /// What a Secret holds; nothing if it is not there.
+    /// Returns the contents of a Secret, which are empty if it does not exist.
     pub fn data(&self, secret: &str) -> BTreeMap<String, Vec<u8>> {
         let body = self.world.named(ObjectKind::Secret, secret);
         let data = body.map(|body| serde_json::from_value::<BTreeMap<String, ByteString>>(body["data"].clone()));
@@ -672,7 +673,7 @@ impl Namespace {
         data.into_iter().map(|(entry, value)| (entry, value.0)).collect()
     }
 
-    /// Makes a pod and its claims, or says that the pod which stands lacks one.
+    /// Creates a pod and its claims. Returns false if the existing pod lacks one of the claims.
     fn make_node(&mut self, set_name: &str, set: &Value, ordinal: i64) -> bool {
         let pod = format!("{set_name}-{ordinal}");
         let templates = set["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten();
@@ -735,13 +736,13 @@ impl Namespace {
     }
 }
 
-/// Makes an RSA key.
+/// Generates an RSA key.
 #[allow(clippy::disallowed_methods, reason = "tests stand in for the shell, which makes keys")]
 pub fn rsa_key() -> PrivateKey {
     PrivateKey::generate(KeySize::Node).expect("there are random numbers")
 }
 
-/// The directory by which a controller votes.
+/// Returns the directory id with which a controller votes.
 fn directory(id: NodeId) -> Uuid {
     Uuid([u8::try_from(id.0).expect("ids are small here") + 1; 16])
 }
@@ -756,7 +757,7 @@ pub fn report(kafka: &mut Kafka, pools: &mut [KafkaNodePool], plan: &Plan) {
     }
 }
 
-/// All messages of a status' conditions, one by one. `NotReady` is said once more for kstatus.
+/// Returns the individual messages of a status' conditions. Skips the kstatus conditions, which repeat `NotReady`.
 pub fn messages(status: &Value) -> Vec<String> {
     let conditions = status["conditions"].as_array().into_iter().flatten();
     let conditions =
@@ -765,14 +766,14 @@ pub fn messages(status: &Value) -> Vec<String> {
     messages.flat_map(|message| message.split("; ")).map(str::to_owned).collect()
 }
 
-/// `type reason` of the first condition.
+/// Returns `type reason` of the first condition.
 pub fn state(status: &Value) -> String {
     let condition = &status["conditions"][0];
     let text = |name: &str| condition[name].as_str().unwrap_or_default();
     format!("{} {}", text("type"), text("reason")).trim_end().to_owned()
 }
 
-/// Rounds what containers and claims ask for up to thousandths, as the API server does.
+/// Rounds resource quantities up to thousandths, as the API server does.
 fn round_up(value: &mut Value) {
     let Some(fields) = value.as_object_mut() else {
         return value.as_array_mut().into_iter().flatten().for_each(round_up);
@@ -792,7 +793,7 @@ fn round_up(value: &mut Value) {
     }
 }
 
-/// Takes away what was applied before and is not applied now.
+/// Removes the fields that were applied before and are no longer applied.
 fn withdraw(present: &mut Value, before: &Value, now: &Value) {
     let (Some(present), Some(before)) = (present.as_object_mut(), before.as_object()) else { return };
     for (key, before) in before {

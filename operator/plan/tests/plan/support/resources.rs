@@ -13,7 +13,7 @@ pub struct Resources {
 }
 
 impl Resources {
-    /// Reads documents of YAML as an API server would hand them out after they were applied.
+    /// Parses YAML documents into resources as an API server would return them.
     pub fn read(text: &str) -> Resources {
         let mut resources = Resources::default();
         for document in serde_yaml::Deserializer::from_str(text) {
@@ -54,7 +54,7 @@ impl Resources {
     }
 }
 
-/// The smallest cluster that is right.
+/// Returns the smallest valid cluster.
 pub fn smallest() -> Kafka {
     let spec = json!({"kafka": {
         "replicas": 1,
@@ -67,7 +67,7 @@ pub fn smallest() -> Kafka {
     kafka
 }
 
-/// A resource with one value of its spec changed, and its generation with it.
+/// Returns a copy of a resource with one spec value changed and the generation incremented.
 pub fn with(kafka: &Kafka, pointer: &str, value: Value) -> Kafka {
     let mut kafka = kafka.clone();
     let (parent, name) = pointer.rsplit_once('/').expect("a pointer into the spec");
@@ -77,7 +77,7 @@ pub fn with(kafka: &Kafka, pointer: &str, value: Value) -> Kafka {
     kafka
 }
 
-/// A pool of the smallest cluster.
+/// Returns a pool for the cluster from [`pooled`].
 pub fn pool(name: &str, replicas: i64, roles: &Value) -> KafkaNodePool {
     let spec = json!({"replicas": replicas, "roles": roles, "storage": {"type": "persistent-claim", "size": "1Gi"}});
     let mut pool = KafkaNodePool::new("streams", name, spec);
@@ -86,7 +86,7 @@ pub fn pool(name: &str, replicas: i64, roles: &Value) -> KafkaNodePool {
     pool
 }
 
-/// The smallest cluster, whose nodes are left to pools.
+/// Returns the smallest cluster that uses node pools.
 pub fn pooled() -> Kafka {
     let mut kafka = smallest();
     let part = kafka.spec["kafka"].as_object_mut().expect("it is an object");
@@ -95,7 +95,7 @@ pub fn pooled() -> Kafka {
     kafka
 }
 
-/// Sets a value at a path below the spec, making what is missing on the way.
+/// Sets a value at a path in the spec, creating missing parents.
 pub fn set(spec: &mut Value, path: &ottla_crds::Path, value: Value) {
     let mut place = spec;
     for step in &path.steps()[1..] {
@@ -121,7 +121,7 @@ pub fn set(spec: &mut Value, path: &ottla_crds::Path, value: Value) {
     *place = value;
 }
 
-/// The resource after it was deleted and applied again.
+/// Returns the resource as it is after being deleted and applied again.
 pub fn again(kafka: &Kafka) -> Kafka {
     let mut again = kafka.clone();
     again.metadata.uid = Some("11111111-2222-4333-8444-555555555555".to_owned());
@@ -129,7 +129,7 @@ pub fn again(kafka: &Kafka) -> Kafka {
     again
 }
 
-/// A resource with labels of the user's.
+/// Returns a copy of a resource with these labels.
 pub fn labelled(kafka: &Kafka, labels: &[(&str, &str)]) -> Kafka {
     let labels = labels.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
     let mut kafka = kafka.clone();
@@ -137,7 +137,7 @@ pub fn labelled(kafka: &Kafka, labels: &[(&str, &str)]) -> Kafka {
     kafka
 }
 
-/// A user writes the resource anew.
+/// Overwrites the spec and labels of a resource, as a user's update would.
 pub fn write(kafka: &mut Kafka, wanted: &Kafka) {
     kafka.spec = wanted.spec.clone();
     kafka.metadata.generation = wanted.metadata.generation;

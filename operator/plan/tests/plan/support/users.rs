@@ -1,4 +1,4 @@
-//! Users in memory: a clients CA, Secrets as an API server keeps them, and brokers that know rules and passwords.
+//! An in-memory cluster for users: a clients CA, Secrets, and the brokers' access rules and passwords.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::{NOW, Namespace, set, smallest};
 
-/// The text that is given for each random one.
+/// The value of every generated password.
 pub const RANDOM: &str = "something-random";
 const FRESH: Fresh = Fresh { key: PrivateKey::sample, password: || Ok(RANDOM.to_owned()) };
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
@@ -39,7 +39,7 @@ impl Default for Cluster {
 }
 
 impl Cluster {
-    /// The cluster of a Kafka resource with these fields set.
+    /// Returns the cluster of a Kafka resource with these fields set.
     pub fn asking(fields: &[(&str, Value)]) -> Cluster {
         let mut kafka = smallest();
         kafka.spec["entityOperator"] = json!({"userOperator": {}});
@@ -76,7 +76,7 @@ impl Cluster {
         self.store(&authority.certificate_secret(), &json!({}));
     }
 
-    /// Stores a Secret as somebody else writes it.
+    /// Stores a Secret, as someone other than the operator would.
     pub fn store(&mut self, secret: &Secret, metadata: &Value) {
         let data = secret.data.iter().map(|(entry, value)| (entry, ByteString(value.clone())));
         let data: BTreeMap<_, _> = data.collect();
@@ -86,7 +86,7 @@ impl Cluster {
         self.secrets.insert(secret.name.clone(), Object { key: ObjectKind::Secret.named(&secret.name), body });
     }
 
-    /// The contents of a Secret.
+    /// Returns the contents of a Secret.
     pub fn stored(&self, name: &str) -> Secret {
         let body = self.secrets.get(name).map(|object| object.body.clone()).unwrap_or_default();
         let data: Option<BTreeMap<String, ByteString>> = serde_json::from_value(body["data"].clone()).expect("data");
@@ -95,13 +95,13 @@ impl Cluster {
         Secret { name: name.to_owned(), annotations, data }
     }
 
-    /// An entry of a Secret as text.
+    /// Returns an entry of a Secret as a string.
     pub fn entry(&self, secret: &str, entry: &str) -> String {
         let mut stored = self.stored(secret);
         String::from_utf8(stored.data.remove(entry).unwrap_or_else(|| panic!("{secret} has no {entry}"))).expect("text")
     }
 
-    /// The certificate of a user.
+    /// Returns the certificate of a user.
     pub fn certificate(&self, secret: &str) -> Certificate {
         Certificate::read_all(self.entry(secret, "user.crt").as_bytes()).expect("a certificate").remove(0)
     }
@@ -131,11 +131,11 @@ impl Cluster {
         plan_user(user, observed, &around, self.now)
     }
 
-    /// Plans and does what was planned, and proves that nothing is left to be done.
+    /// Plans, carries out the plan, and asserts that nothing is left to do.
     pub fn settle(&mut self, user: &mut KafkaUser) -> UserPlan {
         let first = self.plan(user);
         self.act(user, &first);
-        // The second one takes a request by annotation back.
+        // The second plan removes a request annotation.
         let second = self.plan(user);
         assert_eq!(second.change, UserChange::default(), "it is done already");
         self.act(user, &second);
@@ -177,14 +177,14 @@ impl Cluster {
     }
 }
 
-/// A rule in a few words.
+/// Formats a rule briefly.
 pub fn words(rule: &Rule) -> String {
     let Rule { pattern, principal, host, operation, permission } = rule;
     let all = if pattern.pattern_type == PatternType::Prefixed { "…" } else { "" };
     format!("{permission:?} {operation:?} {:?} {}{all} to {principal} from {host}", pattern.resource_type, pattern.name)
 }
 
-/// A user of the cluster.
+/// Returns a KafkaUser of the cluster.
 pub fn user(name: &str, spec: Value) -> KafkaUser {
     let mut user = KafkaUser::new("streams", name, spec);
     user.metadata.uid = Some(format!("uid of {name}"));
@@ -193,7 +193,7 @@ pub fn user(name: &str, spec: Value) -> KafkaUser {
     user
 }
 
-/// Everything that is planned for a new user, for reading.
+/// Formats the plan for a new user, for snapshots.
 pub fn summary(user: &KafkaUser) -> String {
     let mut user = user.clone();
     if let Some(cluster) = user.metadata.labels.as_mut().and_then(|labels| labels.get_mut("strimzi.io/cluster")) {
