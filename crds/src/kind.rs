@@ -1,9 +1,9 @@
-//! The kinds of resources that users write, each with its schema and everything that its CustomResourceDefinition says
-//! beside it: names, versions, columns, subresources.
+//! The kinds of custom resources, each with its schema and the rest of its CustomResourceDefinition: names, versions,
+//! columns and subresources.
 //!
-//! Every version of a kind that any release of Strimzi ever served is served, all at once and with the same schema, so a
-//! manifest of any age applies unchanged and is read in any version without losing a field. Hence there is nothing to
-//! convert (strategy None), and no webhook. `docs/decisions` of the project argues it.
+//! Every API version that any Strimzi release served is served, all with the same schema. So any manifest applies
+//! unchanged, and can be read in any version without losing a field. No conversion or webhook is needed.
+//! `docs/decisions` has the reasoning.
 
 use std::sync::LazyLock;
 
@@ -26,7 +26,7 @@ pub const RELEASE: &str = "ottla.io/release";
 pub enum Kind {
     /// A cluster.
     Kafka,
-    /// Nodes of one cluster that are alike.
+    /// A group of similar nodes in a cluster.
     KafkaNodePool,
     /// A topic.
     KafkaTopic,
@@ -40,10 +40,10 @@ impl Kind {
     /// All kinds, in the order of their files.
     pub const ALL: [Kind; 5] = [Kind::Kafka, Kind::KafkaNodePool, Kind::KafkaTopic, Kind::KafkaUser, Kind::KafkaAccess];
 
-    /// The kinds whose definitions the operator cannot work without.
+    /// The kinds whose definitions the operator requires.
     pub const REQUIRED: [Kind; 4] = [Kind::Kafka, Kind::KafkaNodePool, Kind::KafkaTopic, Kind::KafkaUser];
 
-    /// The kind's name, as manifests write it.
+    /// Returns the name used in manifests.
     pub const fn name(self) -> &'static str {
         match self {
             Kind::Kafka => "Kafka",
@@ -54,7 +54,7 @@ impl Kind {
         }
     }
 
-    /// The plural that URLs carry.
+    /// Returns the plural used in URLs.
     pub const fn plural(self) -> &'static str {
         match self {
             Kind::Kafka => "kafkas",
@@ -65,7 +65,7 @@ impl Kind {
         }
     }
 
-    /// The API group.
+    /// Returns the API group.
     pub const fn group(self) -> &'static str {
         match self {
             Kind::KafkaAccess => "access.strimzi.io",
@@ -73,12 +73,12 @@ impl Kind {
         }
     }
 
-    /// The version that is stored, which is the newest.
+    /// Returns the stored version, which is the newest.
     pub const fn stored_version(self) -> &'static str {
         self.versions()[0]
     }
 
-    /// The group and the stored version, as in `apiVersion`.
+    /// Returns the group and the stored version, as in `apiVersion`.
     pub const fn api_version(self) -> &'static str {
         match self {
             Kind::KafkaAccess => "access.strimzi.io/v1alpha1",
@@ -86,7 +86,7 @@ impl Kind {
         }
     }
 
-    /// Every version ever served, newest first. Pools came in 2023, when v1beta2 was the only one.
+    /// Returns every version ever served, newest first. Pools were added in 2023, when v1beta2 was the only one.
     pub const fn versions(self) -> &'static [&'static str] {
         match self {
             Kind::KafkaNodePool => &["v1", "v1beta2"],
@@ -95,17 +95,17 @@ impl Kind {
         }
     }
 
-    /// The kind of a name.
+    /// Parses the name of a kind.
     pub fn from_name(name: &str) -> Option<Kind> {
         Kind::ALL.into_iter().find(|kind| kind.name() == name)
     }
 
-    /// What a resource of this kind may hold: its `spec` and its `status`.
+    /// Returns the schema of the kind's `spec` and `status`.
     pub fn schema(self) -> &'static Schema {
         &SCHEMAS[self as usize]
     }
 
-    /// The CustomResourceDefinition.
+    /// Returns the CustomResourceDefinition.
     pub fn definition(self) -> Value {
         let singular = self.name().to_lowercase();
         let schema = self.open_api_schema();
@@ -135,7 +135,7 @@ impl Kind {
         })
     }
 
-    /// The CustomResourceDefinition as the file in `yaml/` holds it.
+    /// Returns the CustomResourceDefinition as stored in `yaml/`.
     pub fn to_yaml(self) -> String {
         let body = serde_yaml::to_string(&self.definition()).expect("a tree of plain values is YAML");
         format!("# Generated from crds/schema by `cargo xtask crds`; do not edit.\n{body}")
@@ -184,7 +184,7 @@ impl Kind {
         let cluster =
             || column("Cluster", "string", ".metadata.labels.strimzi\\.io/cluster", "The cluster that this belongs to");
         let ready = || column("Ready", "string", &condition("Ready"), "Whether what is wanted is what is");
-        // An API server shows the age only where no other column is defined.
+        // The API server adds the age column only if no other column is defined.
         let age = column("Age", "date", ".metadata.creationTimestamp", "Time since the resource was created");
         let mut columns = match self {
             Kind::Kafka => vec![

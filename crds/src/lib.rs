@@ -1,7 +1,7 @@
-//! The custom resources that users write (Kafka, KafkaNodePool, KafkaTopic, KafkaUser, KafkaAccess), in every API version that ever
-//! was: their schema, their CustomResourceDefinitions and the types by which the operator reads them.
+//! The custom resources (Kafka, KafkaNodePool, KafkaTopic, KafkaUser, KafkaAccess) in all of their API versions:
+//! schemas, CustomResourceDefinitions, and the types that the operator reads them into.
 //!
-//! Deliberately not here: what a field means or whether it is honoured (`plan`), and any client of Kubernetes.
+//! The meaning of fields is defined in `ottla-plan`. This crate has no Kubernetes client.
 //!
 //! Reading order: `schema/README.md` (the notation) and `schema/*.schema` (all fields), [`schema`], [`notation`],
 //! [`kind`] (the definitions), [`resource`] (the types), [`manifest`] (the files that hold them). `yaml/` is generated from these by `cargo xtask crds`.

@@ -1,14 +1,14 @@
-//! Manifests as kubectl reads them: several documents in a text, and lists of them (`yes` is a truth value).
+//! Parses manifests as kubectl does: multiple documents, `List` objects, and YAML 1.1 booleans such as `yes`.
 
 use serde_json::Value;
 
-/// The namespace of what names none.
+/// The namespace of resources that specify none.
 pub const DEFAULT_NAMESPACE: &str = "default";
 
-/// The documents of a manifest in YAML or JSON; a `List` is as good as its items.
+/// Returns the documents of a YAML or JSON manifest. A `List` is replaced by its items.
 ///
 /// # Errors
-/// When the text is neither, with the place.
+/// If the text cannot be parsed. The error includes the position.
 pub fn documents(text: &str) -> Result<Vec<Value>, serde_saphyr::Error> {
     let documents: Vec<Value> = serde_saphyr::from_multiple(text)?;
     let flat = documents.into_iter().flat_map(|mut document| match document.get_mut("items").map(Value::take) {

@@ -1,13 +1,13 @@
-//! The notation of `schema/*.schema`, described in `schema/README.md`: from its lines to [`Schema`]s.
+//! Parses `schema/*.schema` into [`Schema`]s. The notation is described in `schema/README.md`.
 //!
-//! Given texts, it gives the kinds that they define, with every shape put in its place. It reads our own files only, so
-//! an error names file-independent line text and is for the developer who wrote the line.
+//! Shapes are expanded in place. Only our own files are parsed, so errors are meant for developers, and quote the
+//! offending line.
 
 use std::collections::BTreeMap;
 
 use crate::schema::{Bounds, Field, Schema};
 
-/// A line that is not in the notation.
+/// A syntax error in a schema file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotationError(String);
 
@@ -19,10 +19,10 @@ impl core::fmt::Display for NotationError {
 
 impl std::error::Error for NotationError {}
 
-/// Reads texts and gives the schema of each `kind` that they define.
+/// Parses schema files, and returns the schema of each `kind` that they define.
 ///
 /// # Errors
-/// Names the line that is not in the notation, or the shape that is not defined.
+/// If a line is invalid or a shape is undefined.
 pub fn parse(texts: &[&str]) -> Result<BTreeMap<String, Schema>, NotationError> {
     let mut definitions = Definitions::default();
     for text in texts {
@@ -33,7 +33,7 @@ pub fn parse(texts: &[&str]) -> Result<BTreeMap<String, Schema>, NotationError> 
     kinds.into_iter().map(|(name, body)| Ok((name, definitions.object(&body)?))).collect()
 }
 
-/// One line without its comment and its description.
+/// A parsed line: its indentation, text and description.
 #[derive(Clone, Debug)]
 struct Line<'a> {
     depth: usize,
@@ -56,7 +56,7 @@ impl<'a> Line<'a> {
     }
 }
 
-/// A field and what is indented below it, before shapes are put in their places.
+/// A field and its nested fields, before shapes are expanded.
 #[derive(Clone, Debug)]
 struct Entry {
     name: String,
@@ -134,7 +134,7 @@ impl Definitions {
                 let all: Vec<Entry> = body.iter().chain(below).cloned().collect();
                 self.object(&all)?
             }
-            // A single word is an enumeration of one.
+            // A single word is an enumeration with one value.
             word => Schema::Word(vec![word.to_owned()]),
         })
     }

@@ -1,8 +1,8 @@
-//! A resource as the operator reads it: typed metadata, and a spec and status as they stand in the document.
+//! A resource as the operator reads it: typed metadata, and the spec and status as plain JSON.
 //!
-//! Spec and status are deliberately untyped. A typed spec fails to parse as a whole on one odd value, and then the
-//! operator cannot even say which; here every document can be read, and the plan's `validate` names what is wrong with
-//! it and where.
+//! Spec and status are deliberately untyped. One invalid value would make a typed spec fail to parse, and the operator
+//! could not even report which. This way every document can be read, and validation in `ottla-plan` reports each error
+//! with its path.
 
 use core::marker::PhantomData;
 
@@ -15,7 +15,7 @@ use crate::kind::Kind;
 
 /// A cluster.
 pub type Kafka = CustomResource<OfKafka>;
-/// Nodes of one cluster that are alike.
+/// A group of similar nodes in a cluster.
 pub type KafkaNodePool = CustomResource<OfKafkaNodePool>;
 /// A topic.
 pub type KafkaTopic = CustomResource<OfKafkaTopic>;
@@ -34,29 +34,29 @@ pub struct CustomResource<K: Marker> {
     /// The kind's name.
     #[serde(default = "K::name")]
     pub kind: String,
-    /// Name, namespace, labels, annotations and the rest that Kubernetes keeps.
+    /// The standard Kubernetes metadata.
     #[serde(default)]
     pub metadata: ObjectMeta,
-    /// What is wanted.
+    /// The desired state.
     #[serde(default)]
     pub spec: Value,
-    /// What is, as last reported.
+    /// The last reported state.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub status: Value,
     #[serde(skip)]
     marker: PhantomData<K>,
 }
 
-/// Which kind a resource's type stands for.
+/// Associates a resource type with its kind.
 pub trait Marker: Clone + core::fmt::Debug + PartialEq + Default + Send + Sync + 'static {
     /// The kind.
     const KIND: Kind;
-    /// Its name, as a constant that type-level users of Kubernetes resources need.
+    /// Its name, as the constant that `k8s_openapi::Resource` needs.
     const NAME: &'static str;
-    /// Its plural, likewise.
+    /// Its plural, for the same purpose.
     const PLURAL: &'static str;
 
-    /// Its name.
+    /// Returns its name.
     fn name() -> String {
         Self::NAME.to_owned()
     }
@@ -82,7 +82,7 @@ marker!(OfKafkaUser, Kind::KafkaUser, "Marks [`KafkaUser`].");
 marker!(OfKafkaAccess, Kind::KafkaAccess, "Marks [`KafkaAccess`].");
 
 impl<K: Marker> CustomResource<K> {
-    /// A resource with this name and spec, as a test or a command line makes it.
+    /// Creates a resource with this name and spec, for tests and command-line tools.
     pub fn new(namespace: &str, name: &str, spec: Value) -> CustomResource<K> {
         let metadata =
             ObjectMeta { name: Some(name.into()), namespace: Some(namespace.into()), ..ObjectMeta::default() };
@@ -96,22 +96,22 @@ impl<K: Marker> CustomResource<K> {
         }
     }
 
-    /// Its name; empty only for a document that no API server has seen.
+    /// Returns its name. It is empty only for a document that no API server has seen.
     pub fn name(&self) -> &str {
         self.metadata.name.as_deref().unwrap_or_default()
     }
 
-    /// Its namespace; empty only for a document that no API server has seen.
+    /// Returns its namespace. It is empty only for a document that no API server has seen.
     pub fn namespace(&self) -> &str {
         self.metadata.namespace.as_deref().unwrap_or_default()
     }
 
-    /// The value of a label.
+    /// Returns the value of a label.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.metadata.labels.as_ref()?.get(key).map(String::as_str)
     }
 
-    /// The value of an annotation.
+    /// Returns the value of an annotation.
     pub fn annotation(&self, key: &str) -> Option<&str> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
     }

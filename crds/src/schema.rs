@@ -1,140 +1,139 @@
-//! What a resource may hold: a [`Schema`] read from the notation, and its three uses. The API server gets it as an OpenAPI
-//! schema, `validate` checks documents against it without a server, and a test walks its leaves to prove that the
-//! operator ignores none of them in silence.
+//! The [`Schema`] of a resource, and its three uses: it becomes an OpenAPI schema for the API server, it validates
+//! documents without a server, and tests walk its leaves to prove that the operator silently ignores none of them.
 //!
-//! Deliberately elsewhere: how a schema is written (`notation`), and what the values mean (the operator's plan).
+//! Schemas are parsed in `notation`. The meaning of values is defined in `ottla-plan`.
 
 use core::fmt;
 
 use serde_json::{Map, Value, json};
 
-/// What one place of a document may hold.
+/// The allowed values at one position of a document.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Schema {
     /// A string.
     Text,
-    /// A string that the expression finds something in.
+    /// A string that matches this regular expression.
     Pattern(String),
     /// One of these words.
     Word(Vec<String>),
-    /// A whole number within bounds, both inclusive.
+    /// An integer within inclusive bounds.
     Whole(Bounds),
-    /// A number within bounds, both inclusive.
+    /// A number within inclusive bounds.
     Number(Bounds),
-    /// True or false.
+    /// A boolean.
     Flag,
-    /// An object with any keys and plain values.
+    /// An object with any keys and scalar values.
     PlainMap,
-    /// An object with anything in it.
+    /// An object with any contents.
     Free,
     /// Anything.
     Any,
-    /// Anything for the API server, one of these for us.
+    /// One of these schemas. The API server accepts anything here, and only the operator validates it.
     Loose(Vec<Schema>),
     /// A list.
     List(Box<Schema>),
-    /// An object with these fields, in the order in which they are written.
+    /// An object with these fields, in declaration order.
     Object(Vec<Field>),
 }
 
-/// Least and greatest value; `None` where there is no bound.
+/// The minimum and maximum of a number; `None` means unbounded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Bounds {
-    /// The least value allowed.
+    /// The minimum.
     pub least: Option<i64>,
-    /// The greatest value allowed.
+    /// The maximum.
     pub greatest: Option<i64>,
 }
 
-/// A named place of an object.
+/// A field of an object.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Field {
     /// Its name.
     pub name: String,
-    /// Whether every age demanded it.
+    /// Whether it is required. This is set only if every Strimzi version required it.
     pub required: bool,
-    /// What it holds.
+    /// Its allowed values.
     pub schema: Schema,
-    /// What `kubectl explain` says of it.
+    /// Its description in `kubectl explain`.
     pub description: Option<String>,
 }
 
-/// One place of a document, from its root.
+/// The path to a position in a document.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Path(Vec<Step>);
 
-/// One step down into a document.
+/// One segment of a path.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
-    /// Into a field of an object.
+    /// A field of an object.
     Field(String),
-    /// Into an element of a list.
+    /// An element of a list.
     Element(usize),
 }
 
-/// What is wrong with a document at one place.
+/// A schema violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// Where.
+    /// Its position.
     pub path: Path,
-    /// What.
+    /// Its kind.
     pub fault: Fault,
 }
 
-/// The kinds of faults; the texts say what would be right.
+/// The kinds of schema violations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// No age of the resource has this field.
+    /// No version of the resource has this field.
     Unknown {
-        /// The field that was meant, if one of a similar name belongs here.
+        /// A field with a similar name, which was probably meant.
         nearest: Option<String>,
     },
     /// A required field is absent.
     Missing,
-    /// The value is not of the kind that belongs here.
+    /// The value has the wrong type or is out of range.
     Wrong {
-        /// What belongs here.
+        /// A description of the allowed values.
         expected: String,
-        /// What stands there.
+        /// A description of the actual value.
         found: String,
     },
 }
 
-/// A place where a plain value can stand, with two values that may stand there.
+/// A position that holds a scalar or an opaque value, with sample values for it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Leaf {
-    /// Where.
+    /// The position.
     pub path: Path,
-    /// Two different values that the schema allows, or one where it allows but one.
+    /// Values that the schema allows: all words of an enumeration, and otherwise two.
     pub samples: Vec<Value>,
 }
 
 impl Path {
-    /// The root.
+    /// Returns the empty path.
     pub fn root() -> Path {
         Path::default()
     }
 
-    /// The place of a field below this one.
+    /// Returns the path of a field under this one.
     pub fn field(&self, name: &str) -> Path {
         let mut steps = self.0.clone();
         steps.push(Step::Field(name.to_owned()));
         Path(steps)
     }
 
-    /// The place of a list's element below this one.
+    /// Returns the path of a list element under this one.
     pub fn element(&self, index: usize) -> Path {
         let mut steps = self.0.clone();
         steps.push(Step::Element(index));
         Path(steps)
     }
 
-    /// The steps from the root.
+    /// Returns the segments, starting at the root.
     pub fn steps(&self) -> &[Step] {
         &self.0
     }
 
-    /// Whether `other` is this place or lies below it.
+    /// Returns whether `other` is this path or is nested under it.
     pub fn contains(&self, other: &Path) -> bool {
         other.0.starts_with(&self.0)
     }
@@ -144,7 +143,7 @@ impl fmt::Display for Path {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (place, step) in self.0.iter().enumerate() {
             match step {
-                // A key with dots of its own (an annotation, a label) would read as several fields.
+                // A key that contains dots, such as a label, would otherwise look like several fields.
                 Step::Field(name) if name.contains('.') => write!(f, "[\"{name}\"]")?,
                 Step::Field(name) if place == 0 => write!(f, "{name}")?,
                 Step::Field(name) => write!(f, ".{name}")?,
@@ -170,7 +169,7 @@ impl fmt::Display for Problem {
 }
 
 impl Schema {
-    /// The schema as the API server reads it.
+    /// Converts the schema to OpenAPI, for the API server.
     pub fn to_open_api(&self) -> Value {
         match self {
             Schema::Text => json!({"type": "string"}),
@@ -188,22 +187,22 @@ impl Schema {
         }
     }
 
-    /// Everything that is wrong with a document, in its own order; empty for a right one. An explicit null counts as
-    /// absent, as it does for the API server.
+    /// Returns all violations in a document, in document order. An explicit null counts as absent, as it does for the
+    /// API server.
     pub fn check(&self, document: &Value) -> Vec<Problem> {
         let mut problems = Vec::new();
         self.check_at(&Path::root(), document, &mut problems);
         problems
     }
 
-    /// Every place where a plain value can stand, each list with one element.
+    /// Returns all leaves. Each list is represented by its first element.
     pub fn leaves(&self) -> Vec<Leaf> {
         let mut leaves = Vec::new();
         self.leaves_at(&Path::root(), &mut leaves);
         leaves
     }
 
-    /// The schema of a field, where this is an object that has it.
+    /// Returns the schema of a field, if this is an object that has it.
     pub fn field(&self, name: &str) -> Option<&Schema> {
         match self {
             Schema::Object(fields) => fields.iter().find(|field| field.name == name).map(|field| &field.schema),
@@ -211,7 +210,7 @@ impl Schema {
         }
     }
 
-    /// Lists the fields, a line each, in the notation of `kubectl explain`.
+    /// Lists the fields, one per line, in the format of `kubectl explain`.
     fn outline(&self, depth: usize, text: &mut String) {
         match self {
             Schema::List(item) => item.outline(depth, text),
@@ -278,7 +277,7 @@ impl Schema {
         let mut leaf = |samples: Vec<Value>| leaves.push(Leaf { path: path.clone(), samples });
         match self {
             Schema::Text => leaf(vec![json!("sample"), json!("other")]),
-            // The expressions in use are of three families: quantities, byte rates and listener names.
+            // The patterns in use describe quantities, byte rates and listener names.
             Schema::Pattern(expression) => {
                 let candidates = ["7", "70", "7m", "7KB/s", "70KB/s", "sample", "other"];
                 leaf(
@@ -343,8 +342,8 @@ impl fmt::Display for Bounds {
 }
 
 impl Field {
-    /// What `kubectl explain` shows. It knows the fields only of what the API server checks, so those of a loose schema are
-    /// listed in words.
+    /// Returns the description for `kubectl explain`. That shows only fields that the API server validates, so the
+    /// fields of a loose schema are listed in the description.
     fn describe(&self) -> Option<String> {
         let mut text = self.description.clone().unwrap_or_default();
         if let Schema::Loose(shapes) = &self.schema {
@@ -389,7 +388,7 @@ fn check_plain_map(path: &Path, value: &Value, problems: &mut Vec<Problem>) {
     }
 }
 
-/// The shape that the value's outer form points at decides; without one, all forms are named.
+/// Checks a value against the schema of the same JSON type. If none fits, the error names all forms.
 fn check_loose(shapes: &[Schema], path: &Path, value: &Value, problems: &mut Vec<Problem>) {
     let fits = |shape: &&Schema| match shape {
         Schema::List(_) => value.is_array(),
@@ -423,9 +422,9 @@ fn check_object(fields: &[Field], path: &Path, value: &Value, problems: &mut Vec
     }
 }
 
-/// The field whose name is like this one: a third of its letters at most are others, missing or too many.
+/// Returns the field with the most similar name, if the edit distance is at most a third of that name's length.
 fn nearest(fields: &[Field], name: &str) -> Option<String> {
-    /// Longer than any field's name; comparing takes time that grows with the length.
+    /// Longer than any field name. It bounds the cost of the comparison.
     const LENGTH_MAX: usize = 64;
     if LENGTH_MAX < name.len() {
         return None;
@@ -436,7 +435,7 @@ fn nearest(fields: &[Field], name: &str) -> Option<String> {
     (apart * 3 <= found.len()).then(|| found.clone())
 }
 
-/// How many letters have to be changed, added or taken away to come from one word to the other.
+/// Returns the Levenshtein distance between two words.
 fn distance(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
@@ -456,7 +455,7 @@ fn matches(expression: &str, text: &str) -> bool {
     regex_lite::Regex::new(expression).is_ok_and(|expression| expression.is_match(text))
 }
 
-/// A value as an error message shows it: whole when short, else its kind.
+/// Describes a value for an error message: the value itself if it is short, and otherwise its type.
 fn describe(value: &Value) -> String {
     match value {
         Value::Object(_) => "an object".into(),

@@ -1,4 +1,4 @@
-//! The committed YAML is what the schema files say, and a server can take it.
+//! The committed YAML matches the schema files, and an API server can accept it.
 
 use ottla_crds::{Kind, Schema};
 
@@ -14,8 +14,8 @@ fn the_committed_yaml_is_fresh() {
     }
 }
 
-/// etcd takes requests of 1.5 MiB, and an object travels with the record of who manages its fields; helm keeps every CRD
-/// of a chart in one Secret of 1 MiB, compressed.
+/// etcd limits requests to 1.5 MiB, including an object's managed fields. Helm stores all CRDs of a chart, compressed,
+/// in one Secret of 1 MiB.
 #[test]
 fn a_definition_stays_under_700_kibibytes() {
     for kind in Kind::ALL {
@@ -36,7 +36,7 @@ fn every_version_has_the_same_schema_and_one_is_stored() {
     }
 }
 
-/// A rule that one version has and another lacks would refuse writes of a status to old objects.
+/// A validation rule that only some versions have would reject status updates of old objects.
 #[test]
 fn no_rule_reaches_beyond_one_field() {
     for kind in Kind::ALL {

@@ -1,9 +1,9 @@
-//! What `kubectl explain` shows of the sections that people write first.
+//! The output of `kubectl explain` for the most commonly used sections.
 
 use ottla_crds::Kind;
 use serde_json::Value;
 
-/// The schema at a path of fields; lists are passed through.
+/// Returns the schema at a path of fields, descending through lists.
 fn schema(kind: Kind, path: &str) -> Value {
     let mut schema = kind.definition()["spec"]["versions"][0]["schema"]["openAPIV3Schema"].clone();
     for name in path.split('.') {

@@ -1,4 +1,4 @@
-//! Writes the CustomResourceDefinitions as YAML into a folder, one file a kind; with `--check` it only compares.
+//! Writes the CustomResourceDefinitions to a directory, one YAML file per kind. With `--check` it only compares them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
