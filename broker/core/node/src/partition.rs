@@ -403,10 +403,10 @@ impl<F: Files> Partition<F> {
             standing.has_failed = log.failure().is_some();
         };
         let fails = log.failure().is_some() && !before.has_failed;
-        let woken = match fails || before.start_in_sync != start_in_sync {
-            true => self.standing.turn(take).1,
-            false => self.standing.rise(log.high_watermark(), take),
-        };
+        let mut woken = self.standing.rise(log.high_watermark(), take);
+        if fails || before.start_in_sync != start_in_sync {
+            woken = woken.and(self.standing.turn(|_| ()).1);
+        }
         // Followers and producers waiting for a sync are woken after the standing is updated, because they read it.
         let grows = (before.log_end, before.accepted) != (log.log_end(), accepted);
         // A reassignment may have added the first follower since `before`.

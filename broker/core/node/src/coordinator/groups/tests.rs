@@ -292,3 +292,15 @@ fn settings_that_change_before_a_log_is_open_apply_to_it() {
     world.partition.open(log);
     assert_eq!(world.partition.with_log(|log| log.settings().retention_ms), Some(12_345));
 }
+
+#[test]
+fn an_append_is_committed_even_if_the_log_start_has_just_moved() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new(folder.path());
+    let (key, value) = group("any");
+    world.append(&[(&key, value.as_deref())]);
+    // Retention moves the start under the log's lock, and refreshes the standing only after it has removed the files.
+    world.partition.with_log(|log| log.advance_log_start(Offset(1))).unwrap().unwrap();
+    world.append(&[(&key, value.as_deref())]);
+    assert!(world.partition.is_committed(Offset(1), EPOCH));
+}
