@@ -17,7 +17,7 @@ use ottla_records::{BatchView, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
 
 use crate::boot::BootError;
-use crate::snapshot_file::SnapshotFile;
+use crate::snapshot_file::{SnapshotFile, is_unfinished};
 
 /// The file that holds the quorum's persistent election state.
 const QUORUM_STATE: &str = "quorum-state";
@@ -78,9 +78,18 @@ impl<F: Files> MetadataLog<F> {
             names.iter().filter_map(|entry| SnapshotId::from_file_name(&entry.name)).collect();
         snapshots.retain(|id| *id != SnapshotId::BOOTSTRAP);
         snapshots.sort_by_key(|id| (id.end, id.epoch));
-        if let Some(latest) = snapshots.last().filter(|latest| log.log_end() < latest.end) {
-            // The process ended after fetching the snapshot but before truncating the log.
+        // The process may have ended after fetching a snapshot but before truncating the log. The log then ends before
+        // the snapshot, or has an uncommitted tail of an older epoch.
+        let last_epoch = log.epochs().latest().map(|latest| latest.epoch);
+        if let Some(latest) = snapshots.last()
+            && (log.log_end() < latest.end || last_epoch.is_some_and(|epoch| epoch < latest.epoch))
+        {
             log.start_anew_unchecked(latest.end, now)?;
+        }
+        for entry in names.iter().filter(|entry| is_unfinished(&entry.name)) {
+            if let Err(error) = files.remove(&folder.join(&entry.name)) {
+                tracing::warn!("cannot delete an unfinished snapshot: {error}");
+            }
         }
         // Fetches and vote requests report the log end, which must therefore survive a power failure.
         log.flush()?;
@@ -350,3 +359,6 @@ impl<F: Files> LogView for MetadataLog<F> {
         self.snapshots.last().map(log_end)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,6 +9,11 @@ use ottla_metadata::SnapshotId;
 /// Kafka's suffix for an unfinished snapshot.
 const UNFINISHED: &str = ".part";
 
+/// Returns whether a file name is that of an unfinished snapshot.
+pub(crate) fn is_unfinished(name: &str) -> bool {
+    name.strip_suffix(UNFINISHED).and_then(SnapshotId::from_file_name).is_some()
+}
+
 #[derive(Debug)]
 pub(crate) struct SnapshotFile<F: Files> {
     files: F,

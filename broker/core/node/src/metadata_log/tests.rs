@@ -1,0 +1,44 @@
+//! The metadata log on a real disk, after crashes and failed writes.
+
+use ottla_disk::Disk;
+use ottla_metadata::log::encode_epoch_start;
+use ottla_vocabulary::{NodeId, Timestamp};
+
+use super::*;
+
+fn open(folder: &Path, settings: LogSettings) -> MetadataLog<Disk> {
+    let files = Disk::new(64);
+    let mut directory = LogDirectory::open(files.clone(), folder).unwrap();
+    MetadataLog::open(&files, &mut directory, settings, Now::default()).unwrap()
+}
+
+/// Returns a batch of epoch 1 with one control record.
+fn batch(offset: i64) -> Vec<u8> {
+    encode_epoch_start(NodeId(1), &[], &[], None, Offset(offset), LeaderEpoch(1), Timestamp(0)).unwrap()
+}
+
+#[test]
+fn a_fetched_snapshot_replaces_a_longer_log_of_an_older_epoch_after_a_crash() {
+    for (epoch, end) in [(1, 3), (2, 2)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut log = open(folder.path(), LogSettings::default());
+        log.append_replicated(&[0, 1, 2].map(batch).concat(), Now::default(), &mut |_, _| {}).unwrap();
+        let epoch = LeaderEpoch(epoch);
+        log.begin_snapshot(SnapshotId { end: Offset(2), epoch }).unwrap().finish().unwrap();
+        drop(log);
+        assert_eq!(open(folder.path(), LogSettings::default()).end(), LogEnd::new(epoch, Offset(end)));
+    }
+}
+
+#[test]
+fn unfinished_snapshots_are_deleted_at_startup() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = open(folder.path(), LogSettings::default());
+    let id = SnapshotId { end: Offset(2), epoch: LeaderEpoch(1) };
+    drop(log.begin_snapshot(id).unwrap());
+    let unfinished = log.folder().join(id.file_name() + ".part");
+    assert!(unfinished.exists());
+    drop(log);
+    open(folder.path(), LogSettings::default());
+    assert!(!unfinished.exists());
+}
