@@ -179,7 +179,8 @@ impl<F: Files> MetadataLog<F> {
         self.log.failure().is_some()
     }
 
-    /// Appends batches fetched from the leader, and reports their control records.
+    /// Appends batches fetched from the leader, and reports their control records. An error may leave some of the
+    /// batches in the log, and their control records are reported too.
     pub(crate) fn append_replicated(
         &mut self,
         bytes: &[u8],
@@ -194,12 +195,14 @@ impl<F: Files> MetadataLog<F> {
             });
             read.map_err(|error| damaged(error.to_string()))?;
         }
-        match self.log.append_replicated(bytes, now) {
+        let (from, appended) = (self.log.log_end(), self.log.append_replicated(bytes, now));
+        controls.retain(|(offset, _)| (from..self.log.log_end()).contains(offset));
+        controls.into_iter().for_each(|(offset, control)| on_control(offset, control));
+        match appended {
             Ok(_) => self.bytes_since_snapshot += bytes.len() as u64,
             Err(AppendError::Storage(error)) => return Err(BootError::File(error)),
             Err(error) => return Err(damaged(error.to_string())),
         }
-        controls.into_iter().for_each(|(offset, control)| on_control(offset, control));
         Ok(())
     }
 

@@ -238,23 +238,26 @@ impl<F: Files> Controller<F> {
 
     /// Appends fetched records. A disk error stops this controller, unless it is transient.
     fn append_fetched(&mut self, config: &BrokerConfig, records: &[u8], now: Now) -> Result<(), BootError> {
-        let (mut names_voters, voters) = (false, &mut self.voters);
+        let (mut names_voters, voters, end) = (false, &mut self.voters, self.log.end_offset());
         let appended = self.log.append_replicated(records, now, &mut |offset, control| {
             names_voters = true;
             voters.note(offset, &control);
         });
-        if let Err(error) = appended {
-            let may_pass = !matches!(&error, BootError::File(error) if !error.may_pass());
+        if let Err(error) = &appended {
+            let may_pass = !matches!(error, BootError::File(error) if !error.may_pass());
             if !may_pass || self.log.has_failed() {
                 self.fail(&error.to_string());
+                return appended;
             }
-            return Err(error);
         }
         if names_voters {
             self.on_voters(config, now);
         }
-        self.on_appended(config, now);
-        Ok(())
+        // Also after a transient error: a controller does not fetch again until all of its log is synced.
+        if end < self.log.end_offset() {
+            self.on_appended(config, now);
+        }
+        appended
     }
 
     /// Schedules a sync after an append, or for a broker reports the new log end at once.

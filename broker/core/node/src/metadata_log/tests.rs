@@ -42,3 +42,17 @@ fn unfinished_snapshots_are_deleted_at_startup() {
     open(folder.path(), LogSettings::default());
     assert!(!unfinished.exists());
 }
+
+#[test]
+fn a_partly_appended_fetch_reports_the_control_records_that_reached_the_log() {
+    let folder = tempfile::tempdir().unwrap();
+    let segment_bytes = batch(0).len() as u32;
+    let mut log = open(folder.path(), LogSettings { segment_bytes, ..LogSettings::default() });
+    // The second batch needs a new segment, which cannot be created.
+    std::fs::create_dir(log.folder().join("00000000000000000001.log")).unwrap();
+    let mut reported = Vec::new();
+    let appended =
+        log.append_replicated(&[0, 1].map(batch).concat(), Now::default(), &mut |offset, _| reported.push(offset));
+    assert!(appended.is_err());
+    assert_eq!((log.end_offset(), reported), (Offset(1), vec![Offset(0)]));
+}
