@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_vocabulary::{PartitionIndex, ProducerId, Timestamp, TopicName, TopicNameError, TopicPartition};
+use ottla_vocabulary::{PartitionIndex, Principal, ProducerId, Timestamp, TopicName, TopicNameError, TopicPartition};
 use ottla_wire::transaction_log_value::PartitionsSchema;
 use ottla_wire::{TransactionLogKey, TransactionLogValue, TransactionRecordKey, TransactionRecordValue, WireError};
 
@@ -12,6 +12,8 @@ use crate::transaction::{Producer, State, Transaction, TransactionVersion, Trans
 const KEY_TYPE: i16 = 0;
 /// The version of values that has the tagged fields of KIP-890.
 const FLEXIBLE: i16 = 1;
+/// A longer principal is not written, so that a client's name cannot make its records exceed `max.message.bytes`.
+const OWNER_BYTES_MAX: usize = 1024;
 
 /// The new state of a transactional id.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,6 +22,8 @@ pub struct Record {
     pub id: TransactionalId,
     /// The value; a tombstone has none.
     pub transaction: Option<Transaction>,
+    /// The principal that the id's memory is charged to. Records of Kafka and of earlier releases have none.
+    pub owner: Option<Principal>,
 }
 
 /// Why a record cannot be read.
@@ -37,6 +41,21 @@ pub enum RecordError {
 }
 
 impl Record {
+    /// The key of the record header that holds the owner. Kafka's value has no field for it, and Kafka ignores headers.
+    pub const OWNER_HEADER: &[u8] = b"owner";
+
+    /// Returns the value of the header [`Record::OWNER_HEADER`], if the record has one.
+    pub fn owner_header(&self) -> Option<Vec<u8>> {
+        self.owner.as_ref().map(|owner| owner.to_string().into_bytes()).filter(|bytes| bytes.len() <= OWNER_BYTES_MAX)
+    }
+
+    /// Sets the owner from the value of the header [`Record::OWNER_HEADER`]. A malformed value is ignored.
+    #[must_use]
+    pub fn with_owner_header(self, header: Option<&[u8]>) -> Record {
+        let owner = header.and_then(|bytes| std::str::from_utf8(bytes).ok()?.split_once(':'));
+        Record { owner: owner.map(|(kind, name)| Principal::new(kind, name)), ..self }
+    }
+
     /// Returns the key and the value, in the format for the cluster's `transaction.version`.
     ///
     /// # Errors
@@ -59,7 +78,7 @@ impl Record {
             Err(WireError::UnknownKey { .. }) => return Ok(None),
             Err(error) => return Err(error.into()),
         };
-        Ok(Some(Record { id, transaction: value.map(read_value).transpose()? }))
+        Ok(Some(Record { id, transaction: value.map(read_value).transpose()?, owner: None }))
     }
 }
 

@@ -142,7 +142,7 @@ impl<To> Shard<To> {
     /// If the record cannot be appended. The caller must retry.
     pub fn on_markers_written(&mut self, host: &mut impl Host<To>, id: &TransactionalId) -> Result<(), ErrorCode> {
         if let Some(complete) = self.table.get(id).and_then(|current| decide_complete(current, host.now().wall)) {
-            self.write(host, id, complete)?;
+            self.write(host, id, complete, None)?;
         }
         let mut waiting = self.waiting.remove(id).unwrap_or_default();
         // A retry of EndTxn goes first: after a request that begins the next transaction, it could end that one.
@@ -201,10 +201,7 @@ impl<To> Shard<To> {
         let Decision { records, reply } = with_circumstances(host, |known| self.decide(id, request, known))?;
         for next in records {
             self.make_room(host, id, &next, client)?;
-            self.write(host, id, next)?;
-            if let Some(client) = client {
-                self.table.claim(id, client);
-            }
+            self.write(host, id, next, client)?;
         }
         reply
     }
@@ -283,7 +280,7 @@ impl<To> Shard<To> {
         for id in timed_out {
             let Some(current) = self.table.get(&id) else { continue };
             let fenced = with_circumstances(host, |known| decide_fence(current, known));
-            match fenced.and_then(|fenced| self.write(host, &id, fenced)) {
+            match fenced.and_then(|fenced| self.write(host, &id, fenced, None)) {
                 Ok(()) => tracing::info!(transactional_id = ?id.as_str(), "aborting a transaction that timed out"),
                 Err(code) => tracing::debug!(transactional_id = ?id.as_str(), "cannot abort yet: {}", code.name()),
             }
@@ -291,9 +288,17 @@ impl<To> Shard<To> {
     }
 
     /// Appends and replays the next state of an id.
-    fn write(&mut self, host: &mut impl Host<To>, id: &TransactionalId, next: Transaction) -> Result<(), ErrorCode> {
+    fn write(
+        &mut self,
+        host: &mut impl Host<To>,
+        id: &TransactionalId,
+        next: Transaction,
+        client: Option<&Principal>,
+    ) -> Result<(), ErrorCode> {
+        // Every record repeats the owner, because compaction keeps only the last one.
+        let owner = self.table.owner(id).or(client).cloned();
         let ending = ending(id, &next);
-        self.append(host, &[Record { id: id.clone(), transaction: Some(next) }])?;
+        self.append(host, &[Record { id: id.clone(), transaction: Some(next), owner }])?;
         if let Some(ending) = ending {
             host.write_markers(ending);
         }
@@ -305,7 +310,7 @@ impl<To> Shard<To> {
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for id in ids {
             bytes += bytes_of_id(&id);
-            batch.push(Record { id, transaction: None });
+            batch.push(Record { id, transaction: None, owner: None });
             if TOMBSTONES_BYTES_MAX <= bytes {
                 self.append(host, &std::mem::take(&mut batch))?;
                 bytes = 0;

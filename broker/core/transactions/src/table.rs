@@ -1,5 +1,4 @@
-//! The transactional ids of one partition. The table changes by replay only, except for the owners of ids: Kafka's
-//! records have no field for them.
+//! The transactional ids of one partition. The table changes by replay only.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,7 +16,7 @@ const PARTITION_BYTES: usize = 48;
 /// The memory of the first node of a transaction's set of partitions.
 const PARTITION_SET_BYTES: usize = 256;
 
-/// The principal that an id's memory is charged to. `None` for ids that no client has used since the table was loaded.
+/// The principal that an id's memory is charged to. `None` if its records name none.
 pub(crate) type Owner = Option<Arc<Principal>>;
 
 /// The state of all transactional ids of a shard.
@@ -101,16 +100,15 @@ impl Table {
         self.owners.iter().max_by_key(|(_, bytes)| **bytes).filter(|(_, bytes)| own < **bytes).map(|(owner, _)| owner)
     }
 
-    /// Gives an id an owner, unless it has one.
-    pub(crate) fn claim(&mut self, id: &TransactionalId, principal: &Principal) {
-        if self.by_id.get(id).is_some_and(|(_, owner)| owner.is_none())
-            && let Some((id, transaction, _)) = self.remove(id)
-        {
-            // All ids of an owner share one copy of its name.
-            let owner = Some(Arc::new(principal.clone()));
-            let owner = self.owners.get_key_value(&owner).map_or(owner, |(known, _)| known.clone());
-            self.insert(id, transaction, owner);
-        }
+    /// Returns the owner of an id.
+    pub(crate) fn owner(&self, id: &TransactionalId) -> Option<&Principal> {
+        self.by_id.get(id)?.1.as_deref()
+    }
+
+    /// Returns a principal as an owner. All ids of an owner share one copy of its name.
+    fn intern(&self, principal: &Principal) -> Owner {
+        let owner = Some(Arc::new(principal.clone()));
+        self.owners.get_key_value(&owner).map_or(owner, |(known, _)| known.clone())
     }
 
     fn insert(&mut self, id: TransactionalId, transaction: Transaction, owner: Owner) {
@@ -125,7 +123,8 @@ impl Table {
         self.by_id.insert(id, (transaction, owner));
     }
 
-    fn remove(&mut self, id: &TransactionalId) -> Option<(TransactionalId, Transaction, Owner)> {
+    /// Removes an id, and returns its owner.
+    fn remove(&mut self, id: &TransactionalId) -> Owner {
         let (id, (transaction, owner)) = self.by_id.remove_entry(id)?;
         self.id_bytes -= bytes_of_id(&id);
         self.partition_bytes -= bytes_of_partitions(&transaction);
@@ -135,11 +134,11 @@ impl Table {
             self.owners.remove(&owner);
         }
         match transaction.state {
-            State::Ongoing => self.ongoing.remove(&(deadline(&transaction), id.clone())),
-            State::Empty | State::Complete(_) => self.idle.remove(&(owner.clone(), transaction.updated, id.clone())),
+            State::Ongoing => self.ongoing.remove(&(deadline(&transaction), id)),
+            State::Empty | State::Complete(_) => self.idle.remove(&(owner.clone(), transaction.updated, id)),
             State::Prepare(_) => false,
         };
-        Some((id, transaction, owner))
+        owner
     }
 }
 
@@ -163,7 +162,8 @@ impl Machine for Table {
     type Refusal = core::convert::Infallible;
 
     fn replay(&mut self, _offset: Offset, record: &Record) -> Result<(), Self::Refusal> {
-        let owner = self.remove(&record.id).and_then(|(.., owner)| owner);
+        let previous = self.remove(&record.id);
+        let owner = record.owner.as_ref().map_or(previous, |owner| self.intern(owner));
         if let Some(transaction) = &record.transaction {
             self.insert(record.id.clone(), transaction.clone(), owner);
         }

@@ -88,7 +88,7 @@ fn obey(shard: &mut Shard<String>, node: &mut Node, command: &str) {
         "skip-to-epoch" => {
             let mut transaction = shard.table().get(&id).unwrap().clone();
             transaction.producer.epoch = ProducerEpoch(words[1].parse().unwrap());
-            let record = [Record { id, transaction: Some(transaction) }];
+            let record = [Record { id, transaction: Some(transaction), owner: None }];
             return shard.replay(node.append(&record).unwrap(), &record[0]);
         }
         other => panic!("no command {other}"),
@@ -119,6 +119,9 @@ fn durable(shard: &Shard<String>) -> Vec<(TransactionalId, Transaction)> {
     shard.table().iter().map(|(id, transaction)| (id.clone(), durable(transaction))).collect()
 }
 
+/// The key, the value and the owner header of a record.
+type Stored = (Vec<u8>, Option<Vec<u8>>, Option<Vec<u8>>);
+
 #[derive(Default)]
 struct Node {
     now: Now,
@@ -127,15 +130,16 @@ struct Node {
     producer_ids: i64,
     taken: i64,
     append_fails: bool,
-    log: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    log: Vec<Stored>,
     happened: Vec<String>,
 }
 
 impl Node {
     fn replayed(&self) -> Shard<String> {
         let mut shard = Shard::new(SETTINGS);
-        for (offset, (key, value)) in (0..).zip(&self.log) {
-            shard.replay(Offset(offset), &Record::from_bytes(key, value.as_deref()).unwrap().unwrap());
+        for (offset, (key, value, owner)) in (0..).zip(&self.log) {
+            let record = Record::from_bytes(key, value.as_deref()).unwrap().unwrap();
+            shard.replay(Offset(offset), &record.with_owner_header(owner.as_deref()));
         }
         shard
     }
@@ -176,7 +180,7 @@ impl Host<String> for Node {
             });
             let format = if value.as_ref().is_some_and(|value| value[1] == 0) { " (format 0)" } else { "" };
             self.happened.push(format!("log {} {state}{format}", record.id));
-            self.log.push((key, value));
+            self.log.push((key, value, record.owner_header()));
         }
         Ok(first)
     }

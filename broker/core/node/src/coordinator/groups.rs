@@ -21,7 +21,7 @@ use ottla_wire::ErrorCode;
 
 use super::host::{Host, some_at_a_time};
 use super::hosted::{Coordinator, Hosted, Limits};
-use super::journal::{Journal, To};
+use super::journal::{Encoded, Journal, NewRecord, To};
 use super::load::{Entry, Kind, Replayed};
 use crate::controller::METADATA_DISK;
 use crate::entropy::Entropy;
@@ -159,7 +159,7 @@ impl<F: Files> Hosted<F> for GroupShard {
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {
         match entry {
-            Entry::Record { offset, producer, key, value } => {
+            Entry::Record { offset, producer, key, value, .. } => {
                 let record = Record::from_bytes(key, value)?;
                 let is_unknown = matches!(record, Record::Unserved { is_known: false, .. });
                 match producer {
@@ -223,12 +223,16 @@ fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupSha
 }
 
 fn append<F: Files>(journal: &Journal<'_, F, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
-    let encoded = records.iter().map(Record::to_bytes);
+    let encoded = records.iter().map(encode);
     if records.iter().any(|record| matches!(record, Record::Consumer { .. })) {
         journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
     } else {
         journal.append(encoded)
     }
+}
+
+fn encode(record: &Record) -> Encoded {
+    record.to_bytes().map(|(key, value)| NewRecord { key, value, header: None })
 }
 
 /// Formats an id like Java's `UUID.toString`, as used in the suffix of member ids.

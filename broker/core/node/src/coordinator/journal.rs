@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_channel::oneshot;
 use ottla_commit_log::{Files, NewBatch};
-use ottla_records::{BatchBuilder, BatchOptions, batches};
+use ottla_records::{BatchBuilder, BatchOptions, Header, batches};
 use ottla_transactions::Producer;
 use ottla_vocabulary::{Now, Offset, Sequence};
 use ottla_wire::{ErrorCode, WireError};
@@ -15,8 +15,17 @@ use crate::partition::{Admission, Marker};
 /// The channel to a request that waits for its reply.
 pub(crate) type To<T> = oneshot::Sender<Answered<T>>;
 
-/// The key and the value of a record. A missing value is a tombstone.
-pub(crate) type Encoded = Result<(Vec<u8>, Option<Vec<u8>>), WireError>;
+/// A record to append.
+pub(crate) struct NewRecord {
+    pub(crate) key: Vec<u8>,
+    /// `None` for a tombstone.
+    pub(crate) value: Option<Vec<u8>>,
+    /// The key and the value of its only header.
+    pub(crate) header: Option<(&'static [u8], Vec<u8>)>,
+}
+
+/// A record to append, or why it cannot be encoded.
+pub(crate) type Encoded = Result<NewRecord, WireError>;
 
 /// A reply, and the offset up to which the log must be committed before it is sent.
 #[derive(Debug)]
@@ -132,10 +141,11 @@ fn build_batch(
 ) -> Result<Vec<u8>, ErrorCode> {
     let (mut builder, mut left) = (BatchBuilder::new(options), bytes_max);
     for record in records {
-        let (key, value) = record.map_err(|_| ErrorCode::InvalidRequest)?;
+        let NewRecord { key, value, header } = record.map_err(|_| ErrorCode::InvalidRequest)?;
         let length = key.len() + value.as_deref().unwrap_or_default().len();
         left = left.checked_sub(length).ok_or(ErrorCode::MessageTooLarge)?;
-        builder.push(now.wall, Some(&key), value.as_deref(), &[]);
+        let header = header.as_ref().map(|(key, value)| Header { key, value: Some(value) });
+        builder.push(now.wall, Some(&key), value.as_deref(), header.as_slice());
     }
     builder.finish().ok().filter(|bytes| bytes.len() <= bytes_max).ok_or(ErrorCode::MessageTooLarge)
 }
@@ -158,10 +168,19 @@ mod tests {
 
     #[test]
     fn an_oversized_batch_is_refused_before_it_is_built() {
-        let records = || (0..100).map(|_| Ok((vec![0; 32_000], None)));
+        let records = || (0..100).map(|_| Ok(NewRecord { key: vec![0; 32_000], value: None, header: None }));
         let (options, now, mut unread) = (BatchOptions::default(), Now::default(), records());
         assert_eq!(build_batch(options, now, &mut unread, 100_000), Err(ErrorCode::MessageTooLarge));
         assert_eq!(unread.len(), 96);
         assert!(build_batch(options, now, records().take(3), 100_000).is_ok());
+    }
+
+    #[test]
+    fn a_header_is_written_with_its_record() {
+        let record = NewRecord { key: vec![1], value: None, header: Some((b"owner", b"User:alice".to_vec())) };
+        let bytes = build_batch(BatchOptions::default(), Now::default(), [Ok(record)].into_iter(), 1000).unwrap();
+        let (batch, mut decompressor) = (batches(&bytes).next().unwrap().unwrap(), ottla_records::Decompressor::new());
+        let record = batch.records(&mut decompressor, 1000).unwrap().next().unwrap().unwrap();
+        assert_eq!(record.headers.last(b"owner").unwrap().value, Some(b"User:alice".as_slice()));
     }
 }

@@ -4,7 +4,7 @@
 //! would give wrong answers. Like Kafka, it skips only unknown record types, which a newer release may have written.
 
 use ottla_commit_log::{FileError, Files, ReadError, ReadLimits};
-use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, batches};
+use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, Headers, batches};
 use ottla_vocabulary::{Offset, ProducerId};
 
 use crate::partition::Partition;
@@ -13,7 +13,13 @@ use crate::partition::Partition;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Entry<'a> {
     /// A record. It has a producer if it is part of a transaction.
-    Record { offset: Offset, producer: Option<ProducerId>, key: &'a [u8], value: Option<&'a [u8]> },
+    Record {
+        offset: Offset,
+        producer: Option<ProducerId>,
+        key: &'a [u8],
+        value: Option<&'a [u8]>,
+        headers: Headers<'a>,
+    },
     /// The end of a transaction.
     Marker { producer: ProducerId, commits: bool },
 }
@@ -125,7 +131,7 @@ impl Loading {
             } else {
                 let key = record.key.ok_or(LoadError::NoKey(offset))?;
                 let producer = header.attributes.is_transactional().then_some(producer);
-                Entry::Record { offset, producer, key, value: record.value }
+                Entry::Record { offset, producer, key, value: record.value, headers: record.headers }
             };
             let kind = replay(entry).map_err(|error| LoadError::Record(offset, error))?;
             self.loaded.records += 1;

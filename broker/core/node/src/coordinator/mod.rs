@@ -13,6 +13,6 @@ pub(crate) use self::groups::Shared as GroupsShared;
 pub use self::groups::{Coordinators, OFFSETS_TOPIC};
 pub(crate) use self::host::{Host, some_at_a_time};
 pub(crate) use self::hosted::{Coordinator, Hosted, Limits};
-pub(crate) use self::journal::{Journal, To};
+pub(crate) use self::journal::{Journal, NewRecord, To};
 pub(crate) use self::load::{Entry, Kind, Replayed};
 pub use ottla_groups::meters;

@@ -13,7 +13,7 @@ use ottla_wire::ErrorCode;
 
 use super::{Gauges, Transactions};
 use crate::broker::Broker;
-use crate::coordinator::{Entry, Hosted, Journal, Kind, Replayed, To};
+use crate::coordinator::{Entry, Hosted, Journal, Kind, NewRecord, Replayed, To};
 
 /// The memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
 const IDS_BYTES_MAX: usize = 256 << 20;
@@ -91,9 +91,10 @@ impl<F: Files> Hosted<F> for HostedShard<F> {
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {
         // No coordinator writes to this topic in a transaction.
-        let Entry::Record { offset, producer: None, key, value } = entry else { return Ok(Kind::Unknown) };
+        let Entry::Record { offset, producer: None, key, value, headers } = entry else { return Ok(Kind::Unknown) };
         let Some(record) = Record::from_bytes(key, value)? else { return Ok(Kind::Unknown) };
-        self.shard.replay(offset, &record);
+        let owner = headers.last(Record::OWNER_HEADER).and_then(|header| header.value);
+        self.shard.replay(offset, &record.with_owner_header(owner));
         Ok(Kind::Known)
     }
 
@@ -131,7 +132,10 @@ impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
 
     fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode> {
         let version = self.version();
-        let encoded = records.iter().map(|record| record.to_bytes(version));
+        let encoded = records.iter().map(|record| {
+            let header = record.owner_header().map(|owner| (Record::OWNER_HEADER, owner));
+            record.to_bytes(version).map(|(key, value)| NewRecord { key, value, header })
+        });
         // An open transaction must be able to end. Its final records are at most a few bytes larger than one that was
         // already accepted.
         let mut states = records.iter().filter_map(|record| record.transaction.as_ref()).map(|one| one.state);

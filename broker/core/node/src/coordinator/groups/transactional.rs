@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_groups::Reply;
 use ottla_groups::request::OffsetCommit;
-use ottla_groups::{Record, Reply};
 use ottla_transactions::{Outcome, Producer};
 use ottla_vocabulary::PartitionIndex;
 use ottla_wire::ErrorCode;
 
-use super::Coordinators;
+use super::{Coordinators, encode};
 use crate::partition::{Admission, Marker, Partition};
 
 impl<F: Files> Coordinators<F> {
@@ -30,7 +30,7 @@ impl<F: Files> Coordinators<F> {
         let committed = coordinator.submit(move |shard, journal, to| {
             let decision = shard.decide_commit(journal.now, commit);
             if !decision.records.is_empty() {
-                let records = decision.records.iter().map(Record::to_bytes);
+                let records = decision.records.iter().map(encode);
                 if let Err(code) = journal.append_in_transaction(records, producer, admission) {
                     return journal.reply(to, Err(code));
                 }
