@@ -12,7 +12,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 /// A topic of the request, with its partitions.
 type Named = (String, Vec<PartitionIndex>);
@@ -75,24 +75,18 @@ fn encode(head: Head, asked: &Asked, decided: &Result<Vec<Result<(), Refusal>>, 
     let responses = asked.topics.iter().map(|(topic, partitions)| {
         let partitions = partitions.iter().map(|index| {
             let refusal = whole.or_else(|| each.next().and_then(|result| result.as_ref().err()));
-            ReassignablePartitionResponse {
-                partition_index: index.0,
-                error_code: code_of(refusal),
-                error_message: refusal.and_then(|refusal| refusal.message.clone()),
-            }
+            let (error_code, error_message) = error_fields(refusal);
+            ReassignablePartitionResponse { partition_index: index.0, error_code, error_message }
         });
         ReassignableTopicResponse { name: topic.clone().into(), partitions: partitions.collect() }
     });
     let responses = responses.collect();
+    let (error_code, error_message) = error_fields(whole);
     head.encode(&AlterPartitionReassignmentsResponse {
         throttle_time_ms: head.throttle(),
         allow_replication_factor_change: asked.allows_factor_change,
-        error_code: code_of(whole),
-        error_message: whole.and_then(|refusal| refusal.message.clone()),
+        error_code,
+        error_message,
         responses,
     })
-}
-
-fn code_of(refusal: Option<&Refusal>) -> i16 {
-    refusal.map_or(ErrorCode::None, |refusal| refusal.code).code()
 }

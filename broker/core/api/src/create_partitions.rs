@@ -13,7 +13,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 use crate::throttle::Mutations;
 use crate::topics::{self, Occurrence};
 
@@ -68,19 +68,18 @@ fn encode(
     refused: &[(String, Refusal)],
     decided: &Result<Vec<Result<(), Refusal>>, Refusal>,
 ) -> Result<Encoded, Failure> {
-    let result = |name: &str, refusal: Option<Refusal>| CreatePartitionsTopicResult {
-        name: Cow::Owned(name.to_owned()),
-        error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.code).code(),
-        error_message: refusal.and_then(|refusal| refusal.message),
+    let result = |name: &str, refusal: Option<&Refusal>| {
+        let (error_code, error_message) = error_fields(refusal);
+        CreatePartitionsTopicResult { name: Cow::Owned(name.to_owned()), error_code, error_message }
     };
     let tried = names.iter().enumerate().map(|(place, name)| {
         let refusal = match decided {
-            Ok(each) => each.get(place).and_then(|result| result.clone().err()),
-            Err(refusal) => Some(refusal.clone()),
+            Ok(each) => each.get(place).and_then(|result| result.as_ref().err()),
+            Err(refusal) => Some(refusal),
         };
         result(name, refusal)
     });
-    let untried = refused.iter().map(|(name, refusal)| result(name, Some(refusal.clone())));
+    let untried = refused.iter().map(|(name, refusal)| result(name, Some(refusal)));
     let results = tried.chain(untried).collect();
     head.encode(&CreatePartitionsResponse { throttle_time_ms: head.throttle(), results })
 }

@@ -14,7 +14,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 /// The maximum number of partitions in one request. Their results must fit into the minimum memory budget of a request.
 const PARTITIONS_MAX: usize = 20_000;
@@ -75,12 +75,8 @@ fn refuse(head: Head, refusal: &Refusal, named: &[(String, Vec<PartitionIndex>)]
 
 fn encode(head: Head, code: ErrorCode, elections: Elections) -> Result<Encoded, Failure> {
     let result = |(index, result): (PartitionIndex, Result<(), Refusal>)| {
-        let refusal = result.err();
-        PartitionResult {
-            partition_id: index.0,
-            error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.code).code(),
-            error_message: refusal.and_then(|refusal| refusal.message),
-        }
+        let (error_code, error_message) = error_fields(result.as_ref().err());
+        PartitionResult { partition_id: index.0, error_code, error_message }
     };
     let results = elections.into_iter().map(|(topic, results)| ReplicaElectionResult {
         topic: topic.into(),

@@ -14,7 +14,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,
@@ -84,11 +84,11 @@ fn ongoing<'a>(
 }
 
 fn encode(head: Head, found: Result<Vec<OngoingTopicReassignment<'static>>, &Refusal>) -> Result<Encoded, Failure> {
-    let refusal = found.as_ref().err();
+    let (error_code, error_message) = error_fields(found.as_ref().err().copied());
     head.encode(&ListPartitionReassignmentsResponse {
         throttle_time_ms: head.throttle(),
-        error_code: refusal.map_or(ErrorCode::None, |refusal| refusal.code).code(),
-        error_message: refusal.and_then(|refusal| refusal.message.clone()),
+        error_code,
+        error_message,
         topics: found.unwrap_or_default().into(),
     })
 }

@@ -51,34 +51,9 @@ pub(crate) fn handle<'a, F: Files>(
         }
         Some(asked) => {
             // Kafka removes duplicates too.
-            let wishes = topics::once(asked.collect(budget)?, by_topic, budget)?;
-            for wish in wishes {
+            for topic in topics::once(asked.collect(budget)?, by_topic, budget)? {
                 budget.charge::<MetadataResponseTopic<'_>>(1)?;
-                answered.push(match (wish.name, wish.topic_id) {
-                    (Some(_), id) if !id.is_zero() && version < 12 => {
-                        failed(version, ErrorCode::InvalidRequest, None, TopicId(id))
-                    }
-                    (None, id) if version < 12 => failed(version, ErrorCode::InvalidRequest, None, TopicId(id)),
-                    (Some(name), id) if id.is_zero() => match topics::of_name(context, Operation::Describe, &name) {
-                        Ok(topic) => describe(context, topic, with_operations),
-                        Err(ErrorCode::UnknownTopicOrPartition) => {
-                            let code = wanted(context, request, &name, &mut missing);
-                            let operations = if with_operations {
-                                context.operations_on(Resource::Topic(&name))
-                            } else {
-                                OPERATIONS_NOT_ASKED
-                            };
-                            let failed = failed(version, code, Some(name), TopicId::default());
-                            MetadataResponseTopic { topic_authorized_operations: operations, ..failed }
-                        }
-                        Err(code) => failed(version, code, Some(name), TopicId::default()),
-                    },
-                    (_, id) => match topics::of_id(context, Operation::Describe, TopicId(id)) {
-                        Ok(topic) => describe(context, topic, with_operations),
-                        // A client that may not describe the topic must not learn its name.
-                        Err(code) => failed(version, code, None, TopicId(id)),
-                    },
-                });
+                answered.push(look_up(context, request, topic, &mut missing));
             }
         }
     }
@@ -123,6 +98,36 @@ fn by_topic(one: &MetadataRequestTopic<'_>, other: &MetadataRequestTopic<'_>) ->
 
 fn may_see(context: &Context<'_>, name: &str) -> bool {
     context.allows_quietly(Operation::Describe, Resource::Topic(name))
+}
+
+/// Describes one requested topic, or returns its error.
+fn look_up<'a>(
+    context: &Context<'a>,
+    request: &MetadataRequest<'_>,
+    topic: MetadataRequestTopic<'a>,
+    missing: &mut Missing,
+) -> MetadataResponseTopic<'a> {
+    let (version, with_operations) = (context.version(), request.include_topic_authorized_operations);
+    match (topic.name, topic.topic_id) {
+        (Some(_), id) if !id.is_zero() && version < 12 => failed(version, ErrorCode::InvalidRequest, None, TopicId(id)),
+        (None, id) if version < 12 => failed(version, ErrorCode::InvalidRequest, None, TopicId(id)),
+        (Some(name), id) if id.is_zero() => match topics::of_name(context, Operation::Describe, &name) {
+            Ok(topic) => describe(context, topic, with_operations),
+            Err(ErrorCode::UnknownTopicOrPartition) => {
+                let code = wanted(context, request, &name, missing);
+                let operations =
+                    if with_operations { context.operations_on(Resource::Topic(&name)) } else { OPERATIONS_NOT_ASKED };
+                let failed = failed(version, code, Some(name), TopicId::default());
+                MetadataResponseTopic { topic_authorized_operations: operations, ..failed }
+            }
+            Err(code) => failed(version, code, Some(name), TopicId::default()),
+        },
+        (_, id) => match topics::of_id(context, Operation::Describe, TopicId(id)) {
+            Ok(topic) => describe(context, topic, with_operations),
+            // A client that may not describe the topic must not learn its name.
+            Err(code) => failed(version, code, None, TopicId(id)),
+        },
+    }
 }
 
 /// Returns the error for a missing topic, and adds the topic to `missing` if it should be created.

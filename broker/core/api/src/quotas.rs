@@ -16,7 +16,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 /// The limit on the total size of entity names in one request's records. Each record repeats its entity, and all must
 /// fit in one batch.
@@ -116,12 +116,8 @@ fn encode(head: Head, results: &Results) -> Result<Encoded, Failure> {
             entity_type: entity_type.into(),
             entity_name: name.map(Into::into),
         });
-        let refusal = result.as_ref().err();
-        altered::EntryData {
-            error_code: refusal.map_or(ErrorCode::None, |refusal| refusal.code).code(),
-            error_message: refusal.and_then(|refusal| refusal.message.clone()),
-            entity: parts.collect(),
-        }
+        let (error_code, error_message) = error_fields(result.as_ref().err());
+        altered::EntryData { error_code, error_message, entity: parts.collect() }
     });
     head.encode(&AlterClientQuotasResponse { throttle_time_ms: head.throttle(), entries: entries.collect() })
 }

@@ -18,6 +18,7 @@ use ottla_wire::{
 use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
+use crate::response::error_fields;
 
 pub(crate) fn register<F: Files>(
     controller: &mut Controller<F>,
@@ -118,12 +119,8 @@ fn registered(decided: Result<BrokerEpoch, Refusal>) -> BrokerRegistrationRespon
 
 /// Builds the ControllerRegistration response.
 fn controller_registered(decided: Result<(), Refusal>) -> ControllerRegistrationResponse<'static> {
-    let refusal = decided.err();
-    ControllerRegistrationResponse {
-        error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.code).code(),
-        error_message: refusal.and_then(|refusal| refusal.message),
-        ..ControllerRegistrationResponse::default()
-    }
+    let (error_code, error_message) = error_fields(decided.err().as_ref());
+    ControllerRegistrationResponse { error_code, error_message, ..ControllerRegistrationResponse::default() }
 }
 
 /// Builds the BrokerHeartbeat response.

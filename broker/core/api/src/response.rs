@@ -1,7 +1,10 @@
 //! Encodes a response frame: length, header with the correlation id, and message.
 
+use std::borrow::Cow;
+
+use ottla_metadata::decide::Refusal;
 use ottla_wire::frame::response_frame;
-use ottla_wire::{ApiKey, Message, Splice};
+use ottla_wire::{ApiKey, ErrorCode, Message, Splice};
 
 use crate::answer::Failure;
 
@@ -55,4 +58,9 @@ impl Head {
         let (bytes, splices) = frame.into_parts();
         Ok(Encoded { bytes, splices, mute_ms: self.throttle_ms })
     }
+}
+
+/// Returns the `error_code` and `error_message` fields for a refusal, or for success if there is none.
+pub(crate) fn error_fields(refusal: Option<&Refusal>) -> (i16, Option<Cow<'static, str>>) {
+    refusal.map_or((ErrorCode::None.code(), None), |refusal| (refusal.code.code(), refusal.message.clone()))
 }

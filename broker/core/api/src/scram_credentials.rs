@@ -19,7 +19,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 pub(crate) fn describe<'a>(
     context: &Context<'a>,
@@ -121,12 +121,8 @@ pub(crate) fn alter<F: Files>(
 
 fn encode(head: Head, results: Results) -> Result<Encoded, Failure> {
     let result = |(user, result): (String, Result<(), Refusal>)| {
-        let refusal = result.err();
-        AlterUserScramCredentialsResult {
-            user: user.into(),
-            error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.code).code(),
-            error_message: refusal.and_then(|refusal| refusal.message),
-        }
+        let (error_code, error_message) = error_fields(result.as_ref().err());
+        AlterUserScramCredentialsResult { user: user.into(), error_code, error_message }
     };
     let results = results.into_iter().map(result).collect();
     head.encode(&AlterUserScramCredentialsResponse { throttle_time_ms: head.throttle(), results })

@@ -15,7 +15,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 type Encode = fn(Head, Option<Refusal>) -> Result<Encoded, Failure>;
 
@@ -25,7 +25,7 @@ pub(crate) fn broker<F: Files>(
     request: &UnregisterBrokerRequest,
 ) -> Result<Decided<F>, Failure> {
     let encode: Encode = |head, refusal| {
-        let (error_code, error_message) = told(refusal);
+        let (error_code, error_message) = error_fields(refusal.as_ref());
         head.encode(&UnregisterBrokerResponse { throttle_time_ms: head.throttle(), error_code, error_message })
     };
     decide(controller, context, encode, |controller| {
@@ -39,7 +39,7 @@ pub(crate) fn controller<F: Files>(
     request: &UnregisterControllerRequest,
 ) -> Result<Decided<F>, Failure> {
     let encode: Encode = |head, refusal| {
-        let (error_code, error_message) = told(refusal);
+        let (error_code, error_message) = error_fields(refusal.as_ref());
         head.encode(&UnregisterControllerResponse { throttle_time_ms: head.throttle(), error_code, error_message })
     };
     let id = NodeId(request.controller_id);
@@ -67,9 +67,4 @@ fn decide<F: Files>(
     let reply = encode(head, decided.err())?;
     let timeout = context.view.config.network.request_timeout;
     Ok(Decided::once(saw, timeout, reply, move |code| encode(head, Some(Refusal::of(code)))))
-}
-
-fn told(refusal: Option<Refusal>) -> (i16, Option<std::borrow::Cow<'static, str>>) {
-    let code = refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.code);
-    (code.code(), refusal.and_then(|refusal| refusal.message))
 }

@@ -13,7 +13,7 @@ use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,
@@ -62,10 +62,11 @@ fn encode(head: Head, names: &[String], refusal: Option<&Refusal>) -> Result<Enc
         error_code: ErrorCode::None.code(),
         error_message: None,
     });
+    let (error_code, error_message) = error_fields(refusal);
     head.encode(&UpdateFeaturesResponse {
         throttle_time_ms: head.throttle(),
-        error_code: refusal.map_or(ErrorCode::None, |refusal| refusal.code).code(),
-        error_message: refusal.and_then(|refusal| refusal.message.clone()),
+        error_code,
+        error_message,
         results: results.collect(),
     })
 }

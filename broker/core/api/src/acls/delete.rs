@@ -13,7 +13,7 @@ use super::refusal;
 use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,
@@ -60,9 +60,10 @@ fn encode(head: Head, count: usize, decided: &Result<Vec<Selected>, Refusal>) ->
             Ok(results) => results.get(place).map_or(Ok(&[][..]), |result| result.as_deref()),
             Err(refusal) => Err(refusal),
         };
+        let (error_code, error_message) = error_fields(selected.err());
         DeleteAclsFilterResult {
-            error_code: selected.err().map_or(ErrorCode::None, |refusal| refusal.code).code(),
-            error_message: selected.err().and_then(|refusal| refusal.message.clone()),
+            error_code,
+            error_message,
             matching_acls: selected.unwrap_or_default().iter().map(|rule| told(rule)).collect(),
         }
     });

@@ -29,7 +29,7 @@ use crate::answer::Failure;
 use crate::authorizer::Operation;
 use crate::context::Context;
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 type Checked<T> = Result<T, Refusal>;
 
@@ -307,8 +307,7 @@ pub(super) fn encode(
     let all = tried.iter().map(|(resource, result)| (resource, result.as_ref().err())).chain(refused);
     let throttle_time_ms = head.throttle();
     let told = all.map(|(resource, refusal)| {
-        let code = refusal.map_or(ErrorCode::None, |refusal| refusal.code).code();
-        let message = refusal.and_then(|refusal| refusal.message.clone());
+        let (code, message) = error_fields(refusal);
         (code, message, resource.kind.0, Cow::Owned(resource.name.clone()))
     });
     if head.api == ApiKey::AlterConfigs {

@@ -19,7 +19,7 @@ use super::{Sender, refusal};
 use crate::answer::Failure;
 use crate::context::{Context, millis};
 use crate::decided::Decided;
-use crate::response::{Encoded, Head};
+use crate::response::{Encoded, Head, error_fields};
 
 pub(crate) fn add<F: Files>(
     controller: &mut Controller<F>,
@@ -28,7 +28,7 @@ pub(crate) fn add<F: Files>(
     budget: &mut Budget,
 ) -> Result<Decided<F>, Failure> {
     let encode = |head: Head, refusal: Option<&Refusal>| {
-        let (error_code, error_message) = told(refusal);
+        let (error_code, error_message) = error_fields(refusal);
         head.encode(&AddRaftVoterResponse { throttle_time_ms: head.throttle(), error_code, error_message })
     };
     let endpoints = request.listeners.collect(budget)?.into_iter();
@@ -79,7 +79,7 @@ pub(crate) fn remove<F: Files>(
     request: &RemoveRaftVoterRequest<'_>,
 ) -> Result<Decided<F>, Failure> {
     let encode = |head: Head, refusal: Option<&Refusal>| {
-        let (error_code, error_message) = told(refusal);
+        let (error_code, error_message) = error_fields(refusal);
         head.encode(&RemoveRaftVoterResponse { throttle_time_ms: head.throttle(), error_code, error_message })
     };
     let change = VoterChange::Leave(ReplicaKey::new(NodeId(request.voter_id), request.voter_directory_id));
@@ -116,9 +116,4 @@ fn decide<F: Files>(
 
 fn endpoint(listener: Cow<'_, str>, host: Cow<'_, str>, port: u16) -> Endpoint {
     Endpoint { listener: listener.into_owned(), host: host.into_owned(), port }
-}
-
-fn told(refusal: Option<&Refusal>) -> (i16, Option<Cow<'static, str>>) {
-    let code = refusal.map_or(ErrorCode::None, |refusal| refusal.code);
-    (code.code(), refusal.and_then(|refusal| refusal.message.clone()))
 }

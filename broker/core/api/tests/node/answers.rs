@@ -17,15 +17,6 @@ use ottla_wire::*;
 
 use crate::world::{Came, World, batch, read};
 
-/// Sends a request, and returns its reply.
-fn told<'q, M: Message<'q>>(world: &mut World, request: &M, version: i16) -> Vec<u8> {
-    match world.send(request, version) {
-        Came::Reply(bytes) => bytes,
-        Came::Later(_) | Came::Silent => panic!("no reply"),
-        Came::Close(close) => panic!("{close}"),
-    }
-}
-
 #[test]
 fn metadata_of_a_topic_that_is_named_again_is_told_once() {
     let folder = tempfile::tempdir().unwrap();
@@ -39,7 +30,7 @@ fn metadata_of_a_topic_that_is_named_again_is_told_once() {
         MetadataRequest { topics: Some(topics.into()), allow_auto_topic_creation: false, ..Default::default() };
     for version in [1, 4, 12, 13] {
         let request = MetadataRequest { allow_auto_topic_creation: version < 4, ..request.clone() };
-        let bytes = told(&mut world, &request, version);
+        let bytes = world.ask(&request, version);
         let answer = read::<MetadataResponse<'_>>(&bytes, version);
         let found: Vec<_> = answer.topics.iter().map(|topic| (topic.name.unwrap(), topic.partitions.len())).collect();
         assert_eq!(found[..2], [("ports".into(), 1), ("flights".into(), 50)], "version {version}");
@@ -48,7 +39,7 @@ fn metadata_of_a_topic_that_is_named_again_is_told_once() {
     }
     let of_id = MetadataRequestTopic { topic_id: world.topic_id("flights"), name: None };
     let request = MetadataRequest { topics: Some(vec![of_id; 3000].into()), ..Default::default() };
-    let bytes = told(&mut world, &request, 13);
+    let bytes = world.ask(&request, 13);
     assert_eq!(read::<MetadataResponse<'_>>(&bytes, 13).topics.len(), 1);
 }
 
@@ -61,7 +52,7 @@ fn configurations_are_told_until_their_texts_are_too_many() {
     let topic = |name| CreatableTopic { name, num_partitions: 1, replication_factor: 1, ..Default::default() };
     let request =
         CreateTopicsRequest { topics: names().map(topic).collect(), timeout_ms: 60_000, ..Default::default() };
-    told(&mut world, &request, 7);
+    world.ask(&request, 7);
     let resource = |resource_type: i8, resource_name| DescribeConfigsResource {
         resource_type,
         resource_name,
@@ -73,15 +64,15 @@ fn configurations_are_told_until_their_texts_are_too_many() {
         include_documentation: true,
     };
     let honest = everything(names().map(|name| resource(2, name)).collect());
-    let bytes = told(&mut world, &honest, 4);
+    let bytes = world.ask(&honest, 4);
     let answer = read::<DescribeConfigsResponse<'_>>(&bytes, 4);
     assert_eq!(answer.results.iter().filter(|result| 30 < result.configs.len()).count(), TOPICS);
     let twice = everything(vec![resource(4, "1".into()), resource(4, "1".into())]);
-    let bytes = told(&mut world, &twice, 4);
+    let bytes = world.ask(&twice, 4);
     assert_eq!(read::<DescribeConfigsResponse<'_>>(&bytes, 4).results.len(), 2, "as in Kafka");
 
     let groups = |count: usize| (0..count).map(|place| resource(32, format!("group-{place}").into())).collect();
-    told(&mut world, &everything(groups(1000)), 4);
+    world.ask(&everything(groups(1000)), 4);
 
     let again = vec![resource(4, "1".into()); 10_000];
     let topic_again = vec![resource(2, "topic-0".into()); 10_000];
@@ -105,7 +96,7 @@ fn so_many_topics_are_made_in_one_request_and_not_all_of_their_configurations_to
         ..Default::default()
     };
     let topics = (0..TOPICS).map(topic).collect();
-    let bytes = told(&mut world, &CreateTopicsRequest { topics, timeout_ms: 60_000, validate_only: false }, 7);
+    let bytes = world.ask(&CreateTopicsRequest { topics, timeout_ms: 60_000, validate_only: false }, 7);
     let answer = read::<CreateTopicsResponse<'_>>(&bytes, 7);
     assert!(answer.topics.iter().all(|topic| topic.error_code == 0));
     assert_eq!(world.node.image().topics.len(), TOPICS);
@@ -137,7 +128,7 @@ fn what_is_wrong_with_each_record_is_told_of_a_thousand() {
     let topic_id = world.topic_id("latest");
     let topic = TopicProduceData { topic_id, partition_data: (0..3).map(partition).collect(), ..Default::default() };
     let request = ProduceRequest { acks: -1, timeout_ms: 1000, topic_data: vec![topic].into(), ..Default::default() };
-    let bytes = told(&mut world, &request, 13);
+    let bytes = world.ask(&request, 13);
     let answer = read::<ProduceResponse<'_>>(&bytes, 13);
     let partitions = answer.responses.iter().next().unwrap().partition_responses;
     let found: Vec<_> = partitions.iter().map(|one| (one.error_code, one.record_errors.len())).collect();
@@ -155,7 +146,7 @@ fn producers_of_a_partition_that_is_named_again_are_told_once() {
     let topic =
         |partitions: &[i32]| TopicRequest { name: "flights".into(), partition_indexes: partitions.to_vec().into() };
     let request = DescribeProducersRequest { topics: vec![topic(&[0, 0, 1, 0]), topic(&[1, 0, 2])].into() };
-    let bytes = told(&mut world, &request, 0);
+    let bytes = world.ask(&request, 0);
     let answer = read::<DescribeProducersResponse<'_>>(&bytes, 0);
     let found: Vec<Vec<_>> = answer
         .topics
@@ -180,7 +171,7 @@ fn a_partition_that_is_named_again_is_fetched_once() {
         topics: vec![topic.clone(), topic].into(),
         ..Default::default()
     };
-    let bytes = told(&mut world, &request, 17);
+    let bytes = world.ask(&request, 17);
     let answer = read::<FetchResponse<'_>>(&bytes, 17);
     assert_eq!(answer.responses.iter().map(|topic| topic.partitions.len()).sum::<usize>(), 1);
 }
@@ -194,7 +185,7 @@ fn only_who_asks_for_just_the_metadata_log_is_told_of_the_quorum() {
             topic_name: "__cluster_metadata".into(),
             partitions: vec![quorum::PartitionData::default(); partitions].into(),
         };
-        let bytes = told(&mut world, &DescribeQuorumRequest { topics: vec![topic].into() }, 2);
+        let bytes = world.ask(&DescribeQuorumRequest { topics: vec![topic].into() }, 2);
         let answer = read::<DescribeQuorumResponse<'_>>(&bytes, 2);
         answer.topics.iter().next().unwrap().partitions.iter().map(|partition| partition.error_code).collect()
     };
@@ -208,7 +199,7 @@ fn a_group_that_is_named_again_is_told_of_once() {
     let mut world = World::new(folder.path(), "offsets.topic.num.partitions=1");
     assert_eq!(world.create("flights", 2), 0);
     let find = FindCoordinatorRequest { coordinator_keys: vec!["readers".into()].into(), ..Default::default() };
-    told(&mut world, &find, 6);
+    world.ask(&find, 6);
 
     let partition = OffsetCommitRequestPartition { committed_offset: 5, ..Default::default() };
     let topic = OffsetCommitRequestTopic {
@@ -222,7 +213,7 @@ fn a_group_that_is_named_again_is_told_of_once() {
         topics: vec![topic].into(),
         ..Default::default()
     };
-    let bytes = told(&mut world, &commit, 9);
+    let bytes = world.ask(&commit, 9);
     let codes = read::<OffsetCommitResponse<'_>>(&bytes, 9);
     assert_eq!(codes.topics.iter().next().unwrap().partitions.iter().next().unwrap().error_code, 0);
 
@@ -237,7 +228,7 @@ fn a_group_that_is_named_again_is_told_of_once() {
         ..Default::default()
     };
     let request = OffsetFetchRequest { groups: vec![group; 3].into(), ..Default::default() };
-    let bytes = told(&mut world, &request, 9);
+    let bytes = world.ask(&request, 9);
     let answer = read::<OffsetFetchResponse<'_>>(&bytes, 9);
     assert_eq!(answer.groups.len(), 1);
     let topics = answer.groups.iter().next().unwrap().topics;
@@ -247,9 +238,9 @@ fn a_group_that_is_named_again_is_told_of_once() {
     assert_eq!(topics.iter().map(offsets).collect::<Vec<_>>(), [vec![(0, 5), (1, -1)], vec![(2, -1)]]);
 
     let groups = || vec!["readers".into(); 4].into();
-    let bytes = told(&mut world, &DescribeGroupsRequest { groups: groups(), ..Default::default() }, 5);
+    let bytes = world.ask(&DescribeGroupsRequest { groups: groups(), ..Default::default() }, 5);
     assert_eq!(read::<DescribeGroupsResponse<'_>>(&bytes, 5).groups.len(), 1);
-    let bytes = told(&mut world, &DeleteGroupsRequest { groups_names: groups() }, 2);
+    let bytes = world.ask(&DeleteGroupsRequest { groups_names: groups() }, 2);
     let results: Vec<DeletableGroupResult<'_>> = read::<DeleteGroupsResponse<'_>>(&bytes, 2).results.iter().collect();
     assert_eq!(results.iter().map(|one| one.error_code).collect::<Vec<_>>(), [0], "deleted, and not missed afterwards");
 }

@@ -52,7 +52,7 @@ fn answered<'q, M: Message<'q>>(world: &mut World, request: &M, version: i16) {
 }
 
 #[test]
-fn ten_thousand_topics_are_read_by_every_api() {
+fn ten_thousand_topics_are_read_by_the_broker() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "auto.create.topics.enable=false");
     let world = &mut world;
@@ -95,6 +95,12 @@ fn ten_thousand_topics_are_read_by_every_api() {
 
     let topic = |topic| DescribableLogDirTopic { topic, partitions: vec![0].into() };
     answered(world, &DescribeLogDirsRequest { topics: Some(names().map(topic).collect()) }, 4);
+}
+
+#[test]
+fn ten_thousand_topics_are_read_by_the_controller() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut World::new(folder.path(), "");
 
     let topic = |name| CreatableTopic { name, num_partitions: 1, replication_factor: 1, ..Default::default() };
     let topics = names().map(topic).collect();

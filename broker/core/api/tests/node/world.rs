@@ -222,7 +222,8 @@ impl World {
     pub(crate) fn ask<'a, M: Message<'a>>(&mut self, request: &M, version: i16) -> Vec<u8> {
         match self.send(request, version) {
             Came::Reply(bytes) => bytes,
-            Came::Later(_) | Came::Silent | Came::Close(_) => panic!("no reply"),
+            Came::Later(_) | Came::Silent => panic!("no reply"),
+            Came::Close(close) => panic!("{close}"),
         }
     }
 

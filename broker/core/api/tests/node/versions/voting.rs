@@ -15,6 +15,11 @@ use super::*;
 const METADATA: &str = "__cluster_metadata";
 
 pub(super) fn voting(law: &mut Law) {
+    from_nodes(law);
+    quorum(law);
+}
+
+fn from_nodes(law: &mut Law) {
     law.holds(is!(AlterPartitionResponse), |law, _| {
         let ask = |broker_id: i32, topic_id: Uuid, partition_epoch: i32| {
             let partition = alter_partition_request::PartitionData { partition_epoch, ..Default::default() };
@@ -69,6 +74,9 @@ pub(super) fn voting(law: &mut Law) {
             ask(inner(ApiKey::Produce), &alice, &[127, 0, 0, 1]),
         ]
     });
+}
+
+fn quorum(law: &mut Law) {
     law.holds(is!(FetchSnapshotResponse), |_, _| {
         let ask = |name: &'static str, epoch: i32, position: i64| {
             let partition = fetch_snapshot_request::PartitionSnapshot {
