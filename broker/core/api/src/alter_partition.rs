@@ -69,7 +69,7 @@ pub(crate) fn handle<F: Files>(
 fn answer(throttle_time_ms: i32, asked: &[InSync], altered: Vec<Altered>) -> AlterPartitionResponse<'static> {
     let mut topics: Vec<(TopicId, Vec<PartitionData<'static>>)> = Vec::new();
     for (one, altered) in asked.iter().zip(altered) {
-        let told = match altered {
+        let result = match altered {
             Ok(partition) => PartitionData {
                 partition_index: one.index.0,
                 error_code: ErrorCode::None.code(),
@@ -84,8 +84,8 @@ fn answer(throttle_time_ms: i32, asked: &[InSync], altered: Vec<Altered>) -> Alt
             }
         };
         match topics.last_mut() {
-            Some((topic, partitions)) if *topic == one.topic => partitions.push(told),
-            _ => topics.push((one.topic, vec![told])),
+            Some((topic, partitions)) if *topic == one.topic => partitions.push(result),
+            _ => topics.push((one.topic, vec![result])),
         }
     }
     let topics =

@@ -48,7 +48,7 @@ impl<D> Reply<D> {
 
 impl<D> From<Encoded> for Reply<D> {
     fn from(encoded: Encoded) -> Reply<D> {
-        debug_assert!(encoded.splices.is_empty(), "records that lie in files need their spans");
+        debug_assert!(encoded.splices.is_empty(), "records in files need their spans");
         Reply { bytes: encoded.bytes, splices: Vec::new(), mute_ms: encoded.mute_ms }
     }
 }
@@ -120,7 +120,7 @@ impl Failure {
         match self {
             Failure::Unreadable(error) => Close::Body { api, version, reason: error.to_string() },
             Failure::Unwritable(error) => {
-                tracing::error!(api, version, "an answer cannot be encoded: {error}");
+                tracing::error!(api, version, "cannot encode the response: {error}");
                 Close::Unwritable(error.to_string())
             }
             Failure::NoController => Close::NoController,
@@ -133,10 +133,10 @@ impl Failure {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Close {
     /// The header is malformed, so the correlation id is unknown.
-    #[error("the request's header cannot be read: {0}")]
+    #[error("malformed request header: {0}")]
     Header(String),
     /// This listener does not serve the API key or version. Only ApiVersions replies to an unknown version.
-    #[error("API key {key} in version {version} is not served here")]
+    #[error("API key {key} version {version} is not served on this listener")]
     Unserved {
         /// The key.
         key: i16,
@@ -144,7 +144,7 @@ pub enum Close {
         version: i16,
     },
     /// The body is malformed.
-    #[error("the body of {api} version {version} cannot be read: {reason}")]
+    #[error("cannot decode {api} request version {version}: {reason}")]
     Body {
         /// The API.
         api: &'static str,
@@ -157,18 +157,18 @@ pub enum Close {
     #[error("no controller can be reached")]
     NoController,
     /// The controller's backlog is full. The client has to retry.
-    #[error("too many requests wait for the controller")]
+    #[error("too many requests are waiting for the controller")]
     Crowded,
     /// The request cannot wait for the policy any longer. The client has to retry.
-    #[error("too much waits for the authorization service")]
+    #[error("too many requests are waiting for the authorization service")]
     Undecided,
     /// The controller rejected the envelope in which the request was forwarded.
-    #[error("the controller refuses it: {}", .0.name())]
+    #[error("the controller rejected the forwarded request: {}", .0.name())]
     Refused(ErrorCode),
     /// The response contains a value that its version cannot represent, such as a string that is too long.
-    #[error("its answer cannot be written: {0}")]
+    #[error("cannot encode the response: {0}")]
     Unwritable(String),
     /// A produce with acks=0 failed. Closing the connection is the only way to report that.
-    #[error("a produce without acknowledgement failed")]
+    #[error("a produce with acks=0 failed")]
     UnacknowledgedProduce,
 }

@@ -95,11 +95,11 @@ pub(crate) fn create_soon<F: Files>(node: &Arc<Node<F>>, topics: Vec<CreatableTo
         };
         let read = |answer: &PeerAnswer| {
             let response: CreateTopicsResponse<'_> = answer.read()?;
-            response.topics.iter().for_each(|topic| complain(&topic));
+            response.topics.iter().for_each(|topic| log_failure(&topic));
             Ok(Ok(()))
         };
         if let Err(code) = asking.ask_active(request, decide, read).await {
-            tracing::warn!("cannot create topics that a client asked for: {}", code.name());
+            tracing::warn!("cannot auto-create topics: {}", code.name());
         }
     }));
 }
@@ -116,14 +116,14 @@ fn create<F: Files>(
     let Some(decision) = decision else {
         return (Err(Refusal::of(ErrorCode::NotController)), Err(ErrorCode::NotController));
     };
-    decision.reply.iter().flatten().for_each(complain);
+    decision.reply.iter().flatten().for_each(log_failure);
     (Ok(()), controller.append(&decision.records, now))
 }
 
 /// Logs why a topic was not created. TOPIC_ALREADY_EXISTS is expected when two clients ask at the same time.
-fn complain(topic: &CreatableTopicResult<'_>) {
+fn log_failure(topic: &CreatableTopicResult<'_>) {
     if topic.error_code != 0 && topic.error_code != ErrorCode::TopicAlreadyExists.code() {
         let why = topic.error_message.as_deref().unwrap_or_default();
-        tracing::warn!(topic = %topic.name, "cannot create a topic that a client asked for: {why}");
+        tracing::warn!(topic = %topic.name, "cannot auto-create the topic: {why}");
     }
 }

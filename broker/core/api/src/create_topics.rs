@@ -82,7 +82,7 @@ pub(crate) fn handle<F: Files>(
     let mut decided = decision
         .reply
         .unwrap_or_else(|refusal| topics.iter().map(|topic| refused(&topic.name, refusal.clone())).collect());
-    tell_undescribed(&mut decided, &hidden);
+    mark_omitted_configs(&mut decided, &hidden);
 
     let head = mutations.head();
     let names: Vec<Cow<'static, str>> = decided.iter().map(|topic| topic.name.clone()).collect();
@@ -97,7 +97,7 @@ pub(crate) fn handle<F: Files>(
 
 /// Corrects the error of topics whose configuration was omitted because of [`DESCRIBED_MAX`] rather than a missing
 /// right.
-fn tell_undescribed(decided: &mut [CreatableTopicResult<'static>], hidden: &BTreeSet<String>) {
+fn mark_omitted_configs(decided: &mut [CreatableTopicResult<'static>], hidden: &BTreeSet<String>) {
     let unseen = ErrorCode::TopicAuthorizationFailed.code();
     let undescribed = decided.iter_mut().filter(|topic| topic.topic_config_error_code == unseen);
     for topic in undescribed.filter(|topic| !hidden.contains(topic.name.as_ref())) {

@@ -69,14 +69,14 @@ fn describe<'a>(context: &Context<'a>, request: &DescribeClusterRequest) -> Desc
     } else {
         let asked = cluster.brokers.values().filter(|broker| request.include_fenced_brokers || !broker.fenced);
         let reached = asked.filter_map(|broker| Some((topics::endpoint_of(context, broker)?, broker.fenced)));
-        let told = reached.map(|(broker, is_fenced)| DescribeClusterBroker {
+        let described = reached.map(|(broker, is_fenced)| DescribeClusterBroker {
             broker_id: broker.node.0,
             host: Cow::Borrowed(broker.host),
             port: broker.port,
             rack: broker.rack.map(Cow::Borrowed),
             is_fenced: is_fenced && request.include_fenced_brokers,
         });
-        told.collect()
+        described.collect()
     };
     let controller = if context.is_at_controller() {
         context.view.controller.unwrap_or(ottla_vocabulary::NodeId::NONE)

@@ -85,7 +85,7 @@ fn describe(version: i16, quorum: &Description) -> PartitionData<'static> {
 /// Returns the endpoints of the voters.
 fn nodes_of<'a>(image: &'a Image, quorum: &Description) -> Vec<Node<'a>> {
     let voters = quorum.voters.iter().filter_map(|voter| image.cluster.controllers.get(&voter.key.id));
-    let told = voters.map(|controller| {
+    let described = voters.map(|controller| {
         let listeners = controller.endpoints.iter().map(|endpoint| Listener {
             name: Cow::Borrowed(&endpoint.listener),
             host: Cow::Borrowed(&endpoint.host),
@@ -93,5 +93,5 @@ fn nodes_of<'a>(image: &'a Image, quorum: &Description) -> Vec<Node<'a>> {
         });
         Node { node_id: controller.id.0, listeners: listeners.collect() }
     });
-    told.collect()
+    described.collect()
 }

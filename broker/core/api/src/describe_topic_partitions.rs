@@ -54,9 +54,9 @@ pub(crate) fn handle<'a>(
         let first = if name.as_ref() == from_topic { from_partition } else { 0 };
         match topics::of_name(context, Operation::Describe, name) {
             Ok(topic) => {
-                let (told, next) = describe(context, topic, first, left);
-                left -= told.partitions.len().min(left);
-                topics.push(told);
+                let (described, next) = describe(context, topic, first, left);
+                left -= described.partitions.len().min(left);
+                topics.push(described);
                 if let Some(next) = next {
                     next_cursor = Some(Cursor { topic_name: name.clone(), partition_index: next });
                     break;
@@ -127,7 +127,7 @@ fn describe<'a>(
     }
     let next = rest.next().map(|(index, _)| index.0);
     let name = topic.name.as_str();
-    let told = DescribeTopicPartitionsResponseTopic {
+    let described = DescribeTopicPartitionsResponseTopic {
         error_code: ErrorCode::None.code(),
         name: Some(Cow::Borrowed(name)),
         topic_id: topic.id.0,
@@ -135,5 +135,5 @@ fn describe<'a>(
         partitions: partitions.into(),
         topic_authorized_operations: context.operations_on(Resource::Topic(name)),
     };
-    (told, next)
+    (described, next)
 }

@@ -69,21 +69,21 @@ pub(crate) fn forward<F: Files>(
         return Soon::Now(Answer::Close(Close::Crowded));
     };
     let (this, late) = (Arc::clone(apis), Late::of(context));
-    let patience = context.view.config.network.request_timeout;
+    let timeout = context.view.config.network.request_timeout;
     Soon::Later(Box::pin(async move {
         let node = Arc::clone(&this.node);
-        let deadline = node.runtime().now().instant + patience;
+        let deadline = node.runtime().now().instant + timeout;
         let asking = async {
             loop {
                 match node.controller.active() {
                     ActiveController::Here => return this.decide_here(late.clone(), frame, begin).await,
                     ActiveController::Nobody => node.controller.is_led().await,
                     ActiveController::At(address) => {
-                        let answer = node.controller.ask_other(&address, &sealed(&late.peer, &frame), patience).await;
-                        match answer.and_then(|answer| Ok(opened(&answer.read()?, late.head))) {
+                        let answer = node.controller.ask_other(&address, &wrap(&late.peer, &frame), timeout).await;
+                        match answer.and_then(|answer| Ok(unwrap_response(&answer.read()?, late.head))) {
                             Ok(Some(answer)) => return answer,
                             Ok(None) => {}
-                            Err(error) => tracing::debug!(controller = %address, "hand a request on: {error}"),
+                            Err(error) => tracing::debug!(controller = %address, "cannot forward a request: {error}"),
                         }
                         node.runtime().sleep_until(node.runtime().now().instant + BACKOFF).await;
                     }
@@ -96,7 +96,7 @@ pub(crate) fn forward<F: Files>(
 }
 
 /// Wraps a client's request.
-fn sealed<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
+fn encoded<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
     let principal = DefaultPrincipalData {
         r#type: client.principal.kind().into(),
         name: client.principal.name().into(),
@@ -130,7 +130,7 @@ fn opened<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
             Some(Answer::Reply(Reply { bytes, splices: Vec::new(), mute_ms }))
         }
         (code, _) => {
-            tracing::warn!("the controller did not handle a request that was handed on: {}", code.name());
+            tracing::warn!("the controller rejected a forwarded request: {}", code.name());
             Some(Answer::Close(Close::Refused(code)))
         }
     }
@@ -193,8 +193,8 @@ pub(crate) fn handle<F: Files>(
             Answer::Close(Close::Unserved { .. }) => (None, ErrorCode::UnsupportedVersion),
             Answer::Reply(_) | Answer::Silent { .. } | Answer::Close(_) => (None, ErrorCode::InvalidRequest),
         };
-        let sealed = head.encode(&EnvelopeResponse { response_data, error_code: code.code() });
-        sealed.map_or_else(|failure: Failure| Answer::Close(failure.close(head)), Answer::from)
+        let encoded = head.encode(&EnvelopeResponse { response_data, error_code: code.code() });
+        encoded.map_or_else(|failure: Failure| Answer::Close(failure.close(head)), Answer::from)
     })))
 }
 

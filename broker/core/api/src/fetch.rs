@@ -96,17 +96,17 @@ pub(crate) fn handle<F: Files>(
     Ok(Soon::Later(Box::pin(async move {
         let runtime = apis.node.runtime();
         // While a disk is reading records, the fetch may wait longer than the client asked.
-        let (deadline, patience) = (began + fetch.wait_max, began + fetch.wait_max.max(READ_MAX));
+        let (deadline, read_deadline) = (began + fetch.wait_max, began + fetch.wait_max.max(READ_MAX));
         let mut is_reading = progress.is_reading;
         loop {
-            let until = if is_reading && deadline <= runtime.now().instant { patience } else { deadline };
+            let until = if is_reading && deadline <= runtime.now().instant { read_deadline } else { deadline };
             let is_late = before(runtime.sleep_until(until), session.changed()).await.is_none();
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
             let progress = fetch.read(&apis, &context, &mut session);
             is_reading = progress.is_reading && progress.bytes == 0;
             let now = context.now.instant;
-            if fetch.has_enough(progress) || patience <= now || (!is_reading && (is_late || deadline <= now)) {
+            if fetch.has_enough(progress) || read_deadline <= now || (!is_reading && (is_late || deadline <= now)) {
                 let reply = fetch.reply(&apis, &context, &mut session, progress);
                 return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);
             }
@@ -402,9 +402,9 @@ fn partition_data(version: i16, index: PartitionIndex, read: Read, tag: u32) -> 
     let leader = read.leader.filter(|_| knows_leaders);
     let (diverging, snapshot) = (read.diverging.filter(|_| knows_leaders), read.snapshot.filter(|_| knows_leaders));
     let aborted = read.aborted.map(|aborted| {
-        let told =
+        let transactions =
             aborted.into_iter().map(|(producer_id, first)| AbortedTransaction { producer_id, first_offset: first.0 });
-        told.collect()
+        transactions.collect()
     });
     PartitionData {
         partition_index: index.0,

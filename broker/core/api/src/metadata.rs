@@ -114,7 +114,7 @@ fn look_up<'a>(
         (Some(name), id) if id.is_zero() => match topics::of_name(context, Operation::Describe, &name) {
             Ok(topic) => describe(context, topic, with_operations),
             Err(ErrorCode::UnknownTopicOrPartition) => {
-                let code = wanted(context, request, &name, missing);
+                let code = on_missing(context, request, &name, missing);
                 let operations =
                     if with_operations { context.operations_on(Resource::Topic(&name)) } else { OPERATIONS_NOT_ASKED };
                 let failed = failed(version, code, Some(name), TopicId::default());
@@ -131,7 +131,7 @@ fn look_up<'a>(
 }
 
 /// Returns the error for a missing topic, and adds the topic to `missing` if it should be created.
-fn wanted(context: &Context<'_>, request: &MetadataRequest<'_>, name: &str, missing: &mut Missing) -> ErrorCode {
+fn on_missing(context: &Context<'_>, request: &MetadataRequest<'_>, name: &str, missing: &mut Missing) -> ErrorCode {
     let Ok(topic) = TopicName::new(name) else { return ErrorCode::InvalidTopicException };
     // Versions 0 to 3 have no flag and always request auto-creation.
     let is_wanted = request.allow_auto_topic_creation || context.version() < 4;

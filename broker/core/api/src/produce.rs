@@ -35,7 +35,7 @@ const BY_ID: i16 = 13;
 /// The maximum number of per-record errors in one response, across all batches. An error takes about 200 bytes, while a
 /// compressed record can take one or two. If a rejected batch has no record errors, clients apply the batch's error to
 /// all of its records.
-const RECORDS_TOLD_MAX: usize = 1000;
+const RECORD_ERRORS_MAX: usize = 1000;
 
 /// The result of appending a batch.
 type Outcome = Result<Written, NotWritten>;
@@ -194,9 +194,9 @@ fn unanswered<D>(written: &[TopicWork<'_, Outcome>], throttle_ms: u32) -> Answer
     if has_failed { Answer::Close(Close::UnacknowledgedProduce) } else { Answer::Silent { mute_ms: throttle_ms } }
 }
 
-/// Truncates the per-record errors to [`RECORDS_TOLD_MAX`] in total.
-fn bound(written: &mut [TopicWork<'_, Outcome>]) {
-    let mut left = RECORDS_TOLD_MAX;
+/// Truncates the per-record errors to [`RECORD_ERRORS_MAX`] in total.
+fn truncate_record_errors(written: &mut [TopicWork<'_, Outcome>]) {
+    let mut left = RECORD_ERRORS_MAX;
     let partitions = written.iter_mut().flat_map(|topic| &mut topic.partitions);
     for refused in partitions.filter_map(|partition| partition.work.as_mut().err()) {
         refused.records.truncate(left);
@@ -205,7 +205,7 @@ fn bound(written: &mut [TopicWork<'_, Outcome>]) {
 }
 
 fn answer(context: &Context<'_>, mut topics: Vec<TopicWork<'_, Outcome>>) -> Result<Encoded, Failure> {
-    bound(&mut topics);
+    truncate_record_errors(&mut topics);
     let mut leaders: Vec<NodeId> = Vec::new();
     let responses = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
         let partition_responses = topic.partitions.into_iter().map(|partition| {
@@ -253,7 +253,7 @@ fn partition_response(version: i16, partition: PartitionWork<Outcome>) -> Partit
             let leader = error.leader.filter(|_| LEADERS <= version);
             PartitionProduceResponse {
                 index,
-                error_code: told_code(version, error.code).code(),
+                error_code: known_code(version, error.code).code(),
                 base_offset: -1,
                 log_append_time_ms: -1,
                 log_start_offset: error.log_start.map_or(-1, |offset| offset.0),
@@ -269,7 +269,7 @@ fn partition_response(version: i16, partition: PartitionWork<Outcome>) -> Partit
 }
 
 /// Translates codes that older clients do not know.
-fn told_code(version: i16, code: ErrorCode) -> ErrorCode {
+fn known_code(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
         ErrorCode::TransactionAbortable if version < 11 => ErrorCode::InvalidTxnState,
         code => code,

@@ -33,7 +33,7 @@ use crate::response::Encoded;
 
 /// The maximum number of ApiVersions requests before a login. A client repeats the request for each version that it has
 /// to try.
-const INTRODUCTIONS_MAX: u32 = 8;
+const API_VERSIONS_REQUESTS_MAX: u32 = 8;
 /// The minimum interval between renewals of a session, as in Kafka.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -153,7 +153,7 @@ impl Identity {
 
 /// Why a message is refused: the text for the client, and the text for the log.
 struct Refusal {
-    told: String,
+    for_client: String,
     why: String,
 }
 
@@ -170,7 +170,7 @@ impl<F: Files> Apis<F> {
         let known = self.known();
         let view = known.view(self);
         let Some(sasl) = view.config.sasl.get(&peer.listener.name) else {
-            return Step::Refused(None, "the listener has no SASL any more".to_owned());
+            return Step::Refused(None, "the listener no longer uses SASL".to_owned());
         };
         // The frames of a re-authentication are read under the much larger limit for requests.
         let (length, length_max) = (frame.len(), sasl.receive_bytes_max as usize);
@@ -199,7 +199,7 @@ impl<F: Files> Apis<F> {
             Err(close) => return Step::Refused(None, close.to_string()),
         };
         let step = match (context.head.api, &mut login.state) {
-            (ApiKey::ApiVersions, State::Begun { introductions }) if *introductions < INTRODUCTIONS_MAX => {
+            (ApiKey::ApiVersions, State::Begun { introductions }) if *introductions < API_VERSIONS_REQUESTS_MAX => {
                 *introductions += 1;
                 return self.introduce(&context, body);
             }
@@ -263,7 +263,7 @@ impl Attempt<'_> {
         let answer = context.head.encode(&SaslHandshakeResponse { error_code: code.code(), mechanisms })?.into();
         let Some(mechanism) = chosen else {
             let (asked, enabled) = (&request.mechanism, enabled.join(", "));
-            let why = format!("the client asks for the mechanism {asked}, and the listener has {enabled}");
+            let why = format!("the client requested the mechanism {asked}, but the listener supports only {enabled}");
             return Ok(Step::Refused(Some(answer), why));
         };
         login.state = State::Chosen(Exchange { mechanism, is_bare: context.version() < 1 });
@@ -296,10 +296,10 @@ impl Attempt<'_> {
                 let lifetime_ms = i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX);
                 Ok(Step::Done(answer(message, lifetime_ms)?.into(), session))
             }
-            Err(Refusal { told, why }) => {
+            Err(Refusal { for_client, why }) => {
                 let answer = context.head.encode(&SaslAuthenticateResponse {
                     error_code: ErrorCode::SaslAuthenticationFailed.code(),
-                    error_message: Some(told.into()),
+                    error_message: Some(for_client.into()),
                     ..SaslAuthenticateResponse::default()
                 });
                 Ok(Step::Refused(Some(answer?.into()), why))
@@ -339,14 +339,14 @@ impl Attempt<'_> {
         let (mechanism, renewed) = (exchange.mechanism, login.renews.as_ref());
         let Some(enabled) = self.sasl.mechanisms.get(&mechanism) else {
             let why = format!("the mechanism {mechanism} was disabled during the login");
-            return Err(Refusal { told: why.clone(), why });
+            return Err(Refusal { for_client: why.clone(), why });
         };
         if let Some(before) = renewed.filter(|before| before.mechanism != mechanism) {
             let why = format!(
                 "SASL mechanism '{mechanism}' requested by client is not supported for re-authentication of mechanism '{}'",
                 before.mechanism
             );
-            return Err(Refusal { told: why.clone(), why });
+            return Err(Refusal { for_client: why.clone(), why });
         }
         let progress = match (std::mem::take(&mut login.state), mechanism) {
             (State::Challenged(_, user, challenged), _) => {
@@ -370,12 +370,12 @@ impl Attempt<'_> {
                 if renewed.is_some_and(|before| before.delegation_token.is_some() != delegation_token.is_some()) {
                     let why =
                         "Cannot switch between a password and a delegation token during re-authentication".to_owned();
-                    return Err(Refusal { told: why.clone(), why });
+                    return Err(Refusal { for_client: why.clone(), why });
                 }
                 if let Some(before) = renewed.filter(|before| before.principal != principal) {
                     let (from, to) = (before.principal.name(), principal.name());
                     let why = format!("Cannot change principals during re-authentication from User.{from}: User.{to}");
-                    return Err(Refusal { told: why.clone(), why });
+                    return Err(Refusal { for_client: why.clone(), why });
                 }
                 let ends = enabled.session_max.into_iter().chain(lifetime).min().map(|lifetime| self.now + lifetime);
                 Ok((
@@ -450,7 +450,7 @@ fn check_password(enabled: &MechanismConfig, message: &[u8]) -> Result<Progress,
 /// Builds the refusal of a login. The client gets Kafka's message, which is the same for an unknown user and a wrong
 /// password.
 fn refuse(mechanism: SaslMechanism, is_renewal: bool, user: Option<String>, error: &SaslError) -> Refusal {
-    let told = match (error, mechanism) {
+    let for_client = match (error, mechanism) {
         (SaslError::OtherIdentity, _) => {
             "Authentication failed: Client requested an authorization id that is different from username".to_owned()
         }
@@ -464,11 +464,11 @@ fn refuse(mechanism: SaslMechanism, is_renewal: bool, user: Option<String>, erro
         }
     };
     let user = user.map(|user| format!(" as {user}")).unwrap_or_default();
-    Refusal { told, why: format!("the login{user} by {mechanism} failed: {error}") }
+    Refusal { for_client, why: format!("the login{user} by {mechanism} failed: {error}") }
 }
 
 fn out_of_turn<D>(context: &Context<'_>, answer: Encoded) -> Step<D> {
-    Step::Refused(Some(answer.into()), format!("the client's {} comes at the wrong time", context.head.api.name()))
+    Step::Refused(Some(answer.into()), format!("the client sent {} out of order", context.head.api.name()))
 }
 
 fn illegal_handshake(context: &Context<'_>) -> Result<Encoded, Failure> {

@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_of_many_is_told_from_the_others() {
+    fn the_first_occurrence_is_distinguished_from_repeats() {
         let found = occurrences(&["b", "a", "b", "c", "b"], |name| name, &mut Budget::unlimited());
         use Occurrence::{Again, FirstOfMany, Only};
         assert_eq!(found, Ok(vec![FirstOfMany, Only, Again, Only, Again]));
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_named_again_is_left_out_and_the_order_stays() {
+    fn repeats_are_removed_and_the_order_is_kept() {
         let found = once(vec!["b", "a", "b", "c", "b", "a"], Ord::cmp, &mut Budget::unlimited());
         assert_eq!(found, Ok(vec!["b", "a", "c"]));
         assert!(once(vec!["a"; 100], Ord::cmp, &mut Budget::of(99)).is_err());

@@ -64,13 +64,13 @@ fn encode(head: Head, count: usize, decided: &Result<Vec<Selected>, Refusal>) ->
         DeleteAclsFilterResult {
             error_code,
             error_message,
-            matching_acls: selected.unwrap_or_default().iter().map(|rule| told(rule)).collect(),
+            matching_acls: selected.unwrap_or_default().iter().map(|rule| matching_acl(rule)).collect(),
         }
     });
     head.encode(&DeleteAclsResponse { throttle_time_ms: head.throttle(), filter_results: results.collect() })
 }
 
-fn told(rule: &Rule) -> DeleteAclsMatchingAcl<'_> {
+fn matching_acl(rule: &Rule) -> DeleteAclsMatchingAcl<'_> {
     DeleteAclsMatchingAcl {
         error_code: ErrorCode::None.code(),
         error_message: None,

@@ -306,19 +306,19 @@ pub(super) fn encode(
     let refused = refused.iter().map(|(resource, refusal)| (resource, Some(refusal)));
     let all = tried.iter().map(|(resource, result)| (resource, result.as_ref().err())).chain(refused);
     let throttle_time_ms = head.throttle();
-    let told = all.map(|(resource, refusal)| {
+    let results = all.map(|(resource, refusal)| {
         let (code, message) = error_fields(refusal);
         (code, message, resource.kind.0, Cow::Owned(resource.name.clone()))
     });
     if head.api == ApiKey::AlterConfigs {
         use ottla_wire::alter_configs_response::AlterConfigsResourceResponse;
-        let responses = told.map(|(error_code, error_message, resource_type, resource_name)| {
+        let responses = results.map(|(error_code, error_message, resource_type, resource_name)| {
             AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
         });
         return head.encode(&AlterConfigsResponse { throttle_time_ms, responses: responses.collect() });
     }
     use ottla_wire::incremental_alter_configs_response::AlterConfigsResourceResponse;
-    let responses = told.map(|(error_code, error_message, resource_type, resource_name)| {
+    let responses = results.map(|(error_code, error_message, resource_type, resource_name)| {
         AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
     });
     head.encode(&IncrementalAlterConfigsResponse { throttle_time_ms, responses: responses.collect() })

@@ -40,10 +40,10 @@ pub(crate) fn handle<'a>(
     budget.charge::<[u8; 100]>(request.resources.len())?;
     let mut results = Vec::new();
     let mut room = Budget::of(ANSWER_BYTES_MAX);
-    let mut told_topics = BTreeSet::new();
+    let mut seen_topics = BTreeSet::new();
     for resource in &request.resources {
         let described = describe_selected(context, request, &resource, budget)?;
-        if !is_new_topic(context, &resource, &mut told_topics) {
+        if !is_new_topic(context, &resource, &mut seen_topics) {
             charge(&mut room, &described)?;
         }
         let (code, message, configs) = match described {
@@ -95,13 +95,13 @@ fn describe_selected<'a>(
 }
 
 /// Returns whether the resource is an existing topic that the request has not listed before.
-fn is_new_topic(context: &Context<'_>, resource: &DescribeConfigsResource<'_>, told: &mut BTreeSet<TopicId>) -> bool {
+fn is_new_topic(context: &Context<'_>, resource: &DescribeConfigsResource<'_>, seen: &mut BTreeSet<TopicId>) -> bool {
     ResourceType(resource.resource_type) == ResourceType::TOPIC
-        && context.view.image.topics.by_text(&resource.resource_name).is_some_and(|topic| told.insert(topic.id))
+        && context.view.image.topics.by_text(&resource.resource_name).is_some_and(|topic| seen.insert(topic.id))
 }
 
 /// Charges the description of a resource: its structs and their strings.
-fn charge(room: &mut Budget, told: &Result<Vec<Described<'_>>, Undescribed>) -> Result<(), WireError> {
+fn charge(room: &mut Budget, entries: &Result<Vec<Described<'_>>, Undescribed>) -> Result<(), WireError> {
     // Allocating a shorter string costs about this much.
     const TEXT_BYTES_MIN: usize = 32;
     let text = |text: Option<&str>| text.map_or(0, |text| text.len().max(TEXT_BYTES_MIN));
@@ -113,7 +113,7 @@ fn charge(room: &mut Budget, told: &Result<Vec<Described<'_>>, Undescribed>) -> 
         let texts = text(Some(&entry.name)) + text(entry.value.as_deref()) + text(entry.documentation.as_deref());
         size_of::<Described<'_>>() + synonyms.sum::<usize>() + texts
     };
-    room.charge::<u8>(match told {
+    room.charge::<u8>(match entries {
         Ok(entries) => entries.iter().map(of_entry).sum(),
         Err((_, message)) => message.len(),
     })
@@ -135,17 +135,17 @@ fn describe_one<'a>(
             if image.topics.by_text(name).is_none() {
                 return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
             }
-            Ok(told(selection, describe::describe_topic(config, &set)))
+            Ok(to_wire(selection, describe::describe_topic(config, &set)))
         }
         ResourceType::GROUP if name.is_empty() => {
             Err((ErrorCode::InvalidRequest, "Group name must not be empty".into()))
         }
-        ResourceType::GROUP => Ok(told(selection, describe::describe_group(config, &set))),
+        ResourceType::GROUP => Ok(to_wire(selection, describe::describe_group(config, &set))),
         ResourceType::CLIENT_METRICS if name.is_empty() => {
             Err((ErrorCode::InvalidRequest, "Client metrics subscription name must not be empty".into()))
         }
-        ResourceType::CLIENT_METRICS => Ok(told(selection, describe::describe_client_metrics(&set))),
-        ResourceType::BROKER if name.is_empty() => Ok(told(selection, describe::describe_cluster_default(config))),
+        ResourceType::CLIENT_METRICS => Ok(to_wire(selection, describe::describe_client_metrics(&set))),
+        ResourceType::BROKER if name.is_empty() => Ok(to_wire(selection, describe::describe_cluster_default(config))),
         ResourceType::BROKER if is_own_id(context, name) => {
             let mut described = describe::describe_broker(config);
             // Included only when requested by name, so that tools that list or copy a broker's configuration see only
@@ -153,7 +153,7 @@ fn describe_one<'a>(
             if selection.names.is_some() {
                 described.extend(of_reports(context));
             }
-            Ok(told(selection, described))
+            Ok(to_wire(selection, described))
         }
         ResourceType::BROKER => Err((
             ErrorCode::InvalidRequest,
@@ -169,9 +169,9 @@ fn describe_one<'a>(
 }
 
 /// Converts the selected entries to their wire form.
-fn told<'a>(selection: &Selection<'_>, described: Vec<describe::Described>) -> Vec<Described<'a>> {
+fn to_wire<'a>(selection: &Selection<'_>, described: Vec<describe::Described>) -> Vec<Described<'a>> {
     let wanted = described.into_iter().filter(|entry| selection.includes(&entry.name));
-    let told = wanted.map(|entry| {
+    let entries = wanted.map(|entry| {
         let synonyms = entry.synonyms.into_iter().filter(|_| selection.synonyms);
         let synonyms = synonyms.map(|link| DescribeConfigsSynonym {
             name: link.name.into(),
@@ -189,7 +189,7 @@ fn told<'a>(selection: &Selection<'_>, described: Vec<describe::Described>) -> V
             documentation: entry.documentation.filter(|_| selection.documentation).map(Cow::Borrowed),
         }
     });
-    told.collect()
+    entries.collect()
 }
 
 /// Returns the state that the shell reports, as read-only entries.
@@ -211,7 +211,7 @@ fn of_reports(context: &Context<'_>) -> impl Iterator<Item = describe::Described
 
 fn of_loggers<'a>(context: &Context<'a>, selection: &Selection<'_>) -> Vec<Described<'a>> {
     let levels = context.view.loggers.levels().into_iter().filter(|(name, _)| selection.includes(name));
-    let told = levels.map(|(name, level)| Described {
+    let entries = levels.map(|(name, level)| Described {
         name: Cow::Owned(name),
         value: Some(Cow::Borrowed(level)),
         read_only: false,
@@ -221,5 +221,5 @@ fn of_loggers<'a>(context: &Context<'a>, selection: &Selection<'_>) -> Vec<Descr
         config_type: Kind::String.code(),
         documentation: None,
     });
-    told.collect()
+    entries.collect()
 }

@@ -176,24 +176,24 @@ fn find(context: &Context<'_>, name: &str, id: Uuid) -> Result<(TopicName, Topic
 }
 
 /// One partition of the response, independent of the version.
-struct ToldPartition {
+struct PartitionResult {
     index: PartitionIndex,
     committed: Option<Committed>,
     code: ErrorCode,
 }
 
-impl ToldPartition {
-    fn of(index: PartitionIndex, fetched: Fetched) -> ToldPartition {
+impl PartitionResult {
+    fn of(index: PartitionIndex, fetched: Fetched) -> PartitionResult {
         let code = fetched.as_ref().err().copied().unwrap_or(ErrorCode::None);
-        ToldPartition { index, committed: fetched.unwrap_or_default(), code }
+        PartitionResult { index, committed: fetched.unwrap_or_default(), code }
     }
 }
 
 /// One topic of the response.
-struct ToldTopic {
+struct TopicResult {
     name: String,
     id: Uuid,
-    partitions: Vec<ToldPartition>,
+    partitions: Vec<PartitionResult>,
 }
 
 pub(super) fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
@@ -208,15 +208,15 @@ pub(super) fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<Gro
                 _ => Err(ErrorCode::UnknownServerError),
             },
         };
-        let told = match reply {
+        let result = match reply {
             Err(code) if context.version() < TOP_LEVEL_ERROR => Ok(refuse_each(group.topics, code)),
-            reply => tell(context, group.topics, reply),
+            reply => topic_results(context, group.topics, reply),
         };
-        answers.push((group.id, told));
+        answers.push((group.id, result));
     }
     let throttle_time_ms = context.head.throttle();
     if MANY_GROUPS <= context.version() {
-        let groups = answers.into_iter().map(|(id, told)| group_response(id, told));
+        let groups = answers.into_iter().map(|(id, result)| group_response(id, result));
         let groups = groups.collect();
         return context.head.encode(&OffsetFetchResponse { throttle_time_ms, groups, ..Default::default() });
     }
@@ -235,35 +235,35 @@ pub(super) fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<Gro
 }
 
 /// Returns the response topics of one group: the requested ones, or all that have offsets.
-fn tell(
+fn topic_results(
     context: &Context<'_>,
     asked: Option<Vec<Topic>>,
     reply: Result<Vec<(Partition, Fetched)>, ErrorCode>,
-) -> Result<Vec<ToldTopic>, ErrorCode> {
+) -> Result<Vec<TopicResult>, ErrorCode> {
     let offsets = reply?;
-    let Some(asked) = asked else { return Ok(tell_everything(context, offsets)) };
+    let Some(asked) = asked else { return Ok(all_topic_results(context, offsets)) };
     let mut offsets = offsets.into_iter();
     let topics = asked.into_iter().map(|topic| {
         let partitions = topic.partitions.into_iter().map(|index| match topic.refusal {
-            Some(code) => ToldPartition { index, committed: None, code },
-            None => ToldPartition::of(index, offsets.next().map_or(Ok(None), |(_, fetched)| fetched)),
+            Some(code) => PartitionResult { index, committed: None, code },
+            None => PartitionResult::of(index, offsets.next().map_or(Ok(None), |(_, fetched)| fetched)),
         });
-        ToldTopic { name: topic.name, id: topic.id, partitions: partitions.collect() }
+        TopicResult { name: topic.name, id: topic.id, partitions: partitions.collect() }
     });
     Ok(topics.collect())
 }
 
 /// Repeats a top-level error for every partition. Otherwise an old client would conclude that nothing is committed.
-fn refuse_each(asked: Option<Vec<Topic>>, code: ErrorCode) -> Vec<ToldTopic> {
+fn refuse_each(asked: Option<Vec<Topic>>, code: ErrorCode) -> Vec<TopicResult> {
     let topics = asked.into_iter().flatten().map(|topic| {
-        let partitions = topic.partitions.into_iter().map(|index| ToldPartition { index, committed: None, code });
-        ToldTopic { name: topic.name, id: topic.id, partitions: partitions.collect() }
+        let partitions = topic.partitions.into_iter().map(|index| PartitionResult { index, committed: None, code });
+        TopicResult { name: topic.name, id: topic.id, partitions: partitions.collect() }
     });
     topics.collect()
 }
 
-fn tell_everything(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) -> Vec<ToldTopic> {
-    let mut topics: Vec<ToldTopic> = Vec::new();
+fn all_topic_results(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) -> Vec<TopicResult> {
+    let mut topics: Vec<TopicResult> = Vec::new();
     for (partition, committed) in offsets {
         let name = partition.topic.as_str();
         if !context.allows_quietly(Operation::Describe, Resource::Topic(name)) {
@@ -275,17 +275,17 @@ fn tell_everything(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) ->
             continue;
         }
         if topics.last().is_none_or(|last| last.name != name) {
-            topics.push(ToldTopic { name: name.to_owned(), id: known.unwrap_or_default(), partitions: Vec::new() });
+            topics.push(TopicResult { name: name.to_owned(), id: known.unwrap_or_default(), partitions: Vec::new() });
         }
         if let Some(topic) = topics.last_mut() {
-            topic.partitions.push(ToldPartition::of(partition.partition, committed));
+            topic.partitions.push(PartitionResult::of(partition.partition, committed));
         }
     }
     topics
 }
 
-fn group_response<'a>(id: String, told: Result<Vec<ToldTopic>, ErrorCode>) -> OffsetFetchResponseGroup<'a> {
-    let (error_code, topics) = match told {
+fn group_response<'a>(id: String, result: Result<Vec<TopicResult>, ErrorCode>) -> OffsetFetchResponseGroup<'a> {
+    let (error_code, topics) = match result {
         Ok(topics) => (ErrorCode::None.code(), topics),
         Err(code) => (code.code(), Vec::new()),
     };
@@ -305,7 +305,7 @@ fn group_response<'a>(id: String, told: Result<Vec<ToldTopic>, ErrorCode>) -> Of
     OffsetFetchResponseGroup { group_id: id.into(), topics: topics.collect(), error_code }
 }
 
-fn topic_response<'a>(topic: ToldTopic) -> OffsetFetchResponseTopic<'a> {
+fn topic_response<'a>(topic: TopicResult) -> OffsetFetchResponseTopic<'a> {
     let partitions = topic.partitions.into_iter().map(|partition| {
         let (offset, epoch, metadata) = parts(partition.committed);
         OffsetFetchResponsePartition {

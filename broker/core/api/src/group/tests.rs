@@ -83,7 +83,7 @@ fn fetch(version: i16, authorizer: &dyn Authorizer, told: ErrorCode) -> (ErrorCo
 }
 
 #[test]
-fn an_old_offset_fetch_is_told_an_error_in_every_partition() {
+fn an_old_offset_fetch_gets_the_error_in_every_partition() {
     let each = |code| vec![(0, -1, code), (7, -1, code)];
     let moved = ErrorCode::NotCoordinator;
     assert_eq!(fetch(1, &StandardAuthorizer, moved), (ErrorCode::None, each(moved)));

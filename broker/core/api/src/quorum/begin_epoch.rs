@@ -8,7 +8,7 @@ use ottla_vocabulary::{LeaderEpoch, NodeId};
 use ottla_wire::begin_quorum_epoch_response::{NodeEndpoint, PartitionData, TopicData};
 use ottla_wire::{BeginQuorumEpochRequest, BeginQuorumEpochResponse, ErrorCode};
 
-use super::{Sender, addressee, code_of, leader_endpoint, only, refusal, told};
+use super::{Sender, addressee, code_of, leader_and_epoch, leader_endpoint, only, refusal};
 use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
@@ -37,7 +37,7 @@ pub(crate) fn handle<F: Files>(
     let Some(Answer::Epoch(standing, refusal)) = controller.on_event(context.view.config, event, context.now) else {
         return Err(Failure::NoController);
     };
-    let (leader_id, leader_epoch) = told(standing);
+    let (leader_id, leader_epoch) = leader_and_epoch(standing);
     let partition = PartitionData { partition_index: 0, error_code: code_of(refusal), leader_id, leader_epoch };
     let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![partition].into() };
     let endpoint = leader_endpoint(controller, context);

@@ -7,7 +7,7 @@ use ottla_node::controller::Controller;
 use ottla_quorum::ReplicaKey;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 use ottla_wire::fetch_snapshot_response::{
-    LeaderIdAndEpoch, NodeEndpoint, PartitionSnapshot, SnapshotId as ToldId, TopicSnapshot,
+    LeaderIdAndEpoch, NodeEndpoint, PartitionSnapshot, SnapshotId as WireSnapshotId, TopicSnapshot,
 };
 use ottla_wire::{ErrorCode, FetchSnapshotRequest, FetchSnapshotResponse, Records};
 
@@ -31,7 +31,7 @@ pub(crate) fn handle<F: Files>(
         return context.head.encode(&refuse(ErrorCode::InvalidRequest)).map(Decided::from);
     };
     let (leader, epoch) = controller.standing();
-    let mut told = PartitionSnapshot {
+    let mut partition = PartitionSnapshot {
         index: asked.partition,
         current_leader: LeaderIdAndEpoch { leader_id: leader.unwrap_or(NodeId::NONE).0, leader_epoch: epoch.0 },
         ..PartitionSnapshot::default()
@@ -49,17 +49,17 @@ pub(crate) fn handle<F: Files>(
     };
     match &piece {
         Ok(piece) => {
-            told.snapshot_id = ToldId { end_offset, epoch: of_epoch };
-            told.size = piece.size as i64;
-            told.position = asked.position;
-            told.unaligned_records = Records::Bytes(&piece.bytes);
+            partition.snapshot_id = WireSnapshotId { end_offset, epoch: of_epoch };
+            partition.size = piece.size as i64;
+            partition.position = asked.position;
+            partition.unaligned_records = Records::Bytes(&piece.bytes);
         }
-        Err(code) => told.error_code = code.code(),
+        Err(code) => partition.error_code = code.code(),
     }
     let endpoint = leader_endpoint(controller, context);
     let endpoint =
         endpoint.map(|(node, address)| NodeEndpoint { node_id: node.0, host: address.host.into(), port: address.port });
-    let topic = TopicSnapshot { name, partitions: vec![told].into() };
+    let topic = TopicSnapshot { name, partitions: vec![partition].into() };
     let answer = FetchSnapshotResponse {
         throttle_time_ms: context.head.throttle(),
         error_code: ErrorCode::None.code(),

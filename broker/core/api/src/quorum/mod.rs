@@ -66,7 +66,7 @@ fn leader_endpoint<F: Files>(controller: &Controller<F>, context: &Context<'_>) 
 }
 
 /// Returns the leader id and epoch in their wire form.
-fn told(standing: Standing) -> (i32, i32) {
+fn leader_and_epoch(standing: Standing) -> (i32, i32) {
     (standing.leader.unwrap_or(NodeId::NONE).0, standing.epoch.0)
 }
 

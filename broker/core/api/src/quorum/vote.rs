@@ -8,7 +8,7 @@ use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 use ottla_wire::vote_response::{NodeEndpoint, PartitionData, TopicData};
 use ottla_wire::{ErrorCode, VoteRequest, VoteResponse};
 
-use super::{Sender, addressee, code_of, leader_endpoint, only, refusal, told};
+use super::{Sender, addressee, code_of, leader_and_epoch, leader_endpoint, only, refusal};
 use crate::answer::Failure;
 use crate::context::Context;
 use crate::decided::Decided;
@@ -38,7 +38,7 @@ pub(crate) fn handle<F: Files>(
     let Some(Answer::Vote(answer)) = controller.on_event(context.view.config, event, context.now) else {
         return Err(Failure::NoController); // it cannot keep a promise any more
     };
-    let (leader_id, leader_epoch) = told(answer.standing);
+    let (leader_id, leader_epoch) = leader_and_epoch(answer.standing);
     let partition = PartitionData {
         partition_index: 0,
         error_code: code_of(answer.refusal),

@@ -123,7 +123,7 @@ fn copy(world: &mut World, name: &str, listener: &str) -> ErrorCode {
 }
 
 #[test]
-fn the_right_of_nodes_is_worth_nothing_where_clients_connect() {
+fn cluster_action_is_not_honoured_on_client_listeners() {
     let folder = tempfile::tempdir().unwrap();
     let more = format!(
         "{AUTHORIZED}\nlisteners=PLAINTEXT://127.0.0.1:9092,CLIENTS://127.0.0.1:9094,CONTROLLER://127.0.0.1:9093\n\

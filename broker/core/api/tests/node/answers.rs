@@ -18,7 +18,7 @@ use ottla_wire::*;
 use crate::world::{Came, World, batch, read};
 
 #[test]
-fn metadata_of_a_topic_that_is_named_again_is_told_once() {
+fn metadata_describes_a_repeated_topic_once() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     assert_eq!((world.create("flights", 50), world.create("ports", 1)), (0, 0));
@@ -44,7 +44,7 @@ fn metadata_of_a_topic_that_is_named_again_is_told_once() {
 }
 
 #[test]
-fn configurations_are_told_until_their_texts_are_too_many() {
+fn describe_configs_limits_the_size_of_its_response() {
     const TOPICS: usize = 1000;
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
@@ -85,7 +85,7 @@ fn configurations_are_told_until_their_texts_are_too_many() {
 }
 
 #[test]
-fn so_many_topics_are_made_in_one_request_and_not_all_of_their_configurations_told() {
+fn create_topics_returns_at_most_a_thousand_configurations() {
     const TOPICS: usize = 1200;
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
@@ -113,7 +113,7 @@ fn so_many_topics_are_made_in_one_request_and_not_all_of_their_configurations_to
 }
 
 #[test]
-fn what_is_wrong_with_each_record_is_told_of_a_thousand() {
+fn produce_returns_at_most_a_thousand_record_errors() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     assert_eq!(world.create_with("latest", 3, &[("cleanup.policy", "compact")]), 0);
@@ -138,7 +138,7 @@ fn what_is_wrong_with_each_record_is_told_of_a_thousand() {
 }
 
 #[test]
-fn producers_of_a_partition_that_is_named_again_are_told_once() {
+fn the_producers_of_a_repeated_partition_are_described_once() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     assert_eq!(world.create("flights", 2), 0);
@@ -177,7 +177,7 @@ fn a_partition_that_is_named_again_is_fetched_once() {
 }
 
 #[test]
-fn only_who_asks_for_just_the_metadata_log_is_told_of_the_quorum() {
+fn describe_quorum_accepts_only_the_metadata_partition() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     let mut codes = |partitions: usize| -> Vec<i16> {
@@ -194,7 +194,7 @@ fn only_who_asks_for_just_the_metadata_log_is_told_of_the_quorum() {
 }
 
 #[test]
-fn a_group_that_is_named_again_is_told_of_once() {
+fn a_repeated_group_is_answered_once() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "offsets.topic.num.partitions=1");
     assert_eq!(world.create("flights", 2), 0);

@@ -79,7 +79,7 @@ fn world(folder: &Path, more: &str) -> World {
 }
 
 #[test]
-fn a_brokers_change_that_contradicts_what_else_is_set_is_refused() {
+fn a_broker_setting_that_contradicts_others_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = world(folder.path(), "");
     let zero = ("max.connections.per.ip", SET, "0");
@@ -152,7 +152,7 @@ fn the_shell_may_refuse_a_change_and_hears_of_the_others() {
 }
 
 #[test]
-fn what_contradicts_a_new_file_is_passed_over_and_nothing_else() {
+fn only_settings_that_contradict_a_new_file_are_ignored() {
     let folder = tempfile::tempdir().unwrap();
     {
         let mut world = world(
@@ -213,7 +213,7 @@ fn a_node_registers_where_it_listens_whatever_is_set_for_it() {
 }
 
 #[test]
-fn stored_listeners_that_lack_one_of_a_new_file_are_passed_over_and_nothing_else() {
+fn stored_listeners_that_lack_one_of_a_new_file_are_ignored() {
     let folder = tempfile::tempdir().unwrap();
     let listeners =
         |name: &str| format!("PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093,{name}://127.0.0.1:9094");

@@ -101,7 +101,7 @@ fn a_broker_ends_when_the_directory_of_its_metadata_log_fails() {
 }
 
 #[test]
-fn a_broker_ends_that_cannot_tell_the_controller_of_a_failed_directory() {
+fn a_broker_stops_if_it_cannot_report_a_failed_directory() {
     let disks = TwoDisks::begin();
     let mut world = disks.world("log.dir.failure.timeout.ms=5000");
     world.stall_metadata(true);
@@ -130,7 +130,7 @@ fn a_directory_only_for_the_metadata_log_has_no_partitions() {
 }
 
 #[test]
-fn the_controller_knows_in_which_directory_each_replica_lies() {
+fn the_controller_knows_the_directory_of_each_replica() {
     let disks = TwoDisks::begin();
     let world = disks.world("");
     for (name, topics) in NAMES.iter().zip(&disks.topics) {
@@ -194,7 +194,7 @@ fn a_cordoned_directory_gets_no_new_replicas() {
 
 /// The record of a cordoned directory outlives the directory. It must not block changes to the broker's other settings.
 #[test]
-fn a_directory_that_is_gone_is_in_no_settings_way() {
+fn a_removed_directory_does_not_block_other_settings() {
     let disks = TwoDisks::begin();
     let second = disks.path(NAMES[1]).display().to_string();
     let mut world = disks.world("");

@@ -37,7 +37,7 @@ fn produce_now(world: &mut World, topic: &str) {
 }
 
 #[test]
-fn a_segment_ends_with_its_time_and_goes_with_its_time() {
+fn segments_roll_and_expire_by_time() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "log.retention.check.interval.ms=60000\nlog.initial.task.delay.ms=1");
     let (hour, three_hours) = (HOUR.to_string(), (3 * HOUR).to_string());

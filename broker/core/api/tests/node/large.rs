@@ -188,7 +188,7 @@ fn ten_thousand_configurations_are_read() {
 const VERY_MANY: i32 = 200_000;
 
 #[test]
-fn partitions_that_a_session_names_again_or_forgets_are_not_searched_for() {
+fn updating_a_large_fetch_session_takes_no_quadratic_time() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     let topic_id = Uuid([7; 16]);
@@ -215,7 +215,7 @@ fn partitions_that_a_session_names_again_or_forgets_are_not_searched_for() {
 }
 
 #[test]
-fn topics_that_are_to_be_deleted_twice_are_not_searched_for() {
+fn repeated_topics_in_a_deletion_take_no_quadratic_time() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     let flights = "flights".repeat(10);

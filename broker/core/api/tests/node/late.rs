@@ -12,7 +12,7 @@ use crate::nearest::Racks;
 use crate::world::{Came, World, batch, later, produced, read, reply};
 
 #[test]
-fn who_waits_for_a_producer_id_that_does_not_come_is_told_to_come_again() {
+fn a_request_for_a_producer_id_times_out_with_a_retriable_error() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     let request = InitProducerIdRequest { producer_id: -1, producer_epoch: -1, ..InitProducerIdRequest::default() };
@@ -44,7 +44,7 @@ fn a_late_answer_that_cannot_be_written_ends_its_connection() {
 }
 
 #[test]
-fn a_batch_whose_time_was_over_before_its_disk_went_on_is_not_written() {
+fn a_batch_that_timed_out_is_not_written_when_its_disk_recovers() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     assert_eq!(world.create("orders", 1), 0);
@@ -61,7 +61,7 @@ fn a_batch_whose_time_was_over_before_its_disk_went_on_is_not_written() {
 }
 
 #[test]
-fn what_a_client_gave_up_is_not_decided_when_the_metadata_disk_goes_on() {
+fn an_abandoned_request_is_not_decided_when_the_metadata_disk_recovers() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     assert_eq!(world.create("orders", 1), 0);

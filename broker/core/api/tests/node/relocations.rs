@@ -120,7 +120,7 @@ fn a_replica_moves_while_it_is_written() {
 }
 
 #[test]
-fn a_replica_moves_whose_log_begins_within_a_batch() {
+fn a_replica_moves_even_if_its_log_starts_within_a_batch() {
     let mut moving = Moving::begin("1000000000");
     let topic = moving.topic;
     assert_eq!(moving.world.produce(topic, &batch(&["x", "y", "z"], None), -1), Some((ErrorCode::None, 11)));

@@ -31,7 +31,7 @@ fn an_empty_directory_becomes_a_cluster_that_serves() {
 }
 
 #[test]
-fn a_topic_is_told_of_when_the_log_is_on_disk_and_not_before() {
+fn a_topic_is_acknowledged_only_once_the_log_is_on_disk() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     let topic = CreatableTopic {
@@ -127,7 +127,7 @@ fn a_fetch_that_leaves_records_behind_does_not_wait_for_its_minimum() {
 }
 
 #[test]
-fn a_fetch_that_waits_is_told_at_once_that_its_partition_is_led_here_no_longer() {
+fn a_waiting_fetch_fails_immediately_when_leadership_is_lost() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     world.create("flights", 1);
@@ -200,7 +200,7 @@ fn a_fetch_that_is_answered_while_it_begins_to_wait_leaves_nothing_behind() {
 }
 
 #[test]
-fn a_session_is_told_only_what_changed() {
+fn a_fetch_session_returns_only_changes() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     world.create("flights", 1);
@@ -311,7 +311,7 @@ fn a_produce_without_acknowledgement_is_silent_or_ends_the_connection() {
 }
 
 #[test]
-fn a_topic_is_made_on_the_way_where_that_is_wanted() {
+fn a_topic_is_auto_created_only_on_request() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "num.partitions=3");
     let request = |allow: bool| {
@@ -332,7 +332,7 @@ fn a_topic_is_made_on_the_way_where_that_is_wanted() {
 }
 
 #[test]
-fn what_cannot_be_read_or_is_not_served_ends_the_connection() {
+fn a_malformed_or_unserved_request_closes_the_connection() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     for (frame, what) in [
@@ -351,7 +351,7 @@ fn what_cannot_be_read_or_is_not_served_ends_the_connection() {
 }
 
 #[test]
-fn a_node_does_not_take_its_own_broker_for_silent() {
+fn a_stalled_disk_does_not_fence_the_nodes_own_broker() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "broker.session.timeout.ms=9000\nbroker.heartbeat.interval.ms=2000");
     let fenced = |world: &World| world.node.measure().quorum.timed_out_heartbeats;

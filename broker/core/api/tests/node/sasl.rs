@@ -130,7 +130,7 @@ pub(crate) fn converse(world: &World, login: PendingLogin, words: &[&str]) -> En
 }
 
 #[test]
-fn only_who_proves_to_be_a_user_is_let_in() {
+fn only_valid_credentials_log_in() {
     const WRONG_PLAIN: &str = "58 Authentication failed: Invalid username or password";
     const WRONG_SCRAM: &str = "58 Authentication failed during authentication due to invalid credentials with SASL \
                                mechanism SCRAM-SHA-512";

@@ -159,7 +159,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
-fn of_two_logs_of_a_partition_the_one_in_the_directory_that_the_metadata_names_is_served() {
+fn the_metadata_decides_between_two_logs_of_a_partition() {
     let root = tempfile::tempdir().unwrap();
     let (first, second) = (root.path().join("first"), root.path().join("second"));
     let both = format!("log.dirs={},{}\nmetadata.log.dir={}", first.display(), second.display(), second.display());

@@ -152,7 +152,7 @@ mod users;
 mod voting;
 
 #[test]
-fn whatever_is_asked_is_answered_in_its_version() {
+fn every_request_is_answered_in_its_version() {
     let folder = tempfile::tempdir().unwrap();
     let mut law = Law::begin(folder.path());
     law.run();
@@ -162,7 +162,7 @@ fn whatever_is_asked_is_answered_in_its_version() {
 
 /// Covers one response from each source: the image, the context, the coordinators, the controller and the partitions.
 #[test]
-fn answers_tell_how_long_their_client_is_held_back() {
+fn responses_carry_the_throttle_time() {
     let folder = tempfile::tempdir().unwrap();
     let mut law = Law::begin(folder.path());
     let metadata = law.answer(&MetadataRequest::default(), 12).unwrap();
@@ -179,7 +179,7 @@ fn answers_tell_how_long_their_client_is_held_back() {
 }
 
 #[test]
-fn who_may_nothing_is_answered_too_and_changes_nothing() {
+fn a_client_without_rights_is_answered_and_changes_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let mut law = Law::begin(folder.path());
     law.guard.allows.store(false, Ordering::Relaxed);
