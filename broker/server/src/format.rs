@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, bail};
-use ottla_config::{BrokerConfig, Properties};
+use anyhow::{Result, anyhow, bail};
+use ottla_config::BrokerConfig;
 use ottla_disk::Disk;
 use ottla_node::{InitialVoter, InitialVoters};
 use ottla_vocabulary::{NodeId, Uuid};
@@ -11,17 +11,15 @@ use ottla_vocabulary::{NodeId, Uuid};
 use crate::options::Format;
 use crate::random::{random_bytes, seed};
 use crate::shell::Clocks;
+use crate::{providers, settings};
 
 /// Formats the directories and returns the lines to print.
 ///
 /// # Errors
 /// If the flags contradict each other or the configuration, a directory is already formatted, or a write fails.
 pub fn run(options: &Format) -> Result<Vec<String>> {
-    let path = &options.config;
-    let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
-    let properties = Properties::parse(&text).with_context(|| format!("read {}", path.display()))?;
-    let properties = crate::providers::resolve(&properties)?;
-    let (config, _warnings) = BrokerConfig::load(&properties).map_err(|errors| anyhow!("{errors}"))?;
+    let properties = providers::resolve(&settings::read(&options.config)?)?;
+    let (config, _warnings) = settings::configure(&properties)?;
     let cluster_id = options.cluster_id.clone();
     if cluster_id.trim().is_empty() {
         bail!("the cluster id is empty: `ottla-broker random-uuid` makes one");

@@ -25,11 +25,12 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
         return Ok(options);
     }
     let properties = settings::properties(&options)?;
-    let mut told = Vec::new();
-    for entry in properties.get(KEY).unwrap_or_default().split(',') {
+    let Some(advertised) = properties.get(KEY) else { return Ok(options) };
+    let mut entries = Vec::new();
+    for entry in advertised.split(',') {
         let (name, address) = entry.trim().split_once("://").unwrap_or((entry, ""));
         let file = options.host_files.iter().find(|(listener, _)| listener.eq_ignore_ascii_case(name));
-        told.push(match file.filter(|_| address.starts_with(':')) {
+        entries.push(match file.filter(|_| address.starts_with(':')) {
             None => entry.to_owned(),
             Some((_, file)) => {
                 let host = find(file, options.host_default.as_deref()).await?;
@@ -38,7 +39,7 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
             }
         });
     }
-    options.overrides.push((KEY.to_owned(), told.join(",")));
+    options.overrides.push((KEY.to_owned(), entries.join(",")));
     Ok(options)
 }
 

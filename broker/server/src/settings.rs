@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
 use ottla_api::ListenerRole;
-use ottla_config::{BrokerConfig, Properties};
+use ottla_config::{BrokerConfig, Properties, Warnings};
 use tokio::net::lookup_host;
 
 use crate::options::{LogFormat, Serve};
@@ -24,10 +25,7 @@ pub(crate) const LISTENERS_SETTING: &str = "the configuration key listeners";
 /// If the file cannot be read, or a placeholder in it cannot be resolved.
 pub(crate) fn properties(options: &Serve) -> Result<Properties> {
     let mut properties = match &options.config {
-        Some(path) => {
-            let text = fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
-            Properties::parse(&text).with_context(|| format!("read {}", path.display()))?
-        }
+        Some(path) => read(path)?,
         None if options.dev => development(options),
         None => return Err(anyhow!("--config FILE or --dev is required; see --help")),
     };
@@ -42,13 +40,30 @@ pub(crate) fn properties(options: &Serve) -> Result<Properties> {
 /// # Errors
 /// If the file cannot be read or is invalid. The message lists all problems.
 pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
-    let mut properties = properties(options)?;
-    advertise_by_name(&mut properties);
-    let (config, warnings) = BrokerConfig::load(&properties).map_err(|errors| anyhow!("{errors}"))?;
+    let (config, warnings) = configure(&properties(options)?)?;
     // Do not warn about the defaults of `--dev`.
     let is_asked = |key: &str| !options.dev || options.overrides.iter().any(|(name, _)| name == key);
     let asked = warnings.iter().filter(|warning| is_asked(&warning.key));
     Ok((config, asked.map(ToString::to_string).collect()))
+}
+
+/// Reads a `server.properties`, without resolving its placeholders.
+///
+/// # Errors
+/// If the file cannot be read or has a malformed escape.
+pub(crate) fn read(path: &Path) -> Result<Properties> {
+    let text = fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+    Properties::parse(&text).with_context(|| format!("read {}", path.display()))
+}
+
+/// Builds the configuration of a node on this machine.
+///
+/// # Errors
+/// If the settings are invalid. The message lists all problems.
+pub(crate) fn configure(properties: &Properties) -> Result<(BrokerConfig, Warnings)> {
+    let (mut config, warnings) = BrokerConfig::load(properties)?;
+    config.listeners.advertise_machine(&machine_name());
+    Ok((config, warnings))
 }
 
 /// Returns the log format: the option if given, or else `ottla.log.format`.
@@ -115,17 +130,8 @@ fn development(options: &Serve) -> Properties {
     properties
 }
 
-/// Advertises listeners without a host under the machine's name, as Kafka does, unless `advertised.listeners` is set.
-fn advertise_by_name(properties: &mut Properties) {
-    let told =
-        |properties: &Properties| properties.get("advertised.listeners").is_some_and(|told| !told.trim().is_empty());
-    let Some(listeners) = properties.get("listeners").filter(|_| !told(properties)) else { return };
-    if !listeners.contains("://:") {
-        return;
-    }
-    let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let advertised = listeners.replace("://:", &format!("://{name}:"));
-    properties.set("advertised.listeners", &advertised);
+fn machine_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 
 #[cfg(test)]
@@ -180,5 +186,24 @@ mod tests {
         let error = load(&options(&["--dev", "--override", "num.partitions=many"])).unwrap_err().to_string();
         assert!(error.contains("num.partitions") && error.contains("many"), "{error}");
         assert!(load(&options(&[])).is_err());
+    }
+
+    #[test]
+    fn listeners_without_a_host_are_advertised_under_the_name_of_the_machine() {
+        let machine = machine_name();
+        for (more, broker_host) in [
+            ("broker.rack=a", machine.as_str()),
+            ("advertised.listeners=PLAINTEXT://:9092,CONTROLLER://:9093", machine.as_str()),
+            ("advertised.listeners=PLAINTEXT://given:9092", "given"),
+        ] {
+            let listeners = "listeners=PLAINTEXT://:9092,CONTROLLER://0.0.0.0:9093";
+            let (loaded, _) = load(&options(&["--dev", "--override", listeners, "--override", more])).unwrap();
+            let (reconfigured, _) = loaded.with_dynamic(Properties::new(), Properties::new()).unwrap();
+            for config in [loaded, reconfigured] {
+                let (brokers, voters) = (&config.listeners.advertised_broker, &config.listeners.advertised_controller);
+                let hosts = [brokers, voters].map(|advertised| advertised[0].endpoint.host.as_str());
+                assert_eq!(hosts, [broker_host, machine.as_str()], "{more}");
+            }
+        }
     }
 }

@@ -61,6 +61,14 @@ impl Listeners {
         self.is_controller(name) || self.advertised_broker.iter().any(|listener| listener.endpoint.name == name)
     }
 
+    /// Advertises the listeners that have no host under the machine's name, as Kafka does.
+    pub fn advertise_machine(&mut self, name: &str) {
+        let advertised = self.advertised_broker.iter_mut().chain(&mut self.advertised_controller);
+        for listener in advertised.filter(|listener| listener.endpoint.host.is_empty()) {
+            name.clone_into(&mut listener.endpoint.host);
+        }
+    }
+
     /// Checks that listeners are only added and removed.
     ///
     /// # Errors

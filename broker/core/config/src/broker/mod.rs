@@ -129,8 +129,10 @@ impl BrokerConfig {
         let layers = Layers { file: self.layers.file.clone(), cluster, broker };
         let (mut changed, warnings) = BrokerConfig::of_layers(layers)?;
         self.listeners.check_fixed(&changed.listeners).map_err(|complaint| ConfigErrors(vec![complaint]))?;
-        // A broker registers once, so a listener that is added later is not advertised, even without `advertised.listeners`.
+        // A node registers once, so a listener that is added later is not advertised, even without
+        // `advertised.listeners`. This also keeps the machine's name, which the layers do not have.
         changed.listeners.advertised_broker.clone_from(&self.listeners.advertised_broker);
+        changed.listeners.advertised_controller.clone_from(&self.listeners.advertised_controller);
         sasl::check_providers(&changed)?;
         Ok((changed, warnings))
     }
