@@ -5,6 +5,7 @@
 //! That thread never blocks: because the node holds its locks during writes, it is queried on other threads with a
 //! timeout, after which probes get the last known state.
 
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,7 +23,8 @@ use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, oneshot};
 
-/// There are few scrapers. Further connections wait in the listen backlog.
+/// There are few scrapers. At this limit a new connection replaces the oldest: if it had to wait, a few idle
+/// connections could make the liveness probe time out, and Kubernetes would kill the broker.
 const CONNECTIONS_MAX: usize = 16;
 /// The time limit for receiving the headers of a request.
 const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
@@ -156,9 +158,8 @@ impl Desk {
 
 /// Serves until the task is dropped.
 async fn serve(listener: TcpListener, desk: Arc<Desk>) {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let mut open = VecDeque::<tokio::task::JoinHandle<()>>::new();
     loop {
-        let Ok(place) = Arc::clone(&places).acquire_owned().await else { return };
         let (stream, peer) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
@@ -167,11 +168,15 @@ async fn serve(listener: TcpListener, desk: Arc<Desk>) {
                 continue;
             }
         };
-        let desk = Arc::clone(&desk);
-        tokio::spawn(async move {
-            connection(stream, peer, desk).await;
-            drop(place);
-        });
+        open.retain(|task| !task.is_finished());
+        if CONNECTIONS_MAX <= open.len()
+            && let Some(oldest) = open.pop_front()
+        {
+            oldest.abort();
+            // Wait for its socket to be closed, so that a flood cannot use up the file descriptors.
+            let _ = oldest.await;
+        }
+        open.push_back(tokio::spawn(connection(stream, peer, Arc::clone(&desk))));
     }
 }
 
@@ -356,6 +361,16 @@ mod tests {
             assert!(scrape.join().unwrap().contains("it may be waiting for a disk"));
         }
         drop(tell);
+        health.stop();
+    }
+
+    #[test]
+    fn idle_connections_keep_no_probe_waiting() {
+        let (health, address, _tell) = health::<String>();
+        // If each held its place until its timeout, the probe would wait for longer than `ask` does.
+        let idle: Vec<_> = (0..5 * CONNECTIONS_MAX).map(|_| std::net::TcpStream::connect(address).unwrap()).collect();
+        check(address, "GET /healthz", OK, "ok\n");
+        drop(idle);
         health.stop();
     }
 }
