@@ -6,69 +6,69 @@ use ottla_node::measure::PartitionMeasures;
 use super::Page;
 
 pub(super) fn render(page: &mut Page, measures: &Measures) {
-    partitions(page, measures);
+    partition_counts(page, &measures.partitions);
+    let help = "Log directories that are offline.";
+    page.single("kafka_log_logmanager_offlinelogdirectorycount", "gauge", help, measures.offline_directories);
+    each_partition(page, &measures.partitions);
     traffic(page, measures);
 }
 
-fn partitions(page: &mut Page, measures: &Measures) {
-    let all = &measures.partitions;
-    let count = |test: &dyn Fn(&PartitionMeasures) -> bool| all.iter().filter(|partition| test(partition)).count();
-    let led = |partition: &PartitionMeasures| partition.is_leader;
-    let gauge = "gauge";
-    page.single("kafka_server_replicamanager_leadercount", gauge, "Partitions that this broker leads.", count(&led));
-    page.single("kafka_server_replicamanager_partitioncount", gauge, "Partitions that lie here.", all.len());
-    let under = count(&|one| led(one) && one.in_sync < one.replicas);
-    page.single(
-        "kafka_server_replicamanager_underreplicatedpartitions",
-        gauge,
-        "Led partitions with fewer replicas in sync than there are.",
-        under,
-    );
-    let under_min = count(&|one| led(one) && one.in_sync < one.in_sync_min);
-    page.single(
-        "kafka_server_replicamanager_underminisrpartitioncount",
-        gauge,
-        "Led partitions with fewer replicas in sync than must be.",
-        under_min,
-    );
-    let at_min = count(&|one| led(one) && one.in_sync == one.in_sync_min);
-    page.single(
-        "kafka_server_replicamanager_atminisrpartitioncount",
-        gauge,
-        "Led partitions with just as many replicas in sync as must be.",
-        at_min,
-    );
-    let offline = count(&|one| one.has_failed);
-    page.single(
-        "kafka_server_replicamanager_offlinereplicacount",
-        gauge,
-        "Replicas here that can no longer be written.",
-        offline,
-    );
-    page.single(
-        "kafka_log_logmanager_offlinelogdirectorycount",
-        gauge,
-        "Log directories that take no records any more.",
-        measures.offline_directories,
-    );
+// As in Kafka, only the leader reports on a partition's replicas, because dashboards sum over all brokers.
+
+fn is_under_min_isr(partition: &PartitionMeasures) -> bool {
+    partition.is_leader && partition.in_sync < partition.in_sync_min
+}
+
+fn is_at_min_isr(partition: &PartitionMeasures) -> bool {
+    partition.is_leader && partition.in_sync == partition.in_sync_min
+}
+
+fn partition_counts(page: &mut Page, partitions: &[PartitionMeasures]) {
+    type Test = fn(&PartitionMeasures) -> bool;
+    let families: [(&'static str, &str, Test); 6] = [
+        ("kafka_server_replicamanager_leadercount", "Partitions that this broker leads.", |one| one.is_leader),
+        ("kafka_server_replicamanager_partitioncount", "Partitions with a replica on this broker.", |_| true),
+        (
+            "kafka_server_replicamanager_underreplicatedpartitions",
+            "Led partitions with a replica that is out of sync.",
+            |one| one.is_leader && one.in_sync < one.replicas,
+        ),
+        (
+            "kafka_server_replicamanager_underminisrpartitioncount",
+            "Led partitions whose ISR is below min.insync.replicas.",
+            is_under_min_isr,
+        ),
+        (
+            "kafka_server_replicamanager_atminisrpartitioncount",
+            "Led partitions whose ISR is exactly at min.insync.replicas.",
+            is_at_min_isr,
+        ),
+        ("kafka_server_replicamanager_offlinereplicacount", "Offline replicas on this broker.", |one| one.has_failed),
+    ];
+    for (name, help, test) in families {
+        page.single(name, "gauge", help, partitions.iter().filter(|partition| test(partition)).count());
+    }
+}
+
+fn each_partition(page: &mut Page, partitions: &[PartitionMeasures]) {
     type Value = fn(&PartitionMeasures) -> i128;
     let families: [(&'static str, &str, Value); 6] = [
-        ("kafka_cluster_partition_underminisr", "1 for a partition with fewer replicas in sync than must be.", |one| {
-            i128::from(one.in_sync < one.in_sync_min)
+        ("kafka_cluster_partition_underminisr", "1 on the leader if the ISR is below min.insync.replicas.", |one| {
+            i128::from(is_under_min_isr(one))
         }),
-        (
-            "kafka_cluster_partition_atminisr",
-            "1 for a partition with just as many replicas in sync as must be.",
-            |one| i128::from(one.in_sync == one.in_sync_min),
-        ),
-        ("kafka_cluster_partition_replicascount", "Replicas of a partition.", |one| one.replicas as i128),
+        ("kafka_cluster_partition_atminisr", "1 on the leader if the ISR is exactly at min.insync.replicas.", |one| {
+            i128::from(is_at_min_isr(one))
+        }),
+        ("kafka_cluster_partition_replicascount", "Replicas of a partition on its leader; 0 on followers.", |one| {
+            if one.is_leader { one.replicas as i128 } else { 0 }
+        }),
         ("kafka_log_log_size", "Bytes of a partition's segments.", |one| i128::from(one.bytes)),
-        ("kafka_log_log_logstartoffset", "Where a partition's log begins.", |one| i128::from(one.log_start.0)),
-        ("kafka_log_log_logendoffset", "Where a partition's log ends.", |one| i128::from(one.log_end.0)),
+        ("kafka_log_log_logstartoffset", "The log start offset of a partition.", |one| i128::from(one.log_start.0)),
+        ("kafka_log_log_logendoffset", "The log end offset of a partition.", |one| i128::from(one.log_end.0)),
     ];
     for (name, help, value) in families {
-        page.family(name, gauge, help);
-        for one in all {
+        page.family(name, "gauge", help);
+        for one in partitions {
             let index = one.index.to_string();
             page.sample(&[("topic", one.topic.as_str()), ("partition", &index)], value(one));
         }
@@ -106,6 +106,43 @@ fn traffic(page: &mut Page, measures: &Measures) {
         page.sample(&[], count(&measures.all));
         for (topic, traffic) in &measures.topics {
             page.sample(&[("topic", topic.as_str())], count(traffic));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex, TopicName};
+
+    use super::*;
+
+    #[test]
+    fn only_the_leader_reports_on_the_replicas_of_a_partition() {
+        for (is_leader, in_sync, expected) in
+            [(true, 1, [1, 0, 3]), (true, 2, [0, 1, 3]), (false, 1, [0, 0, 0]), (false, 2, [0, 0, 0])]
+        {
+            let partition = PartitionMeasures {
+                topic: TopicName::new("t").unwrap(),
+                index: PartitionIndex(0),
+                is_leader,
+                replicas: 3,
+                in_sync,
+                in_sync_min: 2,
+                bytes: 0,
+                log_start: Offset::ZERO,
+                log_end: Offset::ZERO,
+                high_watermark: Offset::ZERO,
+                last_stable: Offset::ZERO,
+                producers: 0,
+                leader_epoch: LeaderEpoch(0),
+                has_failed: false,
+            };
+            let mut page = Page::default();
+            each_partition(&mut page, &[partition]);
+            for (name, value) in ["underminisr", "atminisr", "replicascount"].into_iter().zip(expected) {
+                let sample = format!("kafka_cluster_partition_{name}{{topic=\"t\",partition=\"0\"}} {value}\n");
+                assert!(page.text.contains(&sample), "{sample} is missing in {}", page.text);
+            }
         }
     }
 }
