@@ -259,13 +259,7 @@ async fn addresses(config: &BrokerConfig, stores: &Stores) -> Result<Vec<(Arc<Se
         let security = Security::of(listener, stores)?;
         let name = &listener.endpoint.name;
         let role = if config.listeners.is_controller(name) { ListenerRole::Controller } else { ListenerRole::Broker };
-        let endpoint = listener.endpoint.clone();
-        // Only a name needs a thread that may wait.
-        let address = if endpoint.host.is_empty() || endpoint.host.parse::<std::net::IpAddr>().is_ok() {
-            resolve(&endpoint)?
-        } else {
-            tokio::task::spawn_blocking(move || resolve(&endpoint)).await.context("look up a host")??
-        };
+        let address = resolve(&listener.endpoint).await?;
         all.push((Served::new(Listener { name: name.clone(), role }, security), address));
     }
     Ok(all)

@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use crate::boot::Sockets;
 use crate::connection::Limits;
 use crate::crowd::Crowd;
-use crate::listener::{Buffers, Served, accept, bind, resolve};
+use crate::listener::{Buffers, Served, accept, bind, resolve_blocking};
 use crate::security::Security;
 use crate::settings::LISTENERS_SETTING;
 use crate::shell::Shell;
@@ -150,7 +150,7 @@ impl DynamicListeners {
 /// If the address cannot be resolved, is in use, or is not local.
 pub(crate) fn bind_added(config: &BrokerConfig, endpoint: &Endpoint) -> Result<TcpListener> {
     let network = &config.network;
-    bind(&endpoint.name, resolve(endpoint)?, LISTENERS_SETTING, network.listen_backlog, Buffers::of(network))
+    bind(&endpoint.name, resolve_blocking(endpoint)?, LISTENERS_SETTING, network.listen_backlog, Buffers::of(network))
 }
 
 /// Binds a listener and reads its stores.

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, anyhow};
 use ottla_api::Listener;
 use ottla_config::broker::sections::NetworkConfig;
 use ottla_config::{BrokerConfig, Endpoint};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpStream, lookup_host};
 use tokio::sync::Semaphore;
 
 use crate::connection::{Limits, refused, serve};
@@ -109,13 +109,31 @@ impl Buffers {
     }
 }
 
-/// Returns the address that a listener binds. Blocks while a name is looked up.
+/// Returns the address that a listener binds. Only a host name needs a blocking thread; an empty host or an IP address
+/// is resolved at once.
 ///
 /// # Errors
-/// When the host has no address.
-pub(crate) fn resolve(Endpoint { name, host, port }: &Endpoint) -> Result<SocketAddr> {
-    let host = if host.is_empty() { "0.0.0.0" } else { host.as_str() };
-    let found = (host, *port).to_socket_addrs();
+/// If the host has no address.
+pub(crate) async fn resolve(endpoint: &Endpoint) -> Result<SocketAddr> {
+    first_address(endpoint, lookup_host(host_and_port(endpoint)).await)
+}
+
+/// Like [`resolve`], for a thread that may block.
+///
+/// # Errors
+/// If the host has no address.
+pub(crate) fn resolve_blocking(endpoint: &Endpoint) -> Result<SocketAddr> {
+    first_address(endpoint, host_and_port(endpoint).to_socket_addrs())
+}
+
+fn host_and_port(Endpoint { host, port, .. }: &Endpoint) -> (&str, u16) {
+    (if host.is_empty() { "0.0.0.0" } else { host.as_str() }, *port)
+}
+
+fn first_address(
+    Endpoint { name, host, .. }: &Endpoint,
+    found: std::io::Result<impl Iterator<Item = SocketAddr>>,
+) -> Result<SocketAddr> {
     let mut found = found.with_context(|| format!("find the address {host} of listener {name}"))?;
     found.next().with_context(|| format!("{host} of listener {name} has no address"))
 }

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
 use ottla_api::ListenerRole;
-use ottla_config::{BrokerConfig, Properties, Warnings};
-use tokio::net::lookup_host;
+use ottla_config::{BrokerConfig, Endpoint, HostPort, Properties, Warnings};
 
+use crate::listener::resolve;
 use crate::options::{LogFormat, Serve};
 
 const METRICS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9404);
@@ -89,10 +89,8 @@ pub async fn metrics_address(options: &Serve, config: &BrokerConfig) -> Result<S
     if let Some(address) = options.metrics {
         return Ok(address);
     }
-    let Some(told) = &config.ottla.metrics_listener else { return Ok(METRICS) };
-    let host = if told.host.is_empty() { "0.0.0.0" } else { &told.host };
-    let mut found = lookup_host((host, told.port)).await.with_context(|| format!("find the address {host}"))?;
-    found.next().with_context(|| format!("{host} of ottla.metrics.listener has no address"))
+    let Some(HostPort { host, port }) = config.ottla.metrics_listener.clone() else { return Ok(METRICS) };
+    resolve(&Endpoint { name: "metrics".to_owned(), host, port }).await
 }
 
 /// Returns how messages refer to the setting for a listener's address.
