@@ -5,7 +5,6 @@
 //! denials are counted and summarized at the end of the period. This way no client can fill the disk or hide the
 //! denials of other clients.
 
-use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,19 +16,19 @@ use ottla_api::authorizer::Verdict;
 use ottla_vocabulary::Principal;
 use parking_lot::Mutex;
 
-use crate::host_tally::HostTally;
-use crate::logging::{AUDIT, shown};
+use crate::logging::AUDIT;
+use crate::tally::{Limits, Tally};
 
 /// The length of a rate-limiting period.
 const PERIOD: Duration = Duration::from_secs(10);
-/// Lines per client and period: enough to show which permissions a new application lacks.
-const LINES_MAX: u64 = 20;
-/// Clients that are tracked separately in a period. Together with the lines per client, this limits the log to 400
-/// lines per second.
-const CLIENTS_MAX: usize = 200;
+/// The limits for denials, by principal and host. Twenty lines show which permissions a new application lacks.
+const DENIALS: Limits = Limits { source_lines_max: 20, lines_max: 4000, sources_max: 200 };
+/// The limits for refused and for closed connections, by host. They are generous, because all clients behind a load
+/// balancer share its address.
+const CONNECTIONS: Limits = Limits { source_lines_max: 500, lines_max: 2000, sources_max: 1000 };
 /// The longest line, in characters. Names of groups and principals can be very long.
 const LINE_MAX: usize = 2000;
-/// The longest reason for a refused connection, in bytes. It may quote names that an unauthenticated peer chose.
+/// The longest reason for refusing or closing a connection, in bytes. It may quote names that an unauthenticated peer chose.
 const REASON_BYTES_MAX: usize = 512;
 
 /// The audit log.
@@ -38,52 +37,27 @@ pub(crate) struct AuditLog {
     shared: Arc<Shared>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Shared {
     allowed: AtomicU64,
     denied: AtomicU64,
-    period: Mutex<Denials>,
-    refused: Mutex<HostTally>,
-    closed: Mutex<HostTally>,
-    /// Number of lines at INFO so far.
+    denials: Mutex<Tally<(Principal, IpAddr)>>,
+    refused: Mutex<Tally<IpAddr>>,
+    closed: Mutex<Tally<IpAddr>>,
+    /// The number of lines at INFO so far.
     lines: AtomicU64,
 }
 
-/// The denials of a period.
-#[derive(Debug, Default)]
-struct Denials {
-    /// Number of denials of each client, told or not.
-    by_client: HashMap<(Principal, IpAddr), u64>,
-    /// Denials of clients that have no place above.
-    of_others: u64,
-}
-
-impl Denials {
-    /// Counts a denial. Returns whether it has a line.
-    fn count(&mut self, principal: &Principal, host: IpAddr) -> bool {
-        let client = (principal.clone(), host);
-        if self.by_client.len() == CLIENTS_MAX && !self.by_client.contains_key(&client) {
-            self.of_others += 1;
-            return false;
+impl Default for Shared {
+    fn default() -> Shared {
+        Shared {
+            allowed: AtomicU64::new(0),
+            denied: AtomicU64::new(0),
+            denials: Mutex::new(Tally::new(DENIALS)),
+            refused: Mutex::new(Tally::new(CONNECTIONS)),
+            closed: Mutex::new(Tally::new(CONNECTIONS)),
+            lines: AtomicU64::new(0),
         }
-        let count = self.by_client.entry(client).or_default();
-        *count += 1;
-        *count <= LINES_MAX
-    }
-
-    /// Returns lines about the denials that had none.
-    fn summary(self) -> Vec<String> {
-        let more = self.by_client.into_iter().filter(|(_, count)| LINES_MAX < *count);
-        let mut lines: Vec<String> = more
-            .map(|((principal, host), count)| {
-                format!("Principal = {principal} from host = {host} was Denied {} more times", count - LINES_MAX)
-            })
-            .collect();
-        lines.sort();
-        if 0 < self.of_others {
-            lines.push(format!("Other principals were Denied {} times", self.of_others));
-        }
-        lines
     }
 }
 
@@ -97,8 +71,7 @@ impl AuditLog {
     pub(crate) fn on_refused(&self, peer: SocketAddr, listener: &str, reason: &str) {
         let host = peer.ip().to_canonical();
         if self.shared.refused.lock().count(host) {
-            let reason = one_line(&reason[..reason.floor_char_boundary(REASON_BYTES_MAX)]);
-            let sequence = self.next_sequence();
+            let (reason, sequence) = (short_line(reason), self.next_sequence());
             tracing::info!(target: AUDIT, listener, %peer, sequence, "Connection is Refused from host = {host}: {reason}");
         }
     }
@@ -106,7 +79,7 @@ impl AuditLog {
     /// Logs why an admitted connection was closed. The line goes to the ordinary log, with the same protection from floods.
     pub(crate) fn on_closed(&self, peer: SocketAddr, listener: &str, reason: &str) {
         if self.shared.closed.lock().count(peer.ip().to_canonical()) {
-            tracing::info!(%peer, %listener, "closed a connection: {}", shown(reason));
+            tracing::info!(%peer, %listener, "closed a connection: {}", short_line(reason));
         }
     }
 
@@ -125,17 +98,18 @@ impl AuditLog {
 
     /// Ends a period and summarizes the events that were not logged.
     pub(crate) fn sum_up(&self) {
-        let denials = std::mem::take(&mut *self.shared.period.lock());
-        for line in denials.summary() {
+        let denials = self.shared.denials.lock().end_period();
+        for line in denials.into_iter().map(summarize_denials) {
             tracing::info!(target: AUDIT, sequence = self.next_sequence(), "{}", one_line(&line));
         }
-        let [refused, closed] =
-            [&self.shared.refused, &self.shared.closed].map(|tally| std::mem::take(&mut *tally.lock()));
-        for (origin, count) in refused.omitted() {
-            tracing::info!(target: AUDIT, sequence = self.next_sequence(), "{count} more connections were Refused from {origin}");
+        let [refused, closed] = [&self.shared.refused, &self.shared.closed].map(|tally| tally.lock().end_period());
+        let origin = |host: Option<IpAddr>| host.map_or("other hosts".to_owned(), |host| format!("host = {host}"));
+        for (host, count) in refused {
+            let (origin, sequence) = (origin(host), self.next_sequence());
+            tracing::info!(target: AUDIT, sequence, "{count} more connections were Refused from {origin}");
         }
-        for (origin, count) in closed.omitted() {
-            tracing::info!("closed {count} more connections from {origin}");
+        for (host, count) in closed {
+            tracing::info!("closed {count} more connections from {}", origin(host));
         }
     }
 }
@@ -151,7 +125,7 @@ impl Audit for AuditLog {
             }
             (false, Purpose::Access) => {
                 shared.denied.fetch_add(1, Ordering::Relaxed);
-                if shared.period.lock().count(asker.principal, asker.host) {
+                if shared.denials.lock().count((asker.principal.clone(), asker.host)) {
                     let sequence = self.next_sequence();
                     tracing::info!(target: AUDIT, listener = asker.listener, sequence, "{}", one_line(&judged.to_string()));
                 }
@@ -161,6 +135,18 @@ impl Audit for AuditLog {
             }
         }
     }
+}
+
+fn summarize_denials((client, count): (Option<(Principal, IpAddr)>, u64)) -> String {
+    match client {
+        Some((principal, host)) => format!("Principal = {principal} from host = {host} was Denied {count} more times"),
+        None => format!("Other principals were Denied {count} times"),
+    }
+}
+
+/// Truncates and escapes the reason for ending a connection.
+fn short_line(reason: &str) -> String {
+    one_line(&reason[..reason.floor_char_boundary(REASON_BYTES_MAX)])
 }
 
 /// Escapes a text so that client-chosen names cannot forge log lines. Backslashes and quotes are kept, because they are
@@ -182,19 +168,27 @@ mod tests {
 
     #[test]
     fn a_flood_of_denials_is_counted_in_full_and_hides_no_other_client() {
-        let (mut denials, host) = (Denials::default(), IpAddr::from([10, 0, 0, 1]));
-        let [mallory, alice] = ["mallory", "alice"].map(|name| Principal::new("User", name));
-        let told = (0..1000).filter(|_| denials.count(&mallory, host)).count();
-        assert_eq!(told as u64, LINES_MAX);
-        assert!(denials.count(&alice, host));
-        for number in 0..300 {
-            denials.count(&Principal::new("User", &number.to_string()), host);
-        }
+        let (mut denials, host) = (Tally::new(DENIALS), IpAddr::from([10, 0, 0, 1]));
+        let mut count = |name: &str| denials.count((Principal::new("User", name), host));
+        assert_eq!((0..1000).filter(|_| count("mallory")).count(), 20);
+        assert!(count("alice"));
+        assert_eq!((0..300).filter(|number| count(&number.to_string())).count(), 198);
         let expected = [
             "Principal = User:mallory from host = 10.0.0.1 was Denied 980 more times",
             "Other principals were Denied 102 times",
         ];
-        assert_eq!(denials.summary(), expected);
+        assert_eq!(denials.end_period().into_iter().map(summarize_denials).collect::<Vec<_>>(), expected);
+        assert!(denials.count((Principal::new("User", "mallory"), host)), "a new period has new lines");
+    }
+
+    #[test]
+    fn a_flood_is_counted_in_full_and_hides_no_other_host() {
+        let mut tally = Tally::new(CONNECTIONS);
+        let mut lines = |host: u32, events| (0..events).filter(|_| tally.count(host)).count();
+        assert_eq!([0, 1, 2, 3, 4].map(|host| lines(host, 600)), [500, 500, 500, 500, 1]);
+        assert_eq!((5..1007).map(|host| lines(host, 1)).sum::<usize>(), 995);
+        let omitted: Vec<u64> = tally.end_period().into_iter().map(|(_, count)| count).collect();
+        assert_eq!(omitted, [100, 100, 100, 100, 599, 7]);
     }
 
     #[test]

@@ -12,7 +12,7 @@
 //! - Limits on connections: `crowd`, `connection_rate`, `login_memory`.
 //! - Dynamic configuration: `preflight`, `dynamic_listeners`.
 //! - Connections to other nodes, and certificates: [`peers`], [`tls`].
-//! - Observability: `http`, `metrics`, [`logging`], `audit`.
+//! - Observability: `http`, `metrics`, [`logging`], `audit` with its `tally`.
 
 mod audit;
 pub mod boot;
@@ -23,7 +23,6 @@ mod dynamic_listeners;
 pub mod format;
 mod frames;
 mod host;
-mod host_tally;
 mod http;
 mod kerberos;
 mod key_files;
@@ -48,5 +47,6 @@ mod shell;
 mod slow_disk;
 mod socket;
 mod stream;
+mod tally;
 pub mod threads;
 pub mod tls;

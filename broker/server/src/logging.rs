@@ -1,7 +1,7 @@
 //! Logs to standard error, as text or JSON, with levels that can change at run time.
 //!
 //! Kafka's BROKER_LOGGER configs name Java loggers; here they name the targets of our modules, and `root` stands for
-//! all of them. Untrusted text is escaped and truncated before it is logged.
+//! all of them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -121,31 +121,9 @@ fn kafka_word(level: LevelFilter) -> &'static str {
     }
 }
 
-/// The most of a foreign text that a log line carries.
-const SHOWN_MAX: usize = 256;
-
-/// Foreign text as a log line may carry it: control characters and line ends escaped, cut after 256 characters.
-pub(crate) fn shown(text: &str) -> String {
-    let mut out = String::new();
-    for (count, letter) in text.chars().enumerate() {
-        if count == SHOWN_MAX {
-            out.push('…');
-            break;
-        }
-        out.extend(letter.escape_debug());
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn foreign_text_cannot_forge_a_line() {
-        assert_eq!(shown("a\nINFO b\u{1b}[31m"), "a\\nINFO b\\u{1b}[31m");
-        assert_eq!(shown(&"x".repeat(1000)).chars().count(), SHOWN_MAX + 1);
-    }
 
     #[test]
     fn levels_change_and_go_back() {
