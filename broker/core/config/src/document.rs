@@ -1,6 +1,6 @@
 //! The table as documentation: the pages of `docs/configuration/`, in Markdown.
 //!
-//! `cargo run -p ottla-config --example document` writes them; a test checks that the files are up to date.
+//! The test `documentation` checks that the files are up to date, and rewrites them with `OTTLA_ACCEPT=1`.
 
 use core::fmt::Write;
 
@@ -20,7 +20,7 @@ pub fn pages() -> Vec<(&'static str, String)> {
     ]
 }
 
-const GENERATED: &str = "<!-- Written by `cargo run -p ottla-config --example document`; edit the table in broker/core/config/src/catalogue. -->\n\n";
+const GENERATED: &str = "<!-- Written by `OTTLA_ACCEPT=1 cargo test -p ottla-config --test documentation`; edit the table in broker/core/config/src/catalogue. -->\n\n";
 
 const TOPIC: &str = "# Topic configuration
 

@@ -1,4 +1,4 @@
-//! Checks that `docs/configuration/` matches the table.
+//! Checks that `docs/configuration/` matches the table. With `OTTLA_ACCEPT=1` it writes the pages first.
 
 use std::path::Path;
 
@@ -6,7 +6,10 @@ use std::path::Path;
 fn the_pages_are_fresh() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/configuration");
     for (name, expected) in ottla_config::document::pages() {
+        if std::env::var_os("OTTLA_ACCEPT").is_some() {
+            std::fs::write(folder.join(name), &expected).expect("the page can be written");
+        }
         let written = std::fs::read_to_string(folder.join(name)).unwrap_or_default();
-        assert!(written == expected, "{name} is stale; write it with: cargo run -p ottla-config --example document");
+        assert!(written == expected, "{name} is stale; run this test with OTTLA_ACCEPT=1");
     }
 }

@@ -55,6 +55,13 @@ fn every_row_says_what_it_does_and_who_honours_it() {
 }
 
 #[test]
+fn a_key_that_only_takes_a_plug_in_is_not_promised_for_later() {
+    for key in catalogue::broker_keys().filter(|key| key.kind == Kind::Class && key.default == Default::Null) {
+        assert!(!matches!(key.honoured, Honoured::NotYet(_)), "{}", key.name);
+    }
+}
+
+#[test]
 fn every_synonym_is_a_broker_key_of_the_same_kind() {
     for key in catalogue::TOPIC.iter().chain(catalogue::GROUP) {
         for name in key.broker_synonyms {

@@ -1,13 +1,13 @@
 //! A node's identity, the creation and deletion of topics, and request handling.
 
-use super::{DISTINCT, MAX_LONG};
+use super::{DISTINCT, MAX_LONG, NO_CLASS};
 use crate::bounds::Bounds;
 use crate::key::{Key, Kind, boolean, int, list, long, required, unset};
 
 pub(super) const BROKER: &[Key] = &[
     unset("alter.config.policy.class.name", Kind::Class)
         .low()
-        .not_yet("policies for topics")
+        .no_effect(NO_CLASS)
         .doc("A Java class that may reject changes to the configuration of a topic or broker."),
     boolean("auto.create.topics.enable", true).high().by("automatic topic creation").doc(
         "Whether a topic is created when a client requests it by name and it does not exist. Consumers must \
@@ -35,7 +35,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("Names of providers that replace placeholders such as ${env:NAME} in other values."),
     unset("create.topic.policy.class.name", Kind::Class)
         .low()
-        .not_yet("policies for topics")
+        .no_effect(NO_CLASS)
         .doc("A Java class that may reject the creation of a topic."),
     int("default.replication.factor", "1")
         .by("topic creation")

@@ -66,6 +66,9 @@ const DISTINCT_OR_UNSET: Bounds = Bounds::Distinct { entries: &[], empty: false,
 /// Unset, or a possibly empty list without duplicates.
 const DISTINCT_EMPTY_OR_UNSET: Bounds = Bounds::Distinct { entries: &[], empty: true, null: true };
 
+/// Why a key that names a plug-in can never be set.
+const NO_CLASS: &str = "Java classes cannot be loaded, so every value is rejected";
+
 /// The largest 32-bit integer: "no limit" for most keys.
 const MAX_INT: &str = "2147483647";
 /// The largest 64-bit integer: "no limit", "forever" or "never".

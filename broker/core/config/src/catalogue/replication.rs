@@ -15,10 +15,13 @@ pub(super) const BROKER: &[Key] = &[
         .high()
         .by("replication")
         .doc("How often the controller checks for partitions that are not led by their preferred replica."),
-    unset("num.replica.alter.log.dirs.threads", Kind::Int).high().not_yet("several log directories").doc(
-        "The number of threads that move replicas from one log directory to another. If unset, one for each \
+    unset("num.replica.alter.log.dirs.threads", Kind::Int)
+        .high()
+        .no_effect("replicas are moved by the threads of their disks")
+        .doc(
+            "The number of threads that move replicas from one log directory to another. If unset, one for each \
              directory.",
-    ),
+        ),
     int("num.replica.fetchers", "1")
         .at_least(1)
         .high()

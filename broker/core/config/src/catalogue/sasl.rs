@@ -1,13 +1,11 @@
 //! SASL: mechanisms, logins, Kerberos and OAUTHBEARER.
 
-use super::DISTINCT;
+use super::{DISTINCT, NO_CLASS};
 use crate::bounds::Bounds;
 use crate::key::{Key, Kind, boolean, class, double, int, list, long, short, string, unset};
 
 /// Why the settings for renewing tickets have no effect.
 const NO_TICKET: &str = "brokers check tickets against their keytab and hold no ticket of their own";
-/// Why no class can be set.
-const NO_CLASS: &str = "there is no Java here that could load a class, so every value is refused";
 
 pub(super) const BROKER: &[Key] = &[
     unset("sasl.client.callback.handler.class", Kind::Class)

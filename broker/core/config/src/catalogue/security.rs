@@ -1,6 +1,6 @@
 //! TLS, principals, authorization and delegation tokens.
 
-use super::DISTINCT;
+use super::{DISTINCT, NO_CLASS};
 use crate::bounds::Bounds;
 use crate::key::{Key, Kind, boolean, class, list, long, string, unset};
 
@@ -71,7 +71,7 @@ pub(super) const BROKER: &[Key] =
         unset("ssl.engine.factory.class", Kind::Class)
             .low()
             .per_broker()
-            .no_effect("there is no Java here whose TLS engines could be replaced, so every value is refused")
+            .no_effect(NO_CLASS)
             .doc("A Java class that creates TLS engines."),
         unset("ssl.key.password", Kind::Password)
             .per_broker()

@@ -1,6 +1,6 @@
 //! Streams groups.
 
-use super::{DISTINCT, DISTINCT_SOME, MAX_INT};
+use super::{DISTINCT, DISTINCT_SOME, MAX_INT, NO_CLASS};
 use crate::key::{Key, Kind, boolean, int, list, long, unset};
 
 pub(super) const BROKER: &[Key] = &[
@@ -97,6 +97,6 @@ pub(super) const BROKER: &[Key] = &[
         .not_yet("streams groups")
         .doc("How often members of a streams group report the offsets of their tasks."),
     unset("group.streams.topology.description.plugin.class", Kind::Class)
-        .not_yet("streams groups")
+        .no_effect(NO_CLASS)
         .doc("A class that is handed the topologies of streams groups."),
 ];
