@@ -8,9 +8,6 @@ use std::path::Path;
 use ottla_config::catalogue::broker_key;
 use ottla_config::key::Honoured;
 
-/// Parts that are not built and whose keys are read all the same: a core that has no peer yet.
-const READ_ALREADY: &[&str] = &["a quorum of several voters"];
-
 #[test]
 fn every_honoured_key_with_a_field_is_read() {
     let broker = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -30,8 +27,7 @@ fn every_honoured_key_with_a_field_is_read() {
     }
     assert!(unread.is_empty(), "called honoured and read by nobody: {unread:#?}");
     let is_read = |(key, path): &&(String, String)| {
-        let awaited = broker_key(key)
-            .is_some_and(|key| matches!(key.honoured, Honoured::NotYet(part) if !READ_ALREADY.contains(&part)));
+        let awaited = broker_key(key).is_some_and(|key| matches!(key.honoured, Honoured::NotYet(_)));
         awaited && contains_word(&sources, path)
     };
     let modest: Vec<_> = fields.iter().filter(is_read).map(|(key, _)| key).collect();

@@ -56,10 +56,6 @@ pub struct TopicConfig {
     pub compaction_lag_min_ms: i64,
     /// `min.insync.replicas`.
     pub in_sync_replicas_min: u32,
-    /// `preallocate`.
-    pub preallocate: bool,
-    /// `remote.storage.enable`.
-    pub remote_storage: bool,
     /// `retention.bytes`; negative for no limit.
     pub retention_bytes: i64,
     /// `retention.ms`; −1 for no limit.
@@ -159,8 +155,6 @@ impl TopicConfig {
             cleanable_dirty_ratio_min: 0.0,
             compaction_lag_min_ms: 0,
             in_sync_replicas_min: 0,
-            preallocate: false,
-            remote_storage: false,
             retention_bytes: 0,
             retention_ms: 0,
             segment_bytes: 0,
@@ -195,17 +189,8 @@ impl TopicConfig {
             ("follower.replication.throttled.replicas", Value::List(list)) => {
                 self.follower_throttled_replicas.clone_from(list);
             }
-            (name, Value::Boolean(on)) => self.take_switch(name, *on),
+            ("unclean.leader.election.enable", Value::Boolean(on)) => self.unclean_leader_election = *on,
             (name, Value::Integer(number)) => self.take_number(name, *number),
-            _ => {}
-        }
-    }
-
-    fn take_switch(&mut self, name: &str, on: bool) {
-        match name {
-            "preallocate" => self.preallocate = on,
-            "remote.storage.enable" => self.remote_storage = on,
-            "unclean.leader.election.enable" => self.unclean_leader_election = on,
             _ => {}
         }
     }

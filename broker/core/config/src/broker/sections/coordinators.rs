@@ -15,19 +15,15 @@ pub struct GroupConfig {
     pub initial_rebalance_delay: Duration,
     /// `group.max.size`.
     pub size_max: u32,
-    /// `group.coordinator.append.linger.ms`; `None` for −1, which lets the coordinator choose.
-    pub append_linger: Option<Duration>,
 }
 
 impl GroupConfig {
     pub(crate) fn read(values: &Values) -> GroupConfig {
-        let linger = values.long("group.coordinator.append.linger.ms");
         GroupConfig {
             session_timeout_min: values.millis("group.min.session.timeout.ms"),
             session_timeout_max: values.millis("group.max.session.timeout.ms"),
             initial_rebalance_delay: values.millis("group.initial.rebalance.delay.ms"),
             size_max: values.size("group.max.size"),
-            append_linger: u64::try_from(linger).ok().map(Duration::from_millis),
         }
     }
 }
@@ -41,8 +37,6 @@ pub struct OffsetsConfig {
     pub replication_factor: i16,
     /// `offsets.topic.segment.bytes`.
     pub segment_bytes: u32,
-    /// `offsets.topic.compression.codec`: the number of a codec.
-    pub compression_codec: i32,
     /// `offset.metadata.max.bytes`.
     pub metadata_bytes_max: u32,
     /// `offsets.retention.minutes`.
@@ -61,7 +55,6 @@ impl OffsetsConfig {
             partitions: values.size("offsets.topic.num.partitions"),
             replication_factor: values.short("offsets.topic.replication.factor"),
             segment_bytes: values.size("offsets.topic.segment.bytes"),
-            compression_codec: values.int("offsets.topic.compression.codec"),
             metadata_bytes_max: values.size("offset.metadata.max.bytes"),
             retention: values.seconds("offsets.retention.minutes") * 60,
             retention_check_interval: values.millis("offsets.retention.check.interval.ms"),

@@ -31,8 +31,6 @@ pub struct NetworkConfig {
     pub connections_per_ip_max: u32,
     /// `max.connections.per.ip.overrides`.
     pub connections_per_ip_overrides: Vec<(String, u32)>,
-    /// `queued.max.requests`.
-    pub queued_requests_max: u32,
     /// `queued.max.request.bytes`, if there is such a limit.
     pub queued_request_bytes_max: Option<u64>,
     /// `fetch.max.bytes`.
@@ -47,10 +45,6 @@ pub struct NetworkConfig {
     pub request_timeout: Duration,
     /// `connection.failed.authentication.delay.ms`.
     pub failed_authentication_delay: Duration,
-    /// `num.network.threads`.
-    pub network_threads: u32,
-    /// `num.io.threads`.
-    pub io_threads: u32,
 }
 
 impl NetworkConfig {
@@ -83,7 +77,6 @@ impl NetworkConfig {
                 &values.text("max.connections.per.ip.overrides").unwrap_or_default(),
             )
             .unwrap_or_default(),
-            queued_requests_max: values.size("queued.max.requests"),
             queued_request_bytes_max: u64::try_from(queued).ok().filter(|bytes| 0 < *bytes),
             fetch_bytes_max: values.size("fetch.max.bytes"),
             telemetry_bytes_max: values.size("telemetry.max.bytes"),
@@ -91,8 +84,6 @@ impl NetworkConfig {
             request_partitions_max: values.size("max.request.partition.size.limit"),
             request_timeout: values.millis("request.timeout.ms"),
             failed_authentication_delay: values.millis("connection.failed.authentication.delay.ms"),
-            network_threads: values.size("num.network.threads"),
-            io_threads: values.size("num.io.threads"),
         }
     }
 }

@@ -21,8 +21,6 @@ pub struct LogConfig {
     pub start_offset_interval: Duration,
     /// `log.initial.task.delay.ms`.
     pub initial_task_delay: Duration,
-    /// `num.recovery.threads.per.data.dir`.
-    pub recovery_threads_per_dir: u32,
     /// `log.cleaner.enable`.
     pub cleaner: bool,
     /// `log.cleaner.threads`.
@@ -49,7 +47,6 @@ impl LogConfig {
             recovery_point_interval: values.millis("log.flush.offset.checkpoint.interval.ms"),
             start_offset_interval: values.millis("log.flush.start.offset.checkpoint.interval.ms"),
             initial_task_delay: values.millis("log.initial.task.delay.ms"),
-            recovery_threads_per_dir: values.size("num.recovery.threads.per.data.dir"),
             cleaner: values.boolean("log.cleaner.enable"),
             cleaner_threads: values.size("log.cleaner.threads"),
             cleaner_dedupe_bytes: values.long("log.cleaner.dedupe.buffer.size").unsigned_abs(),
@@ -93,8 +90,6 @@ impl TopicCreation {
 /// Replication between brokers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicationConfig {
-    /// `num.replica.fetchers`.
-    pub fetchers: u32,
     /// `replica.fetch.min.bytes`.
     pub fetch_bytes_min: u32,
     /// `replica.fetch.max.bytes`, of one partition.
@@ -130,7 +125,6 @@ pub struct ReplicationConfig {
 impl ReplicationConfig {
     pub(crate) fn read(values: &Values) -> ReplicationConfig {
         ReplicationConfig {
-            fetchers: values.size("num.replica.fetchers"),
             fetch_bytes_min: values.size("replica.fetch.min.bytes"),
             fetch_bytes_max: values.size("replica.fetch.max.bytes"),
             fetch_response_bytes_max: values.size("replica.fetch.response.max.bytes"),

@@ -25,8 +25,6 @@ pub struct QuorumConfig {
     pub request_timeout: Duration,
     /// `controller.quorum.retry.backoff.ms`.
     pub retry_backoff: Duration,
-    /// `controller.quorum.append.linger.ms`.
-    pub append_linger: Duration,
     /// `controller.quorum.fetch.max.bytes`.
     pub fetch_bytes_max: u32,
     /// `controller.quorum.fetch.snapshot.max.bytes`.
@@ -37,18 +35,10 @@ pub struct QuorumConfig {
     pub segment_bytes: u32,
     /// `metadata.log.segment.ms`.
     pub segment_age: Duration,
-    /// `metadata.max.retention.bytes`.
-    pub retention_bytes: i64,
-    /// `metadata.max.retention.ms`.
-    pub retention_ms: i64,
     /// `metadata.log.max.record.bytes.between.snapshots`.
     pub snapshot_bytes: u64,
     /// `metadata.log.max.snapshot.interval.ms`; `None` for zero, which disables time-based snapshots.
     pub snapshot_interval: Option<Duration>,
-    /// `metadata.max.idle.interval.ms`; `None` for zero, which disables idle records.
-    pub idle_interval: Option<Duration>,
-    /// `internal.metadata.delete.delay.millis`.
-    pub delete_delay: Duration,
 }
 
 impl QuorumConfig {
@@ -68,7 +58,6 @@ impl QuorumConfig {
             fetch_timeout: values.millis("controller.quorum.fetch.timeout.ms"),
             request_timeout: values.millis("controller.quorum.request.timeout.ms"),
             retry_backoff: values.millis("controller.quorum.retry.backoff.ms"),
-            append_linger: values.millis("controller.quorum.append.linger.ms"),
             fetch_bytes_max: values.size("controller.quorum.fetch.max.bytes"),
             fetch_snapshot_bytes_max: values.size("controller.quorum.fetch.snapshot.max.bytes"),
             metadata_log_dir: values.text("metadata.log.dir").or_else(|| dirs.first().cloned()).unwrap_or_default(),
@@ -78,12 +67,8 @@ impl QuorumConfig {
                 values.size("metadata.log.segment.bytes")
             },
             segment_age: values.millis("metadata.log.segment.ms"),
-            retention_bytes: values.long("metadata.max.retention.bytes"),
-            retention_ms: values.long("metadata.max.retention.ms"),
             snapshot_bytes: values.long("metadata.log.max.record.bytes.between.snapshots").unsigned_abs(),
             snapshot_interval: interval("metadata.log.max.snapshot.interval.ms"),
-            idle_interval: interval("metadata.max.idle.interval.ms"),
-            delete_delay: values.millis("internal.metadata.delete.delay.millis"),
         }
     }
 }
