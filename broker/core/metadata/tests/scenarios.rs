@@ -88,3 +88,27 @@ fn scenarios() {
         });
     });
 }
+
+/// Validation and brokers trim a value, so the controller must read it the same way.
+#[test]
+fn the_controller_ignores_spaces_around_the_settings_of_a_topic() {
+    let mut controller = Controller::new();
+    for command in [
+        "activate",
+        "register 1",
+        "register 2",
+        "heartbeat 1",
+        "heartbeat 2",
+        "create-topic strict assign=1+2 configs=min.insync.replicas:␣2␣",
+        "create-topic unclean assign=1+2 configs=unclean.leader.election.enable:␣true␣",
+        "in-sync strict-0 isr=1",
+        "in-sync unclean-0 isr=1",
+    ] {
+        controller.perform(command);
+    }
+    assert_eq!(controller.partition("strict").elr.len(), 1, "the ISR is below its minimum");
+    for command in ["after 9001ms", "heartbeat 2", "fence-stale"] {
+        controller.perform(command);
+    }
+    assert_eq!(controller.partition("unclean").leader.map(|leader| leader.0), Some(2));
+}

@@ -81,7 +81,9 @@ impl<'a> Command<'a> {
     /// Parses `a.b:1,c:2` into names and values.
     fn pairs(&self, name: &str) -> Vec<(String, String)> {
         let list = self.option(name).unwrap_or_default().split(',').filter(|entry| !entry.is_empty());
-        list.map(|entry| entry.split_once(':').unwrap_or((entry, ""))).map(|(a, b)| (a.into(), b.into())).collect()
+        let pairs = list.map(|entry| entry.split_once(':').unwrap_or((entry, "")));
+        // A command is split at spaces, so `␣` stands for a space inside a value.
+        pairs.map(|(name, value)| (name.into(), value.replace('␣', " "))).collect()
     }
 
     /// Parses `1+2/3+4` into the replicas of two partitions.
