@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use ottla_commit_log::Files;
+use ottla_metadata::Image;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::delete_topics::decide_delete_topics;
 use ottla_node::controller::Controller;
@@ -39,25 +40,9 @@ pub(crate) fn handle<F: Files>(
     request: &DeleteTopicsRequest<'_>,
     budget: &mut Budget,
 ) -> Result<Decided<F>, Failure> {
-    let may_delete_all = context.allows_quietly(Operation::Delete, Resource::Cluster);
-    let mut topics: Vec<Named> = Vec::new();
-    let mut place_of = BTreeMap::new();
-    let by_name = request.topic_names.iter().map(|name| (Some(name), Uuid::ZERO));
-    let by_either = request.topics.iter().map(|topic| (topic.name, topic.topic_id));
-    // Depending on the version, one of the two lists is empty.
-    for (name, id) in by_name.chain(by_either) {
-        budget.charge::<Named>(1)?;
-        let named = find(context, may_delete_all, name, TopicId(id));
-        if named.refusal.is_none() {
-            let place = *place_of.entry(named.id).or_insert(topics.len());
-            if let Some(first) = topics.get_mut(place) {
-                first.refusal = Some(Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name."));
-                continue;
-            }
-        }
-        topics.push(named);
-    }
-
+    // The node's own image may lag behind the controller's, and a client takes "unknown topic" for "deleted".
+    let topics = controller.decide(context.view.config, |cluster, _| resolve(context, cluster.image, request, budget));
+    let topics = topics.ok_or(Failure::NoController)??;
     let ids: Vec<TopicId> = topics.iter().filter(|topic| topic.refusal.is_none()).map(|topic| topic.id).collect();
     context.ensure_decided()?;
     let mut mutations = Mutations::of(context, STRICT_QUOTA);
@@ -73,8 +58,35 @@ pub(crate) fn handle<F: Files>(
     Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &topics, &Err(Refusal::of(code)))))
 }
 
-fn find(context: &Context<'_>, may_delete_all: bool, name: Option<Cow<'_, str>>, id: TopicId) -> Named {
-    let image = context.view.image;
+/// Looks up and authorizes the requested topics.
+fn resolve(
+    context: &Context<'_>,
+    image: &Image,
+    request: &DeleteTopicsRequest<'_>,
+    budget: &mut Budget,
+) -> Result<Vec<Named>, Failure> {
+    let may_delete_all = context.allows_quietly(Operation::Delete, Resource::Cluster);
+    let mut topics: Vec<Named> = Vec::new();
+    let mut place_of = BTreeMap::new();
+    let by_name = request.topic_names.iter().map(|name| (Some(name), Uuid::ZERO));
+    let by_either = request.topics.iter().map(|topic| (topic.name, topic.topic_id));
+    // Depending on the version, one of the two lists is empty.
+    for (name, id) in by_name.chain(by_either) {
+        budget.charge::<Named>(1)?;
+        let named = find(context, image, may_delete_all, name, TopicId(id));
+        if named.refusal.is_none() {
+            let place = *place_of.entry(named.id).or_insert(topics.len());
+            if let Some(first) = topics.get_mut(place) {
+                first.refusal = Some(Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name."));
+                continue;
+            }
+        }
+        topics.push(named);
+    }
+    Ok(topics)
+}
+
+fn find(context: &Context<'_>, image: &Image, may_delete_all: bool, name: Option<Cow<'_, str>>, id: TopicId) -> Named {
     let refuse = |name: Option<String>, id: TopicId, refusal: Refusal| Named { name, id, refusal: Some(refusal) };
     let may = |operation, name: &str| may_delete_all || context.allows(operation, Resource::Topic(name));
     match name {

@@ -3,9 +3,11 @@
 use ottla_api::Close;
 use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_waiting::{Disk, Work};
+use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
-    DeleteTopicsRequest, DescribeGroupsRequest, ErrorCode, InitProducerIdRequest, InitProducerIdResponse,
+    CreateTopicsRequest, DeleteTopicsRequest, DeleteTopicsResponse, DescribeGroupsRequest, ErrorCode,
+    InitProducerIdRequest, InitProducerIdResponse,
 };
 
 use crate::nearest::Racks;
@@ -95,4 +97,21 @@ fn a_disk_with_a_long_queue_does_not_hang() {
     }
     racks.world.pass(30_000);
     assert_ne!(leader(&racks), Some(NodeId(1)), "now it hangs");
+}
+
+#[test]
+fn a_deletion_finds_a_topic_that_is_not_in_the_nodes_image_yet() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    world.stall_metadata(true);
+    let topic =
+        CreatableTopic { name: "orders".into(), num_partitions: 1, replication_factor: 1, ..Default::default() };
+    later(&world.send(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 1000, validate_only: false }, 7));
+    let request =
+        DeleteTopicsRequest { topic_names: vec!["orders".into()].into(), timeout_ms: 1000, ..Default::default() };
+    let deletion = later(&world.send(&request, 5));
+    world.stall_metadata(false);
+    let answer = world.late(deletion).unwrap();
+    assert_eq!(read::<DeleteTopicsResponse<'_>>(&answer, 5).responses.iter().next().unwrap().error_code, 0);
+    assert!(world.node.image().topics.is_empty());
 }
