@@ -17,6 +17,7 @@ use ottla_waiting::Soon;
 use crate::answer::{Answer, Answered, DescriptorOf, Failure, now};
 use crate::audit::{Audit, NoAudit};
 use crate::authorizer::{Authorizer, StandardAuthorizer};
+use crate::auto_create::InFlight;
 use crate::configs::{FixedLoggers, Loggers, Preflight, Reports};
 use crate::context::{Context, Late, View};
 use crate::gssapi::{Acceptor, NoKerberos};
@@ -30,6 +31,8 @@ pub struct Apis<F: Files> {
     pub(crate) hooks: Hooks,
     /// The requests that may have to be handled again once the policy has ruled.
     pub(crate) undecided: Arc<Backlog>,
+    /// The topics that are being created automatically.
+    pub(crate) creating: Arc<InFlight>,
 }
 
 /// The parts of request handling that the shell provides.
@@ -102,7 +105,7 @@ impl Known {
 impl<F: Files> Apis<F> {
     /// Creates the APIs of a node.
     pub fn new(node: Arc<Node<F>>, hooks: Hooks) -> Arc<Apis<F>> {
-        Arc::new(Apis { node, hooks, undecided: Arc::default() })
+        Arc::new(Apis { node, hooks, undecided: Arc::default(), creating: Arc::default() })
     }
 
     /// Returns the node.

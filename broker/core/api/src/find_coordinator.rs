@@ -61,7 +61,7 @@ pub(crate) fn handle<'a, F: Files>(
         }
     };
     let encoded = context.head.encode(&answer)?;
-    auto_create::create_soon(&apis.node, missing);
+    auto_create::create_soon(apis, missing);
     Ok(now::<F>(encoded))
 }
 

@@ -143,7 +143,7 @@ fn on_missing(context: &Context<'_>, request: &MetadataRequest<'_>, name: &str, 
     if !may {
         return ErrorCode::TopicAuthorizationFailed;
     }
-    if missing.len() < CREATED_MAX && !missing.iter().any(|other| other.name == name) {
+    if missing.len() < CREATED_MAX {
         missing.push(auto_create::topic(context.view.config, &topic));
     }
     // Kafka sends this error while the topic is being created, and clients retry.

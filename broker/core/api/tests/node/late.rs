@@ -5,9 +5,10 @@ use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_waiting::{Disk, Work};
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::frame::request_frame;
+use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::{
     CreateTopicsRequest, DeleteTopicsRequest, DeleteTopicsResponse, DescribeGroupsRequest, ErrorCode,
-    InitProducerIdRequest, InitProducerIdResponse,
+    FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, MetadataRequest,
 };
 
 use crate::nearest::Racks;
@@ -114,4 +115,30 @@ fn a_deletion_finds_a_topic_that_is_not_in_the_nodes_image_yet() {
     let answer = world.late(deletion).unwrap();
     assert_eq!(read::<DeleteTopicsResponse<'_>>(&answer, 5).responses.iter().next().unwrap().error_code, 0);
     assert!(world.node.image().topics.is_empty());
+}
+
+#[test]
+fn retries_for_missing_topics_do_not_pile_up_at_a_hanging_controller() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "offsets.topic.num.partitions=1");
+    let topics = vec![MetadataRequestTopic { name: Some("orders".into()), ..Default::default() }];
+    let metadata =
+        MetadataRequest { topics: Some(topics.into()), allow_auto_topic_creation: true, ..Default::default() };
+    world.runtime.hang(Disk(0), Work::Arrange, true);
+    for _ in 0..50 {
+        world.ask(&metadata, 12);
+        world.ask(&FindCoordinatorRequest { key: "readers".into(), ..Default::default() }, 3);
+    }
+    assert_eq!(world.runtime.queued(Disk(0), Work::Arrange), 2);
+    world.runtime.hang(Disk(0), Work::Arrange, false);
+    world.pass(1);
+    assert_eq!(world.node.image().topics.len(), 2);
+
+    // A finished creation does not block the next one.
+    let request =
+        DeleteTopicsRequest { topic_names: vec!["orders".into()].into(), timeout_ms: 1000, ..Default::default() };
+    world.ask(&request, 5);
+    assert_eq!(world.node.image().topics.len(), 1);
+    world.ask(&metadata, 12);
+    assert_eq!(world.node.image().topics.len(), 2);
 }
