@@ -13,6 +13,7 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head, error_fields};
+use crate::topics::charge_name;
 
 /// A topic of the request, with its partitions.
 type Named = (String, Vec<PartitionIndex>);
@@ -33,6 +34,7 @@ pub(crate) fn handle<F: Files>(
     let mut asked = Asked { allows_factor_change: request.allow_replication_factor_change, topics: Vec::new() };
     for topic in &request.topics {
         budget.charge::<Named>(1)?;
+        charge_name(&topic.name, topic.partitions.len(), budget)?;
         budget.charge::<(PartitionIndex, Reassignment<'_>)>(topic.partitions.len())?;
         let partitions = topic.partitions.iter().map(|partition| PartitionIndex(partition.partition_index));
         asked.topics.push((topic.name.into_owned(), partitions.collect()));

@@ -13,6 +13,7 @@ use crate::answer::{Answered, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
+use crate::topics::charge_name;
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,
@@ -27,6 +28,7 @@ pub(crate) fn handle<'a, F: Files>(
         for topic in &directory.topics {
             budget.charge::<[((Cow<'a, str>, i32), Cow<'a, str>); 2]>(topic.partitions.len())?;
             budget.charge::<AlterReplicaLogDirPartitionResult>(topic.partitions.len())?;
+            charge_name(&topic.name, topic.partitions.len(), budget)?;
             for index in &topic.partitions {
                 wanted.insert((topic.name.clone(), index), directory.path.clone());
             }

@@ -15,6 +15,7 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head, error_fields};
+use crate::topics::charge_name;
 
 /// The maximum number of partitions in one request. Their results must fit into the minimum memory budget of a request.
 const PARTITIONS_MAX: usize = 20_000;
@@ -33,6 +34,7 @@ pub(crate) fn handle<F: Files>(
         let mut named = Named::new();
         for topic in topics {
             budget.charge::<(String, Vec<PartitionIndex>)>(1)?;
+            charge_name(&topic.topic, topic.partitions.len(), budget)?;
             budget.charge::<(PartitionIndex, Result<(), Refusal>)>(topic.partitions.len())?;
             named.push((topic.topic.into_owned(), topic.partitions.iter().map(PartitionIndex).collect()));
         }

@@ -16,7 +16,7 @@ use ottla_node::network::Address;
 use ottla_node::partition::{Follower, Isolation, PartitionRequest, Place, Read, Scope, TopicKey};
 use ottla_quorum::ReplicaKey;
 use ottla_quotas::Kind;
-use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, Uuid};
+use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, Uuid};
 use ottla_waiting::{Soon, before};
 use ottla_wire::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
@@ -320,8 +320,7 @@ fn forgotten(context: &Context<'_>, request: &FetchRequest<'_>, budget: &mut Bud
     Ok(forgotten)
 }
 
-/// Returns the key of a topic. A name is compared and authorized once per partition, so the excess length of an
-/// overlong name is charged once per partition too.
+/// Returns the key of a topic, which is compared and authorized once for each of its partitions.
 fn key_of(
     context: &Context<'_>,
     id: Uuid,
@@ -329,7 +328,7 @@ fn key_of(
     partitions: usize,
     budget: &mut Budget,
 ) -> Result<TopicKey, Failure> {
-    budget.charge::<u8>(name.len().saturating_sub(TopicName::LENGTH_MAX).saturating_mul(partitions))?;
+    topics::charge_name(name, partitions, budget)?;
     Ok(if BY_ID <= context.version() { TopicKey::Id(id) } else { TopicKey::Name(name.into()) })
 }
 

@@ -15,6 +15,7 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
 use crate::decided::Decided;
 use crate::response::{Encoded, Head, error_fields};
+use crate::topics::charge_name;
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,
@@ -31,6 +32,7 @@ pub(crate) fn handle<F: Files>(
         let mut asked = BTreeSet::new();
         for topic in topics {
             budget.charge::<(String, PartitionIndex)>(topic.partition_indexes.len())?;
+            charge_name(&topic.name, topic.partition_indexes.len(), budget)?;
             asked.extend(topic.partition_indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(index))));
         }
         Ok::<_, Failure>(asked)

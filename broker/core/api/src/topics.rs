@@ -7,7 +7,7 @@ use std::iter::Peekable;
 use std::sync::Arc;
 
 use ottla_metadata::image::{Broker, Topic};
-use ottla_vocabulary::{NodeId, PartitionIndex, TopicId};
+use ottla_vocabulary::{NodeId, PartitionIndex, TopicId, TopicName};
 use ottla_wire::{Array, Budget, ErrorCode, WireError};
 
 use crate::authorizer::{Operation, Resource};
@@ -42,6 +42,12 @@ pub(crate) fn of_id<'a>(context: &Context<'a>, operation: Operation, id: TopicId
 /// Checks that the topic has the partition.
 pub(crate) fn has_partition(topic: &Topic, index: PartitionIndex) -> Result<(), ErrorCode> {
     topic.partition(index).map(|_| ()).ok_or(ErrorCode::UnknownTopicOrPartition)
+}
+
+/// Charges a topic name that is compared, copied or quoted once for each of its partitions. Only the bytes beyond the
+/// longest valid name count, so this refuses no legitimate request.
+pub(crate) fn charge_name(name: &str, partitions: usize, budget: &mut Budget) -> Result<(), WireError> {
+    budget.charge::<u8>(name.len().saturating_sub(TopicName::LENGTH_MAX).saturating_mul(partitions))
 }
 
 /// Whether a name is repeated in a request.

@@ -1,5 +1,6 @@
 //! ListGroups. A client with Describe on the cluster sees all groups; others see the groups that they may Describe.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
@@ -14,11 +15,11 @@ use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
 use crate::response::Encoded;
 
-/// The requested states and types, in lower case. An empty list matches everything.
+/// The requested states and types, in lower case. An empty set matches everything.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Filter {
-    states: Vec<String>,
-    types: Vec<String>,
+    states: BTreeSet<String>,
+    types: BTreeSet<String>,
 }
 
 pub(crate) fn handle<F: Files>(
@@ -50,7 +51,7 @@ pub(super) fn answer(context: &Context<'_>, filter: &Filter, replies: Vec<GroupR
             Err(code) => error = code,
         }
     }
-    let passes = |words: &[String], value: &str| words.is_empty() || words.contains(&value.to_lowercase());
+    let passes = |words: &BTreeSet<String>, value: &str| words.is_empty() || words.contains(&value.to_lowercase());
     groups.retain(|one| passes(&filter.states, one.state) && passes(&filter.types, one.group_type));
     let may_see = |group: &str| context.allows_quietly(Operation::Describe, Resource::Group(group));
     groups.retain(|one| sees_all || may_see(one.group.as_str()));

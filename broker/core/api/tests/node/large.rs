@@ -5,6 +5,7 @@ use ottla_records::{BatchBuilder, BatchOptions, Codec, Compression};
 use ottla_vocabulary::{Timestamp, Uuid};
 use ottla_wire::alter_configs_request as alter;
 use ottla_wire::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use ottla_wire::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -281,14 +282,28 @@ fn an_answer_keeps_a_bounded_number_of_files_open_and_the_next_ones_bring_the_ot
 }
 
 #[test]
-fn a_fetch_cannot_multiply_a_long_name_by_many_partitions() {
+fn a_request_cannot_multiply_a_long_name_by_many_partitions() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     for (length, count, is_refused) in [(249, 1000, false), (32_000, 1, false), (32_000, 1000, true)] {
+        let name = || std::borrow::Cow::from("x".repeat(length));
         let partitions = (0..count).map(|partition| FetchPartition { partition, ..Default::default() }).collect();
-        let topic = FetchTopic { topic: "x".repeat(length).into(), partitions, ..Default::default() };
-        let came = world.send(&FetchRequest { topics: vec![topic].into(), ..Default::default() }, 12);
-        assert_eq!(matches!(came, Came::Close(_)), is_refused, "{count} partitions, a name of {length} bytes");
+        let fetched = vec![FetchTopic { topic: name(), partitions, ..Default::default() }].into();
+        let elected = Some(vec![TopicPartitions { topic: name(), partitions: (0..count).collect() }].into());
+        let partitions = (0..count).map(|partition_index| ReassignablePartition { partition_index, replicas: None });
+        let reassigned = vec![ReassignableTopic { name: name(), partitions: partitions.collect() }].into();
+        let listed = vec![ListPartitionReassignmentsTopics { name: name(), partition_indexes: (0..count).collect() }];
+        let moved = vec![AlterReplicaLogDirTopic { name: name(), partitions: (0..count).collect() }].into();
+        let dirs = vec![AlterReplicaLogDir { path: "/elsewhere".into(), topics: moved }].into();
+        let outcomes = [
+            world.send(&FetchRequest { topics: fetched, ..Default::default() }, 12),
+            world.send(&ElectLeadersRequest { topic_partitions: elected, ..Default::default() }, 2),
+            world.send(&AlterPartitionReassignmentsRequest { topics: reassigned, ..Default::default() }, 1),
+            world.send(&ListPartitionReassignmentsRequest { topics: Some(listed.into()), ..Default::default() }, 0),
+            world.send(&AlterReplicaLogDirsRequest { dirs }, 2),
+        ];
+        let refused = outcomes.map(|came| matches!(came, Came::Close(_)));
+        assert_eq!(refused, [is_refused; 5], "{count} partitions, a name of {length} bytes");
     }
 }
 
