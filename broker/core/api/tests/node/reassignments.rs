@@ -19,6 +19,7 @@ use ottla_wire::{
 };
 
 use crate::controller::{Other, listener};
+use crate::nearest::Racks;
 use crate::world::{World, batch, read, reply, values};
 
 /// Sends all further requests to the listener with this role.
@@ -343,4 +344,31 @@ fn a_replica_gets_each_partition_in_turn_when_an_answer_is_full() {
         asked = vec![(topic, copied.iter().filter(|one| **one == topic).count() as i64)];
     }
     assert_eq!(copied, [TOPICS, TOPICS].concat());
+}
+
+#[test]
+fn an_election_may_change_more_leaders_than_other_requests_may_write_records() {
+    const PARTITIONS: i32 = 5001;
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut Racks::new(folder.path(), "").world;
+    // Only the simulated brokers have replicas, so no logs are opened.
+    for name in ["one", "two"] {
+        let assignment =
+            |partition_index| CreatableReplicaAssignment { partition_index, broker_ids: vec![2, 3].into() };
+        let topic = CreatableTopic {
+            name: name.into(),
+            num_partitions: -1,
+            replication_factor: -1,
+            assignments: (0..PARTITIONS).map(assignment).collect(),
+            ..Default::default()
+        };
+        world.ask(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 1000, validate_only: false }, 7);
+        let reversed = |partition_index| ReassignablePartition { partition_index, replicas: Some(vec![3, 2].into()) };
+        let topic = ReassignableTopic { name: name.into(), partitions: (0..PARTITIONS).map(reversed).collect() };
+        world.ask(&AlterPartitionReassignmentsRequest { topics: vec![topic].into(), ..Default::default() }, 1);
+    }
+    let (code, results) = elect(world, 0, None);
+    let elected = results.iter().filter(|code| code.is_none()).count();
+    assert_eq!((code, elected), (ErrorCode::None, 2 * PARTITIONS as usize));
+    assert_eq!(partition(world, "two").leader, Some(NodeId(3)));
 }
