@@ -10,7 +10,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_node::partition::{Acks, Admission, NotWritten, Written};
 use ottla_node::produce::{Expansion, ProduceOptions};
-use ottla_records::BatchView;
+use ottla_records::{BatchView, Codec};
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, Soon};
 use ottla_wire::produce_response::{
@@ -65,7 +65,7 @@ pub(crate) fn handle<'a, F: Files>(
     let transactional_id = request.transactional_id.as_deref();
     let may_transact =
         || transactional_id.is_some_and(|id| context.allows(Operation::Write, Resource::TransactionalId(id)));
-    let is_transactional = has_transactional_batch(request);
+    let AnyBatch { is_transactional, is_compressed } = AnyBatch::of(request);
     let refusal = if is_transactional && !may_transact() {
         Some(ErrorCode::TransactionalIdAuthorizationFailed)
     } else if acks.is_none() {
@@ -81,7 +81,7 @@ pub(crate) fn handle<'a, F: Files>(
         acks: acks.unwrap_or(Acks::All),
         timeout,
         admission: Admission::Unchecked,
-        expansion: Expansion::default(),
+        expansion: Expansion::new(is_compressed),
     };
     let written = match transactional_id.filter(|_| is_transactional) {
         Some(id) => Err(in_transaction(apis, id, topics, options.clone(), context.now)),
@@ -171,21 +171,31 @@ fn batches<'a>(
     Ok(topics)
 }
 
-/// Returns whether any batch is transactional, in which case the transactional id must be authorized.
-fn has_transactional_batch(request: &ProduceRequest<'_>) -> bool {
-    let mut topics = request.topic_data.iter();
-    topics.any(|topic| {
-        let mut partitions = topic.partition_data.iter();
-        partitions.any(|partition| match partition.records {
-            Some(Records::Bytes(bytes)) => is_transactional(bytes),
-            Some(Records::Elsewhere { .. }) | None => false,
-        })
-    })
+/// Properties that at least one batch of a request has.
+#[derive(Default)]
+struct AnyBatch {
+    /// If so, the transactional id must be authorized.
+    is_transactional: bool,
+    is_compressed: bool,
 }
 
-/// Returns false for a malformed batch, which validation rejects later.
-fn is_transactional(bytes: &[u8]) -> bool {
-    BatchView::parse(bytes).is_ok_and(|batch| batch.header().attributes.is_transactional())
+impl AnyBatch {
+    /// Scans the batch headers. Skips malformed batches, which validation rejects later.
+    fn of(request: &ProduceRequest<'_>) -> AnyBatch {
+        let mut any = AnyBatch::default();
+        for topic in &request.topic_data {
+            for partition in &topic.partition_data {
+                if let Some(Records::Bytes(bytes)) = partition.records
+                    && let Ok(batch) = BatchView::parse(bytes)
+                {
+                    let attributes = batch.header().attributes;
+                    any.is_transactional |= attributes.is_transactional();
+                    any.is_compressed |= !matches!(attributes.codec(), Ok(Codec::None));
+                }
+            }
+        }
+        any
+    }
 }
 
 /// Returns the outcome of a produce with acks=0: no response, or a closed connection if any partition failed.

@@ -30,8 +30,8 @@ pub struct ProduceOptions {
 
 /// Counts the decompressed bytes of one request beyond a normal compression ratio. Each batch has its own limit, but a
 /// request can hold thousands of batches and would keep a thread busy for minutes.
-#[derive(Clone, Debug, Default)]
-pub struct Expansion(Arc<AtomicU64>);
+#[derive(Clone, Debug)]
+pub struct Expansion(Option<Arc<AtomicU64>>);
 
 impl Expansion {
     /// A batch may grow by this factor without being counted.
@@ -40,12 +40,18 @@ impl Expansion {
     /// batches.
     const BYTES_MAX: u64 = 256 << 20;
 
+    /// Creates the counter of one request. A request without compressed batches needs none, which saves an allocation.
+    pub fn new(has_compressed_batch: bool) -> Expansion {
+        Expansion(has_compressed_batch.then(Arc::default))
+    }
+
     fn count(&self, batch: &[u8], output_bytes: u64) {
-        self.0.fetch_add(output_bytes.saturating_sub(Self::USUAL_FACTOR * batch.len() as u64), Ordering::Relaxed);
+        let Some(total) = &self.0 else { return };
+        total.fetch_add(output_bytes.saturating_sub(Self::USUAL_FACTOR * batch.len() as u64), Ordering::Relaxed);
     }
 
     fn check(&self) -> Result<(), NotWritten> {
-        if self.0.load(Ordering::Relaxed) < Self::BYTES_MAX {
+        if self.0.as_ref().is_none_or(|total| total.load(Ordering::Relaxed) < Self::BYTES_MAX) {
             return Ok(());
         }
         let message = format!(
