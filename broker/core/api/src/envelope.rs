@@ -25,6 +25,10 @@ use crate::response::Head;
 /// How long a broker waits before it retries.
 const BACKOFF: Duration = Duration::from_millis(50);
 
+/// How long a broker still waits for a controller that has lost its leadership. One that is alive answers well within
+/// this time, so its request is not repeated; one that is frozen or cut off never does.
+const DEPOSED_GRACE: Duration = Duration::from_secs(1);
+
 /// The version of `DefaultPrincipalData`.
 const PRINCIPAL_VERSION: i16 = 0;
 
@@ -79,7 +83,13 @@ pub(crate) fn forward<F: Files>(
                     ActiveController::Here => return this.decide_here(late.clone(), frame, begin).await,
                     ActiveController::Nobody => node.controller.is_led().await,
                     ActiveController::At(address) => {
-                        let answer = node.controller.ask_other(&address, &wrap(&late.peer, &frame), timeout).await;
+                        let deposed = async {
+                            node.controller.moves_from(ActiveController::At(Arc::clone(&address))).await;
+                            node.runtime().sleep_until(node.runtime().now().instant + DEPOSED_GRACE).await;
+                        };
+                        let envelope = wrap(&late.peer, &frame);
+                        let asked = before(deposed, node.controller.ask_other(&address, &envelope, timeout)).await;
+                        let Some(answer) = asked else { continue };
                         match answer.and_then(|answer| Ok(unwrap_response(&answer.read()?, late.head))) {
                             Ok(Some(answer)) => return answer,
                             Ok(None) => {}

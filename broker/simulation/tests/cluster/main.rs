@@ -7,6 +7,7 @@ mod coordinators;
 mod directories;
 mod disks;
 mod fencing;
+mod forwarding;
 mod history;
 mod mutants;
 mod nearest;

@@ -129,7 +129,7 @@ impl<F: Files> ControllerThread<F> {
     }
 
     /// Waits until the active controller is no longer `active`.
-    pub(crate) async fn moves_from(&self, active: ActiveController) {
+    pub async fn moves_from(&self, active: ActiveController) {
         self.term.until(TURNS_ONLY, |term, _| (term.active != active).then_some(())).await;
     }
 
