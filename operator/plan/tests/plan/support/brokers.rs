@@ -1,0 +1,155 @@
+//! The simulated Kafka nodes: their settings, partitions, log directories and quorum.
+
+use super::*;
+
+impl Namespace {
+    /// Carries out an action that goes to the brokers.
+    pub(super) fn send_to_brokers(&mut self, action: &Action) {
+        match action {
+            Action::Configure { scope, settings, .. } => {
+                let scope = match scope {
+                    Scope::Cluster => None,
+                    Scope::Broker(broker) => Some(*broker),
+                    Scope::Topic(name) => return self.set_minimum(name, settings["min.insync.replicas"].as_deref()),
+                };
+                for (key, value) in settings {
+                    match value {
+                        Some(value) => drop(self.dynamic.insert((scope, key.clone()), value.clone())),
+                        None => drop(self.dynamic.remove(&(scope, key.clone()))),
+                    }
+                }
+            }
+            Action::SetDefaultQuotas { quotas, .. } => change_quotas(&mut self.default_quotas, quotas),
+            Action::CreateTopic { name, replicas, config, .. } => self.create_topic(name, *replicas, config),
+            Action::Reassign { partitions, .. } | Action::Replicate { partitions, .. } => {
+                for partition in &mut self.partitions {
+                    if let Some(replicas) = partitions.get(&partition.name) {
+                        let added = replicas.iter().filter(|id| !partition.replicas.contains(id)).copied();
+                        let added: Vec<NodeId> = added.collect();
+                        partition.replicas.extend(added);
+                        self.moving.insert(partition.name.clone(), replicas.clone());
+                    }
+                }
+            }
+            Action::Relocate { pod, partitions, .. } => {
+                for (path, names) in partitions {
+                    let place = self.directories(pod).into_iter().find(|directory| directory.path == *path);
+                    assert!(place.is_some_and(|place| !place.is_cordoned), "{pod} puts nothing into {path}");
+                    let moves = names.iter().map(|name| ((pod.clone(), name.clone()), path.clone()));
+                    self.relocating.extend(moves);
+                }
+            }
+            Action::RemoveVoter { node, directory: voter, .. } => {
+                assert_eq!(*voter, directory(*node));
+                let pod = self.voters.remove(node).expect("only a voter is removed");
+                assert!(!self.voters.is_empty(), "nobody votes any more");
+                self.retired.insert(self.uid(&ObjectKind::Pod.named(pod)), REJOINS_AFTER);
+            }
+            Action::Unregister { node, pod, .. } => {
+                assert!(self.world.named(ObjectKind::Pod, pod).is_none(), "{pod} would register again");
+                self.brokers.remove(node);
+            }
+            other => unreachable!("{other} goes to the API server"),
+        }
+    }
+
+    /// Returns the current value of a setting in a broker.
+    pub fn setting(&self, broker: NodeId, address: &str, key: &str) -> Setting {
+        let dynamic = [Some(broker), None].iter().find_map(|scope| self.dynamic.get(&(*scope, key.to_owned())));
+        let pod = address.split('.').next().expect("an address begins with the pod");
+        let base = ottla_config::layers::listener_key(key).map_or(key, |(_, base)| base);
+        let row = ottla_config::catalogue::broker_key(base).expect("it is a key of Kafka's");
+        let value = dynamic.or_else(|| self.files[pod].get(key)).cloned();
+        Setting { value: value.or(row.default.text().map(str::to_owned)), is_dynamic: dynamic.is_some() }
+    }
+
+    /// Returns the log directories of a pod, with their replicas.
+    pub(super) fn directories(&self, pod: &str) -> Vec<ObservedDirectory> {
+        let file = &self.files[pod];
+        let id = NodeId(file["node.id"].parse().expect("an id"));
+        let cordoned = self.dynamic.get(&(Some(id), "cordoned.log.dirs".to_owned())).cloned().unwrap_or_default();
+        let names = |places: &BTreeMap<(String, String), String>, path: &str| {
+            let here = places.iter().filter(|((of, _), place)| of == pod && *place == path);
+            here.map(|((_, partition), _)| (partition.clone(), 1)).collect()
+        };
+        let directory = |path: &str| ObservedDirectory {
+            path: path.to_owned(),
+            is_cordoned: cordoned.split(',').any(|one| one == path),
+            replicas: names(&self.lying, path),
+            arriving: names(&self.relocating, path),
+            ..ObservedDirectory::default()
+        };
+        file["log.dirs"].split(',').map(directory).collect()
+    }
+
+    pub(super) fn assignments(&self) -> Assignments {
+        Assignments { partitions: self.partitions.clone(), moving: self.moving.keys().cloned().collect() }
+    }
+
+    pub(super) fn members(&self) -> Members {
+        let is_ready = |pod: &str| self.world.named(ObjectKind::Pod, pod).is_some_and(ottla_plan::world::is_ready);
+        let broker = |(id, pod): (&NodeId, &String)| ObservedBroker { id: *id, rack: None, is_fenced: !is_ready(pod) };
+        Members {
+            brokers: self.brokers.iter().map(broker).collect(),
+            voters: self.voters.keys().map(|id| (*id, self.voter(*id))).collect(),
+            active: self.voters.keys().next().copied(),
+        }
+    }
+
+    fn voter(&self, id: NodeId) -> ObservedVoter {
+        ObservedVoter { directory: directory(id), is_caught_up: !self.lagging.contains(&id) }
+    }
+
+    /// Creates a topic of one partition on the last brokers, which are the first to leave.
+    fn create_topic(&mut self, name: &str, count: usize, config: &BTreeMap<String, String>) {
+        let replicas: Vec<NodeId> = self.brokers.keys().rev().take(count).copied().collect();
+        assert_eq!(replicas.len(), count, "too few brokers for {name}");
+        let in_sync_min = config.get("min.insync.replicas").map_or(1, |text| text.parse().expect("a number"));
+        let name = format!("{name}-0");
+        self.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min });
+    }
+
+    /// Sets `min.insync.replicas` of a topic.
+    fn set_minimum(&mut self, topic: &str, value: Option<&str>) {
+        for partition in self.partitions.iter_mut().filter(|partition| partition.name.starts_with(topic)) {
+            partition.in_sync_min = value.and_then(|text| text.parse().ok()).expect("a number");
+            assert!(partition.in_sync_min <= partition.in_sync.len(), "{topic} takes no more records");
+        }
+    }
+
+    /// Registers brokers, adds voters, and completes partition moves.
+    pub(super) fn take_part(&mut self) {
+        for (name, pod) in self.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| ottla_plan::world::is_ready(pod)) {
+            let Some(file) = self.files.get(name) else { continue };
+            let Some(id) = file.get("node.id").and_then(|id| id.parse().ok()).map(NodeId) else { continue };
+            let known = |pod: &String| file["controller.quorum.bootstrap.servers"].contains(&format!("{pod}."));
+            let is_new = !self.brokers.contains_key(&id) && !self.voters.contains_key(&id);
+            assert!(!is_new || self.voters.is_empty() || self.voters.values().any(known), "{name} finds no controller");
+            let roles = file.get("process.roles").map(String::as_str).unwrap_or_default();
+            if roles.contains("broker") {
+                self.brokers.insert(id, name.to_owned());
+            }
+            let rests = self.retired.get_mut(ottla_plan::world::uid(pod)).filter(|passes| 0 < **passes);
+            if let Some(passes) = rests {
+                *passes -= 1;
+            } else if roles.contains("controller") {
+                self.voters.insert(id, name.to_owned());
+            }
+        }
+        // One at a time, so that tests see partly drained brokers.
+        if let Some((partition, path)) = self.relocating.pop_first() {
+            self.lying.insert(partition, path);
+        }
+        for (name, replicas) in std::mem::take(&mut self.moving) {
+            let partition = self.partitions.iter_mut().find(|partition| partition.name == name);
+            let partition = partition.expect("nobody deletes topics here");
+            partition.in_sync.clone_from(&replicas);
+            partition.replicas = replicas;
+        }
+    }
+}
+
+/// Returns the directory id with which a controller votes.
+fn directory(id: NodeId) -> Uuid {
+    Uuid([u8::try_from(id.0).expect("ids are small here") + 1; 16])
+}
