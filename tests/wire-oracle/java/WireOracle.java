@@ -1,4 +1,4 @@
-// Kafka's own message classes behind standard input and output, one question a line, one answer a line.
+// Exposes Kafka's message classes on standard input and output, with one query or answer per line.
 //
 //   convert <tab> NAME <tab> FROM <tab> TO <tab> JSON    reads JSON of version FROM, answers `=` and the bytes of
 //                                                        version TO in hexadecimal, or `!` and why there are none
@@ -10,7 +10,7 @@
 //   apis                                                 answers `=` and one text for each API
 //   errors                                               answers `=` and one text for each error
 //
-// The messages' converters from JSON go by field names, so names, types, defaults and versions are all compared.
+// Kafka's JSON converters match fields by name, so names, types, defaults and versions are all compared.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -181,7 +181,7 @@ public final class WireOracle {
                     CODECS.put(name, codec);
                     return codec;
                 } catch (ClassNotFoundException exception) {
-                    // The next package, perhaps.
+                    // Try the next package.
                 }
             }
         }

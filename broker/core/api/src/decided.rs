@@ -90,7 +90,7 @@ impl<F: Files> Apis<F> {
             Some(Ok(Decided::Reply(reply))) => Answer::Reply(reply),
             Some(Ok(Decided::Depends(depending))) => self.conclude(head, depending).await,
             Some(Err(failure)) => Answer::Close(failure.close(head)),
-            None => Answer::Close(Close::NoController), // it has stopped
+            None => Answer::Close(Close::NoController), // the controller has stopped
         }
     }
 

@@ -96,7 +96,7 @@ impl<K: Sharded, V: Clone> Shards<K, V> {
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         let piece = &mut self.pieces[piece_of(key)];
         if !piece.contains_key(key) {
-            return None; // without copying a shared piece for nothing
+            return None; // avoids copying a shared piece
         }
         Arc::make_mut(piece).get_mut(key)
     }

@@ -3,7 +3,7 @@
 //! A fixed seed lets an attacker precompute collisions. Use these maps only for ids that the cluster assigns itself,
 //! and `BTreeMap` for keys that clients choose, such as topic and group names.
 
-#![allow(clippy::disallowed_types)] // the one place where the standard map gets its fixed hasher
+#![allow(clippy::disallowed_types)] // only here is the standard map given its fixed hasher
 
 use core::hash::BuildHasherDefault;
 use std::collections::{HashMap, HashSet};

@@ -153,7 +153,7 @@ impl Disks {
         Box::pin(async {
             match result.await {
                 Ok(result) => result,
-                Err(oneshot::Canceled) => pending().await, // the program ends, and with it whoever waits
+                Err(oneshot::Canceled) => pending().await, // the program is shutting down
             }
         })
     }
@@ -172,7 +172,7 @@ impl Disks {
             drop(wanted);
             match done {
                 Some(done) => done,
-                None => pending().await, // nobody is here to see it
+                None => pending().await, // unreachable while this future exists
             }
         })
     }

@@ -47,7 +47,7 @@ pub(crate) fn handle<F: Files>(
         session_timeout: millis(request.session_timeout_ms),
         rebalance_timeout: millis(rebalance_timeout),
         can_skip_assignment: 9 <= context.version(),
-        unique: String::new(), // random: the coordinator draws it
+        unique: String::new(), // the coordinator fills in a random value
     };
     apis.ask_group(context, &group, Request::Join(join), |context, reply| answer(context, member, reply))
 }

@@ -36,7 +36,7 @@ pub(crate) fn handle<F: Files>(
         pre_vote: asked.pre_vote,
     });
     let Some(Answer::Vote(answer)) = controller.on_event(context.view.config, event, context.now) else {
-        return Err(Failure::NoController); // it cannot keep a promise any more
+        return Err(Failure::NoController); // it can no longer persist its vote
     };
     let (leader_id, leader_epoch) = leader_and_epoch(answer.standing);
     let partition = PartitionData {

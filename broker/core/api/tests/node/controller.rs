@@ -123,7 +123,7 @@ fn a_leader_that_may_lack_records_is_counted_as_unclean_and_one_that_was_killed_
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
     assert_eq!((world.create("flights", 3), world.node.measure().quorum.unclean_elections), (0, 0));
-    drop(world); // it does not stop, it is gone
+    drop(world); // a crash, not a clean stop
     let world = World::new(folder.path(), "");
     assert_eq!(world.node.measure().quorum.unclean_elections, 0);
     drop(world);

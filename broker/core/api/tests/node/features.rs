@@ -27,7 +27,7 @@ fn update(world: &mut World, feature: &Feature, max_version_level: i16, upgrade_
 
 /// Replaces the node's registrations by ones without the optional features.
 fn register_as_older_version(world: &mut World) {
-    Other::begin(world, 1); // speaks by the controller's listener from now on
+    Other::begin(world, 1); // switches to the controller listener
     let image = world.node.image();
     let own = image.cluster.brokers.values().next().unwrap();
     let features = [KRAFT_VERSION, METADATA_VERSION].map(|name| broker_registration_request::Feature {

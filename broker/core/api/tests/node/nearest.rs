@@ -193,7 +193,7 @@ fn a_replica_without_a_session_is_told_at_once_too() {
     drop(racks.replicate(3, 1, (0, -1))); // now everybody has it
     let answer = racks.world.late(waiting).expect("more is committed than when it asked");
     assert_eq!(told(&answer), Some((-1, 1)));
-    later(&racks.replicate(2, 1, (0, -1))); // which is no news any more
+    later(&racks.replicate(2, 1, (0, -1))); // the follower already knows that
 }
 
 #[test]

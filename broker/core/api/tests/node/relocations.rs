@@ -88,7 +88,7 @@ impl Moving {
         for place in 0..2 {
             assert_eq!((self.folders(place, "-future"), self.folders(place, "-delete")), (0, 0));
         }
-        self.produce(sequence); // it is known still, and gets the same offset
+        self.produce(sequence); // a duplicate, which gets the same offset
         self.produce(sequence + 1);
         for offset in [0, 1, i64::from(sequence) + 2] {
             let found = values(&reply(self.world.fetch(self.topic, offset, (0, -1), 0))).unwrap();

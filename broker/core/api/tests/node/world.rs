@@ -170,7 +170,7 @@ impl World {
     pub(crate) fn send_frame(&mut self, frame: &[u8]) -> Came {
         match self.apis.handle(self.now, &self.peer, frame) {
             Soon::Now(answer) => {
-                self.runtime.run(); // what the request left to be done
+                self.runtime.run(); // the request's background work
                 self.came(answer)
             }
             Soon::Later(answer) => {
