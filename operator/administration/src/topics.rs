@@ -87,13 +87,14 @@ impl<R: TopicResource> Task<R> {
         Verdict { resource: self.resource, control: Control::Keep, status: Some(status), next: Err(error) }
     }
 
-    /// Returns the verdict for a topic that still differs after all rounds. `is_stubborn` means that the last two
+    /// Returns the verdict for a topic that still differs after all rounds. `is_repeated` means that the last two
     /// rounds sent the same commands.
-    fn unfinished(self, commands: &[TopicCommand], is_stubborn: bool, now: Timestamp) -> Verdict<R> {
+    fn unfinished(self, commands: &[TopicCommand], is_repeated: bool, now: Timestamp) -> Verdict<R> {
         let (status, next) = match commands {
-            [TopicCommand::Configure { set, remove }] if is_stubborn => {
+            [TopicCommand::Configure { set, remove }] if is_repeated => {
                 let keys: Vec<&str> = set.keys().chain(remove).map(String::as_str).collect();
-                let message = format!("the brokers accept {} and keep another value", keys.join(", "));
+                let message =
+                    format!("the brokers accept the change of {} but report a different value", keys.join(", "));
                 (Some(topic_failed(&self.resource.to_kafka_topic(), &message, now)), None)
             }
             // The time that copying takes depends on the size of the partitions.

@@ -97,7 +97,7 @@ impl KnownUsers {
 
     /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. Keeps the ACLs
     /// if the operator does not manage them.
-    pub fn farewell(&self, name: &str, controller: &UserController) -> Option<UserChange> {
+    pub fn removal(&self, name: &str, controller: &UserController) -> Option<UserChange> {
         let password = (self.has_password(name) == Ok(true)).then_some(PasswordChange::Delete);
         let delete = self.rules(name).filter(|_| controller.manages_acls).cloned().unwrap_or_default();
         let removed = self.quotas(name).into_iter().flatten();

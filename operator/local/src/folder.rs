@@ -48,12 +48,10 @@ pub enum FolderError {
         process: String,
     },
     /// The folder is not empty and is not a state folder.
-    #[error("{0} holds other files and no state of Ottla: choose another folder with --state")]
+    #[error("{0} is not empty and is not an Ottla state folder; choose another folder with --state")]
     Foreign(String),
     /// The path cannot be written into a broker's configuration.
-    #[error(
-        "{0}: the path of this folder may contain neither a comma nor characters that are no text; choose another with --state"
-    )]
+    #[error("{0}: the path of the state folder must be valid UTF-8 without commas; choose another with --state")]
     Unusable(String),
     /// An I/O error.
     #[error("{path}: {cause}")]
@@ -64,7 +62,7 @@ pub enum FolderError {
         cause: io::Error,
     },
     /// A state file cannot be parsed.
-    #[error("{path} is damaged: {cause}; the data of the nodes lies beside it and was not touched")]
+    #[error("{path} is damaged: {cause}; the nodes' data next to it was not touched")]
     Damaged {
         /// The file.
         path: String,

@@ -44,7 +44,7 @@ pub enum ManifestError {
     #[error("{0} cannot be read again when it changes: write it into a file")]
     Fleeting(String),
     /// A file is neither YAML nor JSON.
-    #[error("{path} is no manifest: {cause}")]
+    #[error("{path} is not a valid manifest: {cause}")]
     Invalid {
         /// The file.
         path: String,
@@ -60,9 +60,7 @@ pub enum ManifestError {
         kind: String,
     },
     /// A name that Kubernetes would reject.
-    #[error(
-        "{path}: `{name}` is no name for a resource or a namespace: lower case letters, digits, `-` and, in names of resources, `.`"
-    )]
+    #[error("{path}: `{name}` is not a valid name; use lowercase letters, digits, `-` and, except in namespaces, `.`")]
     Misnamed {
         /// The file.
         path: String,
@@ -70,7 +68,7 @@ pub enum ManifestError {
         name: String,
     },
     /// An API version that the kind has never had.
-    #[error("{path}: {version} is no version of {kind}: {newest} is the newest")]
+    #[error("{path}: {version} is not a version of {kind}; the newest is {newest}")]
     Misversioned {
         /// The file.
         path: String,
@@ -82,7 +80,7 @@ pub enum ManifestError {
         newest: &'static str,
     },
     /// Two documents define the same resource.
-    #[error("{path}: {resource} stands in these files twice; remove one of both")]
+    #[error("{path}: {resource} is defined twice; remove one of the definitions")]
     Twice {
         /// The file with the second document.
         path: String,
@@ -160,7 +158,7 @@ impl Manifests {
             "KafkaUser" => self.users.push(serde_json::from_value(document)?),
             "KafkaAccess" => self.accesses.push(serde_json::from_value(document)?),
             "Namespace" => {}
-            _ => self.unserved.push(format!("{resource}: only Kubernetes has a use for it")),
+            _ => self.unserved.push(format!("{resource}: ignored, because this kind needs Kubernetes")),
         }
         Ok(())
     }
@@ -250,14 +248,17 @@ mod tests {
                 "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: {name: t}\n",
                 "there is no Kafka resource in",
             ),
-            ("kind: [\n", "a.yaml is no manifest: "),
+            ("kind: [\n", "a.yaml is not a valid manifest: "),
             ("kind: Kafka\nmetadata: {}\n", "a.yaml: a Kafka has no metadata.name"),
-            (&format!("{kafka}---\n{kafka}"), "a.yaml: Kafka default/a stands in these files twice"),
-            (&format!("{KAFKA}metadata: {{name: a, namespace: ../b}}\n"), "a.yaml: `../b` is no name"),
-            (&format!("{KAFKA}metadata: {{name: a, namespace: ottla.lock}}\n"), "a.yaml: `ottla.lock` is no name"),
+            (&format!("{kafka}---\n{kafka}"), "a.yaml: Kafka default/a is defined twice"),
+            (&format!("{KAFKA}metadata: {{name: a, namespace: ../b}}\n"), "a.yaml: `../b` is not a valid name"),
+            (
+                &format!("{KAFKA}metadata: {{name: a, namespace: ottla.lock}}\n"),
+                "a.yaml: `ottla.lock` is not a valid name",
+            ),
             (
                 "apiVersion: kafka.strimzi.io/v9\nkind: Kafka\nmetadata: {name: a}\n",
-                "a.yaml: kafka.strimzi.io/v9 is no version of Kafka",
+                "a.yaml: kafka.strimzi.io/v9 is not a version of Kafka",
             ),
         ] {
             let refused = read_text(text).unwrap_err();

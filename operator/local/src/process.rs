@@ -135,7 +135,7 @@ struct Keeper {
 
 /// Why a node's process ended.
 enum End {
-    Told,
+    Stopped,
     Trouble(String),
 }
 
@@ -144,7 +144,7 @@ impl Keeper {
         let mut pause = PAUSE_MIN;
         loop {
             let trouble = match self.run(&mut stopped).await {
-                Ok(End::Told) => return,
+                Ok(End::Stopped) => return,
                 Ok(End::Trouble(trouble)) => trouble,
                 Err(error) => error.to_string(),
             };
@@ -197,12 +197,12 @@ impl Keeper {
                 if timeout(STOP_MAX, child.wait()).await.is_err() {
                     child.kill().await?;
                 }
-                Ok(End::Told)
+                Ok(End::Stopped)
             }
-            ended = child.wait() => Ok(End::Trouble(self.describe(&format!("it ended with {}", ended?), &log))),
+            ended = child.wait() => Ok(End::Trouble(self.describe(&format!("it exited with {}", ended?), &log))),
             () = self.watch(&recipe.node.health, recipe.node.liveness) => {
                 child.kill().await?;
-                Ok(End::Trouble("it gave no sign of life and was killed".to_owned()))
+                Ok(End::Trouble("it failed its liveness probe and was killed".to_owned()))
             }
         }
     }
@@ -219,21 +219,21 @@ impl Keeper {
     /// Probes the node's readiness and liveness. Returns once the node is considered dead.
     async fn watch(&self, health: &str, liveness: Liveness) {
         let (mut refusals, mut is_alive, mut silences) = (0, false, 0);
-        let mut next_sign = Instant::now();
+        let mut next_liveness_probe = Instant::now();
         loop {
-            let is_ready = is_well(health, "/readyz", WHILE_READY).await;
+            let is_ready = is_healthy(health, "/readyz", WHILE_READY).await;
             refusals = if is_ready { 0 } else { refusals + 1 };
             let was_ready = self.standings.borrow().is_ready;
             let is_ready = is_ready || (was_ready && refusals < FAILURES_MAX);
             if is_ready != was_ready {
                 self.show(|standing| standing.is_ready = is_ready);
             }
-            if next_sign <= Instant::now() {
-                next_sign = Instant::now() + Duration::from_secs(liveness.period_s);
-                let is_well = is_well(health, "/healthz", Duration::from_secs(liveness.timeout_s)).await;
+            if next_liveness_probe <= Instant::now() {
+                next_liveness_probe = Instant::now() + Duration::from_secs(liveness.period_s);
+                let is_healthy = is_healthy(health, "/healthz", Duration::from_secs(liveness.timeout_s)).await;
                 // Until its first successful probe, the node may still be loading its logs.
-                is_alive |= is_well;
-                silences = if is_well || !is_alive { 0 } else { silences + 1 };
+                is_alive |= is_healthy;
+                silences = if is_healthy || !is_alive { 0 } else { silences + 1 };
                 if liveness.failures_max <= silences {
                     return;
                 }
@@ -273,7 +273,7 @@ fn write_files(folder: &Path, recipe: &Recipe) -> std::io::Result<()> {
 }
 
 /// Returns whether the node's HTTP endpoint responds with 200 OK.
-async fn is_well(address: &str, path: &str, patience: Duration) -> bool {
+async fn is_healthy(address: &str, path: &str, patience: Duration) -> bool {
     let ask = async {
         let mut stream = TcpStream::connect(address).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");

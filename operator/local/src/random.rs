@@ -4,7 +4,7 @@ use rustix::rand::{GetRandomFlags, getrandom};
 
 /// The system's random source failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the system gives no random numbers: {0}")]
+#[error("the system's random source failed: {0}")]
 pub struct Unavailable(rustix::io::Errno);
 
 /// Returns a new uid.

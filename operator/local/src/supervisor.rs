@@ -31,7 +31,7 @@ use crate::view::{Node, View};
 use crate::{bindings, now, ports, random};
 
 /// How often the manifests are polled for changes.
-const GLANCE: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long to wait for the nodes of a killed run to exit.
 const LAST_RUN_MAX: Duration = Duration::from_secs(2);
 /// The interval between passes while a plan waits for something, in case no event arrives.
@@ -140,7 +140,7 @@ impl Supervisor {
         let deadline = Instant::now() + LAST_RUN_MAX;
         let is_busy = |namespace: &Namespace| namespace.ports().into_values().any(|port| !is_free(host, port));
         while self.state.namespaces.values().any(is_busy) && Instant::now() < deadline {
-            sleep(GLANCE).await;
+            sleep(POLL_INTERVAL).await;
         }
         for namespace in self.state.namespaces.values_mut() {
             for object in namespace.objects.of_kind(ObjectKind::Pod) {
@@ -183,25 +183,25 @@ impl Supervisor {
             let objects = &mut self.state.namespaces.entry(namespace.clone()).or_default().objects;
             objects.bring(&object.key, object.body.clone())?;
         }
-        topics::judge(&mut manifests.topics, &manifests.kafkas, &mut self.state);
-        self.topics.look_soon();
-        users::judge(&mut manifests.users, &manifests.kafkas, &mut self.state);
-        self.users.look_soon();
+        topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
+        self.topics.make_due();
+        users::report_unserved(&mut manifests.users, &manifests.kafkas, &mut self.state);
+        self.users.make_due();
         let path = self.folder.path();
-        users::part(&manifests.users, &mut self.state, path).map_err(refused(path))?;
+        users::delete_removed(&manifests.users, &mut self.state, path).map_err(refused(path))?;
         (self.manifests, self.complaint) = (manifests, None);
-        self.part_with_topics();
+        self.forget_removed_topics();
         Ok(())
     }
 
     /// Forgets KafkaTopics that are no longer in the manifests. Their topics stay: a line deleted by mistake must not
     /// delete records.
-    fn part_with_topics(&mut self) {
+    fn forget_removed_topics(&mut self) {
         for (namespace, name) in self.state.known("KafkaTopic") {
             let is_there =
                 self.manifests.topics.iter().any(|topic| topic.namespace() == namespace && topic.name() == name);
             if !is_there {
-                tracing::info!("KafkaTopic {namespace}/{name} stands in no file any more; its topic stays");
+                tracing::info!("KafkaTopic {namespace}/{name} was removed from the manifests; its topic stays");
                 self.state.forget("KafkaTopic", &namespace, &name);
             }
         }
@@ -226,9 +226,9 @@ impl Supervisor {
                     () = &mut stop => return,
                     () = self.changed.notified() => break,
                     () = sleep_until(deadline) => break,
-                    () = sleep(GLANCE) => {
+                    () = sleep(POLL_INTERVAL) => {
                         if !self.folder.is_there() {
-                            return tracing::error!("the folder {} was removed: everything ends", self.folder.path().display());
+                            return tracing::error!("the folder {} was removed; stopping all nodes", self.folder.path().display());
                         }
                         let present = manifests::fingerprint(&self.options.files);
                         // A file that is still changing may be half written.
@@ -269,7 +269,7 @@ impl Supervisor {
                 Err(error) => failures.push(error),
             }
         }
-        self.part_with_clusters();
+        self.stop_removed_clusters();
         let path = self.folder.path();
         failures.extend(bindings::pass(&mut self.manifests, &mut self.state, path).map_err(refused(path)).err());
         failures.extend(self.folder.save(&self.state).err().map(LocalError::from));
@@ -323,7 +323,7 @@ impl Supervisor {
             }
             _ => IDLE,
         };
-        Ok(next_look(&plan, &progress).min(of_topics).min(of_users))
+        Ok(requeue_delay(&plan, &progress).min(of_topics).min(of_users))
     }
 
     /// Plans until no question is open.
@@ -359,7 +359,9 @@ impl Supervisor {
                 self.state.namespaces.entry(home.to_owned()).or_default().give_ports(&ports);
                 Answer::Ports(ports)
             }
-            Question::PrivateKey { size: KeySize::Authority | KeySize::Node, .. } if minds_algorithm(kafka) => {
+            Question::PrivateKey { size: KeySize::Authority | KeySize::Node, .. }
+                if constrains_key_algorithm(kafka) =>
+            {
                 let making = tokio::task::spawn_blocking(|| PrivateKey::generate(KeySize::Node));
                 Answer::PrivateKey(making.await.expect("making a key does not panic")?)
             }
@@ -445,7 +447,7 @@ fn is_free(host: IpAddr, port: u16) -> bool {
 }
 
 /// Returns whether a resource sets the key algorithm or the cipher suites, some of which need RSA.
-fn minds_algorithm(kafka: &Kafka) -> bool {
+fn constrains_key_algorithm(kafka: &Kafka) -> bool {
     kafka.annotation(names::KEY_ALGORITHM).is_some() || !kafka.spec["kafka"]["config"]["ssl.cipher.suites"].is_null()
 }
 
@@ -453,7 +455,7 @@ fn has_been_ready(plan: &Plan) -> bool {
     plan.status["operatorLastSuccessfulVersion"].is_string()
 }
 
-fn next_look(plan: &Plan, progress: &Progress) -> Duration {
+fn requeue_delay(plan: &Plan, progress: &Progress) -> Duration {
     let usual = match (plan.actions.is_empty(), plan.waits.is_empty()) {
         _ if !progress.failures.is_empty() => RETRY,
         (false, _) => Duration::ZERO,

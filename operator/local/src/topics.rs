@@ -25,7 +25,7 @@ pub(crate) struct Topics(BTreeMap<(String, String), Instant>);
 
 impl Topics {
     /// Makes all topics due in the next pass.
-    pub(crate) fn look_soon(&mut self) {
+    pub(crate) fn make_due(&mut self) {
         self.0.clear();
     }
 
@@ -90,7 +90,7 @@ async fn work(
 }
 
 /// Writes the reason into the status of each KafkaTopic that no cluster serves.
-pub(crate) fn judge(topics: &mut [KafkaTopic], kafkas: &[Kafka], state: &mut State) {
+pub(crate) fn report_unserved(topics: &mut [KafkaTopic], kafkas: &[Kafka], state: &mut State) {
     for topic in topics {
         if let Some(why) = why_unserved(topic, kafkas, ("topics", "topicOperator")) {
             let status = topic_unserved(topic, &why, now());
@@ -107,7 +107,7 @@ pub(crate) fn why_unserved<K: Marker>(
     (served, controller): (&str, &str),
 ) -> Option<String> {
     let Some(cluster) = resource.label(names::CLUSTER) else {
-        return Some(format!("the label {} is missing, which names its cluster", names::CLUSTER));
+        return Some(format!("the label {} is missing: it must name a Kafka resource", names::CLUSTER));
     };
     let is_named = |kafka: &&Kafka| kafka.name() == cluster && kafka.namespace() == resource.namespace();
     let Some(kafka) = kafkas.iter().find(is_named) else {

@@ -36,7 +36,7 @@ struct Due {
 
 impl Users {
     /// Makes all users due in the next pass.
-    pub(crate) fn look_soon(&mut self) {
+    pub(crate) fn make_due(&mut self) {
         self.0.clear();
     }
 
@@ -117,9 +117,9 @@ async fn work(
     }
     let in_files: BTreeSet<&str> = users.iter().map(|user| user.name()).collect();
     for name in known.names().into_iter().filter(|name| !in_files.contains(name) && controller.forgets(name)) {
-        let Some(change) = known.farewell(name, controller) else { continue };
+        let Some(change) = known.removal(name, controller) else { continue };
         tracing::info!(
-            "user {name} of {} stands in no file: its rights, quotas and password are deleted",
+            "user {name} of {} is not in the manifests; deleting its ACLs, quotas and password",
             kafka.name()
         );
         changes.insert(name.to_owned(), change);
@@ -148,7 +148,7 @@ fn settle(user: &mut KafkaUser, plan: UserPlan, refused: Option<&ClientError>, s
 }
 
 /// Writes the reason into the status of each KafkaUser that no cluster serves.
-pub(crate) fn judge(users: &mut [KafkaUser], kafkas: &[Kafka], state: &mut State) {
+pub(crate) fn report_unserved(users: &mut [KafkaUser], kafkas: &[Kafka], state: &mut State) {
     for user in users {
         if let Some(why) = why_unserved(user, kafkas, ("users", "userOperator")) {
             let status = user_unserved(user, &why, now());
@@ -159,7 +159,7 @@ pub(crate) fn judge(users: &mut [KafkaUser], kafkas: &[Kafka], state: &mut State
 
 /// Deletes the Secrets and files of users that are no longer in the manifests. Unlike topics and clusters, users have
 /// no data to lose, and a removed user must not be able to log in.
-pub(crate) fn part(users: &[KafkaUser], state: &mut State, folder: &Path) -> std::io::Result<()> {
+pub(crate) fn delete_removed(users: &[KafkaUser], state: &mut State, folder: &Path) -> std::io::Result<()> {
     for (home, name) in state.known("KafkaUser") {
         if users.iter().any(|user| user.namespace() == home && user.name() == name) {
             continue;

@@ -126,7 +126,7 @@ impl fmt::Display for Due {
             }
             Due::Key => f.write_str("the cluster needs a key of another algorithm"),
             Due::Requested => f.write_str("an annotation asks for it"),
-            Due::Subject(subject) => write!(f, "the stored one is of {subject}"),
+            Due::Subject(subject) => write!(f, "the stored one has the subject {subject}"),
             Due::Issuer => f.write_str("it was signed by another CA"),
             Due::Generation => f.write_str("the CA certificate was renewed"),
             Due::Expires(at) => write!(f, "it expires at {}", term::text(*at)),

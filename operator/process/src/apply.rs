@@ -49,7 +49,7 @@ pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: 
         let (is_answer, refusal) = (error.is_answer(), error.refusal());
         if let Some(why) = &refusal {
             let note = format!("{}: {why}", action.target());
-            tell(context, kafka, EventType::Warning, "StepFailed", "Apply", note, None).await;
+            publish_event(context, kafka, EventType::Warning, "StepFailed", "Apply", note, None).await;
         }
         applied.progress.failed(action, refusal);
         applied.error.get_or_insert(error);
@@ -77,7 +77,7 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
                 return Err(Error::Rewritten { object: key.to_string(), field });
             }
             let wanted = plan.objects.iter().find(|object| object.key == *key).map(|object| &object.body);
-            try_out(context, namespace, key, wanted).await?;
+            dry_run(context, namespace, key, wanted).await?;
             let delete = DeleteParams::orphan().preconditions(unchanged(key, uid, world));
             remove(context, namespace, key, &delete).await?;
             let field = wanted.zip(world.get(key)).map(|(wanted, present)| first_difference(wanted, present));
@@ -94,17 +94,17 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
         Action::Configure { pod, .. } => {
             asked.attempt(|| format!("configure the broker of {pod}"))?;
             let note = action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
-            tell(context, kafka, EventType::Normal, "ConfigChanged", "Configure", note, None).await;
+            publish_event(context, kafka, EventType::Normal, "ConfigChanged", "Configure", note, None).await;
         }
         Action::SetDefaultQuotas { .. } => {
             asked.attempt(|| "set the default quotas of users".to_owned())?;
             let note = "the default quotas of users were changed".to_owned();
-            tell(context, kafka, EventType::Normal, "QuotasChanged", "Configure", note, None).await;
+            publish_event(context, kafka, EventType::Normal, "QuotasChanged", "Configure", note, None).await;
         }
         Action::Reassign { pod, partitions, .. } => {
             asked.attempt(|| format!("move partitions away from {pod}"))?;
             let note = format!("{pod} is leaving: {} partitions move to other brokers", partitions.len());
-            tell(context, kafka, EventType::Normal, "PartitionsMoved", "ScaleDown", note, None).await;
+            publish_event(context, kafka, EventType::Normal, "PartitionsMoved", "ScaleDown", note, None).await;
         }
         Action::CreateTopic { name, .. } => asked.attempt(|| format!("create the topic {name}"))?,
         Action::Replicate { partitions, .. } => {
@@ -113,22 +113,22 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
                 "{} partitions with the offsets of groups or the state of transactions get more replicas",
                 partitions.len()
             );
-            tell(context, kafka, EventType::Normal, "OffsetsReplicated", "ScaleUp", note, None).await;
+            publish_event(context, kafka, EventType::Normal, "OffsetsReplicated", "ScaleUp", note, None).await;
         }
         Action::Relocate { pod, .. } => {
-            asked.attempt(|| format!("have {pod} move partitions to other volumes"))?;
+            asked.attempt(|| format!("move partitions of {pod} to other volumes"))?;
             let note = action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
-            tell(context, kafka, EventType::Normal, "PartitionsMoved", "RemoveVolume", note, None).await;
+            publish_event(context, kafka, EventType::Normal, "PartitionsMoved", "RemoveVolume", note, None).await;
         }
         Action::RemoveVoter { pod, .. } => {
-            asked.attempt(|| format!("take the vote of controller {pod} away"))?;
-            let note = format!("{pod} is leaving: it votes no more on the metadata");
-            tell(context, kafka, EventType::Normal, "VoterRemoved", "ScaleDown", note, None).await;
+            asked.attempt(|| format!("remove controller {pod} from the quorum"))?;
+            let note = format!("{pod} is leaving: it was removed from the metadata quorum");
+            publish_event(context, kafka, EventType::Normal, "VoterRemoved", "ScaleDown", note, None).await;
         }
         Action::Unregister { pod, .. } => {
-            asked.attempt(|| format!("have the cluster forget {pod}"))?;
+            asked.attempt(|| format!("unregister {pod}"))?;
             let note = format!("{pod} has left the cluster");
-            tell(context, kafka, EventType::Normal, "NodeRemoved", "ScaleDown", note, None).await;
+            publish_event(context, kafka, EventType::Normal, "NodeRemoved", "ScaleDown", note, None).await;
         }
         Action::RestartPod { pod, uid, reasons } => {
             let key = ObjectKind::Pod.named(pod);
@@ -138,7 +138,7 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
             for reason in reasons {
                 let note = format!("{pod} was restarted: {reason}");
                 let pod = reference(namespace, pod, uid);
-                tell(context, kafka, EventType::Normal, reason.name(), RESTART, note, Some(pod)).await;
+                publish_event(context, kafka, EventType::Normal, reason.name(), RESTART, note, Some(pod)).await;
             }
         }
     }
@@ -234,14 +234,14 @@ fn changed_field(object: &Object, written: &Value) -> Option<String> {
 }
 
 /// Dry-runs the creation of a replacement object, so that the old one is not deleted if the new one would be rejected.
-async fn try_out(context: &Context, namespace: &str, key: &ObjectKey, wanted: Option<&Value>) -> Result<(), Error> {
+async fn dry_run(context: &Context, namespace: &str, key: &ObjectKey, wanted: Option<&Value>) -> Result<(), Error> {
     let wanted = wanted.and_then(|body| serde_json::from_value::<DynamicObject>(body.clone()).ok());
     let Some(wanted) = wanted else { return Ok(()) };
     let params = PostParams { dry_run: true, field_manager: Some(FIELD_MANAGER.to_owned()) };
     match api(context, namespace, key.kind).create(&params, &wanted).await {
         // The API server checks for a name conflict last, so all other checks have passed.
         Err(kube::Error::Api(status)) if status.code == 409 => Ok(()),
-        tried => tried.map(drop).attempt(|| format!("try out the new {key}")),
+        tried => tried.map(drop).attempt(|| format!("dry-run the new {key}")),
     }
 }
 
@@ -275,7 +275,7 @@ fn unchanged(key: &ObjectKey, uid: &str, world: &World) -> Preconditions {
 }
 
 /// Publishes an event on the Kafka resource, where `kubectl describe` shows it. A failure is only logged.
-async fn tell(
+async fn publish_event(
     context: &Context,
     kafka: &Kafka,
     type_: EventType,
@@ -291,7 +291,7 @@ async fn tell(
     }
     let event = Event { type_, reason: reason.to_owned(), note: Some(note), action: action.to_owned(), secondary };
     if let Err(error) = context.recorder.publish(&event, &resource_reference(kafka)).await {
-        tracing::warn!(%reason, %error, "an event could not be told");
+        tracing::warn!(%reason, %error, "failed to publish an event");
     }
 }
 

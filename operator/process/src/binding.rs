@@ -50,10 +50,10 @@ pub(crate) async fn run(
         };
         move || store.state().iter().map(counted).collect()
     });
-    let events = watcher(kubernetes::resources(&context.patient, namespace), watcher::Config::default());
+    let events = watcher(kubernetes::resources(&context.watch_client, namespace), watcher::Config::default());
     let (trigger, triggered) = mpsc::unbounded();
     let bindings = Arc::new(Bindings { context: Arc::clone(&context), trigger });
-    let results = Controller::for_stream(wake::shown(events, writer, Failures::default()), store)
+    let results = Controller::for_stream(wake::cached(events, writer, Failures::default()), store)
         .with_config(Config::default().concurrency(CONCURRENT_MAX))
         .reconcile_on(triggered)
         .graceful_shutdown_on(stop)
@@ -170,7 +170,7 @@ impl Bindings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pretended::{NAMESPACE, Server};
+    use crate::fake_api::{NAMESPACE, Server};
 
     #[tokio::test]
     async fn a_binding_is_left_alone_if_the_selector_excludes_its_cluster() {

@@ -9,9 +9,9 @@ use tokio::time::Instant;
 use crate::error::doubled;
 
 /// The first backoff after the brokers fail to respond. It doubles with each failure.
-const SILENCE_FIRST: Duration = Duration::from_secs(1);
+const BACKOFF_FIRST: Duration = Duration::from_secs(1);
 /// The longest backoff, which bounds how long a user waits after fixing a problem.
-const SILENCE_LONGEST: Duration = Duration::from_secs(30);
+const BACKOFF_LONGEST: Duration = Duration::from_secs(30);
 /// Brokers are usually back within this time after a restart. Reporting a shorter outage would write the status of
 /// every topic twice.
 const LASTING: Duration = Duration::from_secs(10);
@@ -21,10 +21,10 @@ const LASTING: Duration = Duration::from_secs(10);
 pub(crate) struct Connection {
     access: Option<Access>,
     admin: Option<Admin>,
-    silence: Option<Silence>,
+    outage: Option<Outage>,
 }
 
-struct Silence {
+struct Outage {
     since: Instant,
     until: Instant,
     failures: u32,
@@ -49,8 +49,8 @@ impl Connection {
             *self = Connection { access: Some(access.clone()), ..Connection::default() };
         }
         let now = Instant::now();
-        if let Some(silence) = self.silence.as_ref().filter(|silence| now < silence.until) {
-            return Err(silence.at(now));
+        if let Some(outage) = self.outage.as_ref().filter(|outage| now < outage.until) {
+            return Err(outage.at(now));
         }
         if self.admin.is_none() {
             match ottla_administration::connect(access).await {
@@ -63,22 +63,22 @@ impl Connection {
 
     /// Resets the backoff after the brokers have responded.
     pub(crate) fn answered(&mut self) {
-        self.silence = None;
+        self.outage = None;
     }
 
     /// Closes the connection after a failure, and increases the backoff.
     pub(crate) fn failed(&mut self, error: &ClientError) -> Unreached {
         let now = Instant::now();
-        let (since, failures) = self.silence.as_ref().map_or((now, 0), |silence| (silence.since, silence.failures));
-        let until = now + doubled(SILENCE_FIRST, failures, SILENCE_LONGEST);
-        let silence = Silence { since, until, failures: failures.saturating_add(1), why: error.to_string() };
-        let unreached = silence.at(now);
-        (self.admin, self.silence) = (None, Some(silence));
+        let (since, failures) = self.outage.as_ref().map_or((now, 0), |outage| (outage.since, outage.failures));
+        let until = now + doubled(BACKOFF_FIRST, failures, BACKOFF_LONGEST);
+        let outage = Outage { since, until, failures: failures.saturating_add(1), why: error.to_string() };
+        let unreached = outage.at(now);
+        (self.admin, self.outage) = (None, Some(outage));
         unreached
     }
 }
 
-impl Silence {
+impl Outage {
     fn at(&self, now: Instant) -> Unreached {
         Unreached { wait: self.until - now, why: self.why.clone(), is_lasting: LASTING <= now - self.since }
     }
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn brokers_that_do_not_answer_are_left_alone_longer_and_longer_until_they_do() {
+    async fn unreachable_brokers_are_retried_with_backoff() {
         let access = Access::plaintext("127.0.0.1:1");
         let mut connection = Connection::default();
         let mut waits = Vec::new();

@@ -33,7 +33,7 @@ pub(crate) struct Context {
     /// The client for ordinary requests to the API server.
     pub(crate) client: Client,
     /// The client for watches, which has a longer read timeout.
-    pub(crate) patient: Client,
+    pub(crate) watch_client: Client,
     /// The operator's settings.
     pub(crate) settings: Settings,
     /// The clusters, as the topic and user controllers see them.
@@ -60,7 +60,7 @@ pub(crate) struct Context {
 
 impl Context {
     /// Creates the context at startup.
-    pub(crate) fn new(client: Client, patient: Client, settings: Settings, metrics: Arc<Metrics>) -> Context {
+    pub(crate) fn new(client: Client, watch_client: Client, settings: Settings, metrics: Arc<Metrics>) -> Context {
         let reporter = Reporter { controller: REPORTER.to_owned(), instance: Some(settings.instance.clone()) };
         let recorder = Recorder::new(client.clone(), reporter);
         let (clusters, rewrites, retries) = (Clusters::default(), Rewrites::default(), Retries::default());
@@ -69,7 +69,7 @@ impl Context {
         let predecessor = None;
         Context {
             client,
-            patient,
+            watch_client,
             settings,
             clusters,
             dependents: Dependents::default(),
@@ -122,11 +122,11 @@ impl Context {
         .map_err(|error| {
             let wait = self.retries.failed(&resource);
             if error.is_conflict() {
-                tracing::info!(%resource, %error, "somebody else wrote too; looking again");
-            } else if error.is_of_ending_namespace() {
+                tracing::info!(%resource, %error, "write conflict; retrying");
+            } else if error.is_namespace_terminating() {
                 tracing::info!(%resource, "its namespace is being removed");
             } else {
-                tracing::warn!(%resource, %error, ?wait, "not reconciled");
+                tracing::warn!(%resource, %error, ?wait, "reconciliation failed");
             }
             wait
         })

@@ -26,7 +26,7 @@ pub(crate) async fn definitions(client: &Client) {
         let obstacle = match obstacle(client).await {
             Ok(None) => break,
             Ok(Some(obstacle)) => obstacle,
-            Err(error) => format!("the API server does not say what it serves: {error}"),
+            Err(error) => format!("API discovery failed: {error}"),
         };
         if !told.as_ref().is_some_and(|(last, at)| *last == obstacle && at.elapsed() < REMINDER) {
             tracing::warn!("waiting: {obstacle}");
@@ -38,7 +38,7 @@ pub(crate) async fn definitions(client: &Client) {
         if let Some(other) = other_release(client, kind).await {
             let ours = env!("CARGO_PKG_VERSION");
             tracing::warn!(
-                "the definition of {} is {other} and not of release {ours}: fields that it lacks are dropped. Replace it: {REPLACE}",
+                "the CRD of {} is {other}, but the operator is release {ours}; fields that the CRD lacks are dropped. Replace it: {REPLACE}",
                 kind.name()
             );
         }
@@ -70,9 +70,9 @@ async fn obstacle(client: &Client) -> kube::Result<Option<String>> {
     let versions: Vec<String> = versions.map(|version| version.version).collect();
     let missing = missing.join(", ");
     Ok(Some(match versions.is_empty() {
-        true => format!("the definitions of {missing} are not installed. Install them: {REPLACE}"),
+        true => format!("the CRDs of {missing} are not installed. Install them: {REPLACE}"),
         false => format!(
-            "the installed definitions are Strimzi's of an older release. They serve {}, and {missing} in version \
+            "the installed CRDs are from an older Strimzi release. They serve {}, and {missing} in version \
              {STORED_VERSION} is needed. Replace them, which keeps all resources: {REPLACE}",
             versions.join(", ")
         ),
@@ -86,7 +86,7 @@ async fn other_release(client: &Client, kind: Kind) -> Option<String> {
     let definition = definitions.get_metadata(&format!("{}.{GROUP}", kind.plural())).await.ok()?;
     match definition.annotations().get(RELEASE) {
         Some(release) if release == env!("CARGO_PKG_VERSION") => None,
-        Some(release) => Some(format!("of release {release}")),
+        Some(release) => Some(format!("from release {release}")),
         None => Some("Strimzi's".to_owned()),
     }
 }

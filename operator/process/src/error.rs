@@ -17,7 +17,7 @@ const RETRY_LONGEST: Duration = Duration::from_secs(60);
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
     /// A request to the API server failed.
-    #[error("{attempt}: {}", told(error))]
+    #[error("{attempt}: {}", message_of(error))]
     Kubernetes {
         /// The operation and its object.
         attempt: String,
@@ -33,9 +33,7 @@ pub(crate) enum Error {
         error: Box<ClientError>,
     },
     /// An object was mutated as it was written, for example by a webhook.
-    #[error(
-        "{object} does not stay as it is written: {field} is changed on its way, by a webhook or the API server itself"
-    )]
+    #[error("{object} is mutated whenever it is written: a webhook or the API server changes {field}")]
     Rewritten {
         /// The object's kind and name.
         object: String,
@@ -43,15 +41,15 @@ pub(crate) enum Error {
         field: String,
     },
     /// A plan kept asking questions.
-    #[error("the plan still had questions after {0} rounds of answers: this is a fault of the operator")]
+    #[error("the plan still had questions after {0} rounds of answers: this is a bug in the operator")]
     Questions(usize),
     /// The reconciliation exceeded its timeout.
-    #[error("not done after {} s", .0.as_secs())]
+    #[error("timed out after {} s", .0.as_secs())]
     TimedOut(Duration),
 }
 
 /// Returns the API server's message without the rest of the status, which only repeats it.
-fn told(error: &kube::Error) -> String {
+fn message_of(error: &kube::Error) -> String {
     match error {
         kube::Error::Api(status) if !status.message.is_empty() => status.message.clone(),
         other => other.to_string(),
@@ -65,7 +63,7 @@ impl Error {
     }
 
     /// Returns whether the namespace is terminating, in which case there is nothing to fix.
-    pub(crate) fn is_of_ending_namespace(&self) -> bool {
+    pub(crate) fn is_namespace_terminating(&self) -> bool {
         let Error::Kubernetes { error, .. } = self else { return false };
         let kube::Error::Api(status) = &**error else { return false };
         let mut causes = status.details.iter().flat_map(|details| &details.causes);
@@ -209,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_rewritten_is_written_again_later_and_later_and_at_once_when_it_is_something_else() {
+    fn a_mutated_object_is_rewritten_with_backoff_unless_its_desired_state_changes() {
         let (rewrites, start) = (Rewrites::default(), Instant::now());
         let later = |seconds| start + Duration::from_secs(seconds);
         rewrites.note("Service a", "1", "spec.x", start);

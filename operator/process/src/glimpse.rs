@@ -164,7 +164,7 @@ impl<K: Marker> Glimpse<K> {
     }
 
     /// Returns whether both have the same desired state. Ignores irrelevant fields, such as the status.
-    pub(crate) fn asks_the_same(&self, other: &Glimpse<K>) -> bool {
+    pub(crate) fn has_same_desired_state(&self, other: &Glimpse<K>) -> bool {
         let (ours, theirs) = (&self.metadata, &other.metadata);
         self.spec == other.spec
             && self.marks == other.marks

@@ -23,7 +23,7 @@ use crate::metrics::Metrics;
 /// Enough for probes and a few scrapers. Further connections wait.
 const CONNECTIONS_MAX: usize = 32;
 /// A connection that sends no request within this time is closed.
-const HEADER_PATIENCE: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// Whether the process is ready: reconciling, or on standby.
@@ -47,7 +47,7 @@ pub(crate) async fn serve(
     readiness: Readiness,
 ) -> Result<std::net::SocketAddr> {
     let listener = TcpListener::bind(address).await.with_context(|| format!("listen on {address}"))?;
-    let bound = listener.local_addr().context("ask for the address listened on")?;
+    let bound = listener.local_addr().context("get the listener's address")?;
     let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     tokio::spawn(async move {
         loop {
@@ -55,7 +55,7 @@ pub(crate) async fn serve(
             let stream = match listener.accept().await {
                 Ok((stream, _)) => stream,
                 Err(error) => {
-                    tracing::warn!(%error, "no connection could be accepted");
+                    tracing::warn!(%error, "failed to accept a connection");
                     // Probably out of file descriptors, so an immediate retry would spin.
                     tokio::time::sleep(Duration::from_millis(100)).await;
                     continue;
@@ -68,9 +68,9 @@ pub(crate) async fn serve(
                     async move { Ok::<_, Infallible>(response) }
                 });
                 let mut server = http1::Builder::new();
-                server.timer(TokioTimer::new()).header_read_timeout(HEADER_PATIENCE);
+                server.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
                 if let Err(error) = server.serve_connection(TokioIo::new(stream), answer).await {
-                    tracing::debug!(%error, "an HTTP connection broke");
+                    tracing::debug!(%error, "an HTTP connection failed");
                 }
                 drop(permit);
             });

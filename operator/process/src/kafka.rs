@@ -38,7 +38,7 @@ pub(crate) async fn run(
     namespace: Option<String>,
     stop: impl Future<Output = ()> + Send + Sync + 'static,
 ) {
-    let (client, namespace, failures) = (context.patient.clone(), namespace.as_deref(), Failures::default());
+    let (client, namespace, failures) = (context.watch_client.clone(), namespace.as_deref(), Failures::default());
     let (store, writer) = reflector::store();
     let resources = wake::kafkas(&client, namespace, context.settings.selector.clone(), writer, &failures);
     let resources = resources.inspect_ok({
@@ -114,7 +114,7 @@ impl Kafkas {
             // The status is written and topics are served. Everything else has to wait for keys.
             return Ok(Action::requeue(self.next_key_turn()));
         }
-        let next = next_look(context, &plan);
+        let next = requeue_delay(context, &plan);
         watched.expect(kafka, &plan, &seen.world);
         Ok(Action::requeue(next))
     }
@@ -185,7 +185,7 @@ async fn answered_plan(context: &Context, seen: &mut Observed, makes_keys: bool)
     Err(Error::Questions(ROUNDS_MAX))
 }
 
-fn next_look(context: &Context, plan: &Plan) -> Duration {
+fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
     let usual = match (plan.actions.is_empty(), plan.waits.is_empty()) {
         (false, _) => AFTER_ACTIONS,
         (true, false) => WHILE_WAITING,

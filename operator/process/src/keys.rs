@@ -125,7 +125,7 @@ impl Keys {
                     self.made.notify_waiters();
                 }
                 Err(error) => {
-                    tracing::error!(%error, "no private key could be made; trying again");
+                    tracing::error!(%error, "failed to generate a private key; retrying");
                     std::thread::sleep(AFTER_FAILURE);
                 }
             }

@@ -64,7 +64,7 @@ impl Candidate {
                 Ok(()) => return Ok(candidate),
                 Err(error) if kubernetes::is_denial(&error) => return Err(error).with_context(what),
                 // Exiting would lead to CrashLoopBackOff, and delay recovery once the API server is back.
-                Err(error) => tracing::warn!(%error, "{} was not possible; trying again", what()),
+                Err(error) => tracing::warn!(%error, "failed to {}; retrying", what()),
             }
             sleep(election.retry).await;
         }
@@ -80,7 +80,7 @@ impl Candidate {
                     return;
                 }
                 Ok(Standing::StandsBy) => {}
-                Err(error) => tracing::warn!(%error, lease = %self.election.lease, "the lease cannot be had"),
+                Err(error) => tracing::warn!(%error, lease = %self.election.lease, "failed to acquire the lease"),
             }
             sleep(self.election.retry).await;
         }
@@ -115,7 +115,7 @@ impl Candidate {
     /// Releases the lease, so that a standby need not wait for it to expire.
     pub(crate) async fn resign(mut self) {
         if let Err(error) = in_time(self.election.renew_deadline, self.give_up()).await {
-            tracing::warn!(%error, "the lease could not be given up; another will wait for its end");
+            tracing::warn!(%error, "failed to release the lease; a standby has to wait until it expires");
         }
     }
 
@@ -124,7 +124,7 @@ impl Candidate {
         self.look().await?;
         let now = Instant::now();
         let identity = &self.election.identity;
-        if self.seen.as_ref().is_some_and(|seen| !seen.may_be_had(identity, now)) {
+        if self.seen.as_ref().is_some_and(|seen| !seen.can_acquire(identity, now)) {
             return Ok(Standing::StandsBy);
         }
         let before = self.seen.as_ref().map(|seen| &seen.lease);
@@ -219,7 +219,7 @@ impl Seen {
     }
 
     /// Returns whether the lease is held by this process, free, or expired.
-    fn may_be_had(&self, identity: &String, now: Instant) -> bool {
+    fn can_acquire(&self, identity: &String, now: Instant) -> bool {
         let seconds = self.lease.spec.as_ref().and_then(|spec| spec.lease_duration_seconds).unwrap_or(0);
         let duration = Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
         self.holder().is_none_or(|holder| holder == identity) || self.since + duration <= now
@@ -251,15 +251,15 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_is_had_by_its_holder_by_anybody_when_free_and_by_others_when_unchanged_for_its_duration() {
+    fn a_lease_can_be_acquired_if_it_is_ours_free_or_expired() {
         let since = Instant::now();
         let me = "me".to_owned();
         let later = |seconds| since + Duration::from_secs(seconds);
-        assert!(seen(Some("me"), since).may_be_had(&me, since));
-        assert!(seen(None, since).may_be_had(&me, since));
-        assert!(seen(Some(""), since).may_be_had(&me, since));
-        assert!(!seen(Some("other"), since).may_be_had(&me, later(14)));
-        assert!(seen(Some("other"), since).may_be_had(&me, later(15)));
+        assert!(seen(Some("me"), since).can_acquire(&me, since));
+        assert!(seen(None, since).can_acquire(&me, since));
+        assert!(seen(Some(""), since).can_acquire(&me, since));
+        assert!(!seen(Some("other"), since).can_acquire(&me, later(14)));
+        assert!(seen(Some("other"), since).can_acquire(&me, later(15)));
     }
 
     fn election() -> Election {
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_may_not_read_the_lease_does_not_stand() {
+    async fn a_candidate_that_may_not_read_the_lease_fails() {
         let ((listener, client), election) = (server().await, election());
         let refuse = async {
             let (mut stream, _) = listener.accept().await.unwrap();

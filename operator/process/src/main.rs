@@ -18,6 +18,8 @@ mod context;
 mod dependents;
 mod discovery;
 mod error;
+#[cfg(test)]
+mod fake_api;
 mod finalizer;
 mod glimpse;
 mod http;
@@ -30,8 +32,6 @@ mod metrics;
 mod observe;
 mod passes;
 mod plan_command;
-#[cfg(test)]
-mod pretended;
 mod report;
 mod run;
 mod settings;

@@ -100,7 +100,7 @@ impl<K: Marker, M> Default for Members<K, M> {
 
 impl<K: Marker, M: Default> Members<K, M> {
     /// Handles a watch event.
-    pub(crate) fn hear(&mut self, event: Event<Glimpse<K>>, now: Instant) {
+    pub(crate) fn on_event(&mut self, event: Event<Glimpse<K>>, now: Instant) {
         match event {
             Event::Init => self.listing.clear(),
             Event::InitApply(glimpse) => {
@@ -203,7 +203,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         let key = key_of(&glimpse);
         let glimpse = Arc::new(glimpse);
         let old = self.known.insert(key.clone(), Arc::clone(&glimpse));
-        if old.as_ref().is_some_and(|old| old.asks_the_same(&glimpse)) {
+        if old.as_ref().is_some_and(|old| old.has_same_desired_state(&glimpse)) {
             return;
         }
         if let Some(old) = old {

@@ -56,12 +56,12 @@ impl Metrics {
             censuses: Mutex::default(),
         };
         let registry = metrics.registry.sub_registry_with_prefix("strimzi");
-        registry.register("reconciliations", "Reconciliations done, well or not", metrics.total.clone());
-        registry.register("reconciliations_successful", "Reconciliations that ended well", metrics.successful.clone());
-        registry.register("reconciliations_failed", "Reconciliations that ended in an error", metrics.failed.clone());
+        registry.register("reconciliations", "Finished reconciliations", metrics.total.clone());
+        registry.register("reconciliations_successful", "Successful reconciliations", metrics.successful.clone());
+        registry.register("reconciliations_failed", "Failed reconciliations", metrics.failed.clone());
         let what = "How long reconciliations take";
         registry.register_with_unit("reconciliations_duration", what, Unit::Seconds, metrics.seconds.clone());
-        registry.register("resources", "Custom resources that are there", metrics.resources.clone());
+        registry.register("resources", "Existing custom resources", metrics.resources.clone());
         registry.register("resources_paused", "Custom resources that are paused", metrics.paused.clone());
         let ours = metrics.registry.sub_registry_with_prefix("ottla");
         ours.register("pod_restarts", "Pods that the operator has restarted", metrics.restarts.clone());

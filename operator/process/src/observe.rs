@@ -128,10 +128,10 @@ fn addresses(node: &Node) -> BTreeMap<String, String> {
 
 async fn list(client: &Client, namespace: &str, kind: ObjectKind, cluster: &str) -> Result<Vec<Object>, Error> {
     let selector = of_cluster(cluster);
-    let attempt = || format!("list what is of kind {} in {namespace}", kind.name());
+    let attempt = || format!("list {} objects in {namespace}", kind.name());
     let mut objects = Vec::new();
     for api in apis(client, namespace, kind) {
-        if is_only_looked_at(kind) {
+        if is_metadata_only(kind) {
             match api.list_metadata(&selector).await {
                 Ok(list) => objects.extend(list.items.iter().filter_map(|item| observed_item(kind, item))),
                 Err(error) if kubernetes::is_absent(&error) => {}
@@ -149,7 +149,7 @@ async fn list(client: &Client, namespace: &str, kind: ObjectKind, cluster: &str)
 pub(crate) async fn get(client: &Client, namespace: &str, key: &ObjectKey) -> Result<Option<Object>, Error> {
     let attempt = || format!("read {key} in {namespace}");
     for api in apis(client, namespace, key.kind) {
-        let found = if is_only_looked_at(key.kind) {
+        let found = if is_metadata_only(key.kind) {
             api.get_metadata(&key.name).await.map(|item| observed_item(key.kind, &item))
         } else {
             api.get(&key.name).await.map(|item| observed_item(key.kind, &item))
@@ -183,7 +183,7 @@ fn apis(client: &Client, namespace: &str, kind: ObjectKind) -> Vec<Api<DynamicOb
 }
 
 /// Returns whether only the metadata of this kind is read.
-fn is_only_looked_at(kind: ObjectKind) -> bool {
+fn is_metadata_only(kind: ObjectKind) -> bool {
     kind == ObjectKind::StrimziPodSet
 }
 

@@ -1,7 +1,7 @@
 //! The event loop for KafkaTopics and KafkaUsers. Runs one pass at a time per cluster, and all clusters concurrently,
 //! so an unresponsive cluster delays only its own resources.
 //!
-//! It feeds watch events and cluster changes into [`Members`], and hands the due batches to a [`Care`].
+//! It feeds watch events and cluster changes into [`Members`], and hands the due batches to a [`Reconciler`].
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,7 +24,7 @@ use crate::{kubernetes, wake};
 const IDLE: Duration = Duration::from_secs(3600);
 
 /// The reconciler for one kind of resource.
-pub(crate) trait Care {
+pub(crate) trait Reconciler {
     /// The kind.
     type Kind: Marker;
     /// The per-cluster state that is kept between passes.
@@ -56,16 +56,16 @@ pub(crate) fn count<K: Marker, M: Default + Send + 'static>(context: &Context, m
 }
 
 /// Reconciles the resources of one namespace, or of all, until `stop` completes. Running passes are allowed to finish.
-pub(crate) async fn run<C: Care>(
+pub(crate) async fn run<C: Reconciler>(
     context: &Context,
     namespace: Option<&str>,
     members: &Shared<C::Kind, C::Memory>,
-    care: &C,
+    reconciler: &C,
     stop: impl Future<Output = ()>,
 ) {
-    let api = kubernetes::resources::<Glimpse<C::Kind>>(&context.patient, namespace);
+    let api = kubernetes::resources::<Glimpse<C::Kind>>(&context.watch_client, namespace);
     // Watch unlabelled resources too, so that removing the label is not mistaken for a deletion.
-    let events = wake::mended(watcher(api, watcher::Config::default()).default_backoff());
+    let events = wake::log_errors(watcher(api, watcher::Config::default()).default_backoff());
     let events = events.inspect_ok(|event| {
         if let Event::Apply(resource) | Event::InitApply(resource) | Event::Delete(resource) = event {
             context.dependents.wake(C::Kind::KIND, resource.namespace(), resource.name());
@@ -74,7 +74,7 @@ pub(crate) async fn run<C: Care>(
     let (mut events, mut stop) = (std::pin::pin!(events), std::pin::pin!(stop));
     let mut changes = std::pin::pin!(context.clusters.changes());
     let links = || {
-        let mut links = care.links(&context.clusters);
+        let mut links = reconciler.links(&context.clusters);
         links.retain(|(home, _), _| namespace.is_none_or(|namespace| namespace == home));
         links
     };
@@ -83,7 +83,7 @@ pub(crate) async fn run<C: Care>(
     loop {
         while let Some(batch) = { lock(members).take(Instant::now()) } {
             let served = if batch.link.is_some() { batch.members.len() } else { 0 };
-            passes.push(care.pass(batch).inspect(move |done| {
+            passes.push(reconciler.pass(batch).inspect(move |done| {
                 tracing::debug!(
                     kind = C::Kind::NAME,
                     namespace = done.key.0,
@@ -96,7 +96,7 @@ pub(crate) async fn run<C: Care>(
         let next = { lock(members).next() };
         tokio::select! {
             () = &mut stop => break,
-            Some(Ok(event)) = events.next() => lock(members).hear(event, Instant::now()),
+            Some(Ok(event)) = events.next() => lock(members).on_event(event, Instant::now()),
             Some(()) = changes.next() => lock(members).follow(&links(), Instant::now()),
             Some(done) = passes.next() => lock(members).settle(done, Instant::now()),
             () = sleep_until(next.unwrap_or_else(|| Instant::now() + IDLE)) => {}

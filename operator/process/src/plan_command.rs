@@ -55,7 +55,7 @@ pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> 
         }
         let mut text = format!("# Kafka {namespace}/{}\n", kafka.name());
         if !unanswered.is_empty() {
-            text.push_str("# Questions that the files do not answer; the plan takes each for a no\n");
+            text.push_str("# Questions that the files do not answer; the plan assumes no for each\n");
         }
         unanswered.iter().for_each(|question| text.push_str(&format!("#   {question}\n")));
         write!(output, "{text}{plan}").context("write the plan")?;
@@ -106,7 +106,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn objects_of_the_files_answer_questions_and_the_others_are_told() {
+    fn objects_in_the_files_answer_questions_and_open_ones_are_listed() {
         let listener = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
         let spec = json!({"kafka": {"replicas": 1, "listeners": [listener], "storage": {"type": "ephemeral"}}});
         let kafka = Kafka::new(DEFAULT_NAMESPACE, "my-cluster", spec);

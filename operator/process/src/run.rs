@@ -17,9 +17,9 @@ use crate::settings::{Scope, Settings};
 use crate::{binding, discovery, kafka, topic, user};
 
 /// The read timeout for requests to the API server, which detects dead connections.
-const READ_PATIENCE: Duration = Duration::from_secs(30);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// The read timeout for watches, which may be silent until the API server ends them after 290 seconds.
-const WATCH_PATIENCE: Duration = Duration::from_secs(300);
+const WATCH_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs until SIGTERM or SIGINT.
 ///
@@ -34,48 +34,48 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
-        tracing::info!("told to stop");
+        tracing::info!("shutting down");
         let _ = stop.send(true);
     });
 
     let (metrics, readiness) = (Arc::new(Metrics::new()), Readiness::default());
     let address = http::serve(settings.http_address, Arc::clone(&metrics), readiness.clone()).await?;
-    let mut config = kube::Config::infer().await.context("find the way to a Kubernetes")?;
+    let mut config = kube::Config::infer().await.context("load the Kubernetes client configuration")?;
     config.reset_reader_on_write = true;
-    config.read_timeout = Some(WATCH_PATIENCE);
-    let patient = Client::try_from(config.clone()).context("make a client of Kubernetes")?;
-    config.read_timeout = Some(READ_PATIENCE);
-    let client = Client::try_from(config).context("make a client of Kubernetes")?;
-    tracing::info!(version = env!("CARGO_PKG_VERSION"), %address, scope = ?settings.scope, "the operator is there");
+    config.read_timeout = Some(WATCH_TIMEOUT);
+    let watch_client = Client::try_from(config.clone()).context("create the Kubernetes client")?;
+    config.read_timeout = Some(READ_TIMEOUT);
+    let client = Client::try_from(config).context("create the Kubernetes client")?;
+    tracing::info!(version = env!("CARGO_PKG_VERSION"), %address, scope = ?settings.scope, "the operator has started");
 
     tokio::select! {
         () = discovery::definitions(&client) => {}
-        () = told(&stopped) => return Ok(()),
+        () = stop_signal(&stopped) => return Ok(()),
     }
-    settings.plan.assigned_users = discovery::assigns_users(&client).await.context("ask which platform this is")?;
+    settings.plan.assigned_users = discovery::assigns_users(&client).await.context("detect the platform")?;
 
     let Some(election) = settings.election.clone() else {
         readiness.set(true);
-        let context = Context::new(client, patient, settings, metrics);
-        context.keys.start().context("start the thread that makes keys")?;
+        let context = Context::new(client, watch_client, settings, metrics);
+        context.keys.start().context("start the thread that generates keys")?;
         work(context, &stopped).await;
         return Ok(());
     };
     let mut candidate = tokio::select! {
         candidate = Candidate::stand(&client, &election) => candidate?,
-        () = told(&stopped) => return Ok(()),
+        () = stop_signal(&stopped) => return Ok(()),
     };
     // A standby is ready too.
     readiness.set(true);
     let is_elected = tokio::select! {
         () = candidate.elected() => true,
-        () = told(&stopped) => false,
+        () = stop_signal(&stopped) => false,
     };
     let mut is_lost = false;
     if is_elected {
-        tracing::info!(lease = %election.lease, identity = %election.identity, "leads");
-        let mut context = Context::new(client, patient, settings, metrics);
-        context.keys.start().context("start the thread that makes keys")?;
+        tracing::info!(lease = %election.lease, identity = %election.identity, "elected as leader");
+        let mut context = Context::new(client, watch_client, settings, metrics);
+        context.keys.start().context("start the thread that generates keys")?;
         context.predecessor = candidate.predecessor().map(str::to_owned);
         tokio::select! {
             () = work(context, &stopped) => {}
@@ -83,7 +83,7 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
         }
     }
     if is_lost {
-        bail!("the lease {} went to another", election.lease);
+        bail!("lost the lease {}", election.lease);
     }
     candidate.resign().await;
     Ok(())
@@ -100,17 +100,17 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
     };
     let context = Arc::new(context);
     let each = namespaces.into_iter().map(|namespace| {
-        let clusters = kafka::run(Arc::clone(&context), namespace.clone(), told(stopped));
-        let topics = topic::run(Arc::clone(&context), namespace.clone(), told(stopped));
-        let users = user::run(Arc::clone(&context), namespace.clone(), told(stopped));
-        let bindings = binding::run(Arc::clone(&context), namespace, told(stopped));
+        let clusters = kafka::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
+        let topics = topic::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
+        let users = user::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
+        let bindings = binding::run(Arc::clone(&context), namespace, stop_signal(stopped));
         future::join4(clusters, topics, users, bindings)
     });
     future::join_all(each).await;
 }
 
 /// Returns a future that completes on a stop signal.
-fn told(stopped: &watch::Receiver<bool>) -> impl Future<Output = ()> + Send + Sync + use<> {
+fn stop_signal(stopped: &watch::Receiver<bool>) -> impl Future<Output = ()> + Send + Sync + use<> {
     let mut stopped = stopped.clone();
     async move {
         // An error means that the sender is gone, which also means stop.

@@ -34,7 +34,7 @@ use crate::context::{Context, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
 use crate::glimpse::TopicGlimpse;
 use crate::members::{Batch, Done, GRACE, Member};
-use crate::passes::{self, Care, Shared, lock};
+use crate::passes::{self, Reconciler, Shared, lock};
 use crate::unserved::{Served, served};
 use crate::{finalizer, report};
 
@@ -73,7 +73,7 @@ struct Memory {
 /// Departed resources that still need handling, and the delay until the retry.
 type Gone = (Vec<Arc<TopicGlimpse>>, Option<Duration>);
 
-impl Care for Topics {
+impl Reconciler for Topics {
     type Kind = OfKafkaTopic;
     type Memory = Memory;
 
@@ -102,7 +102,7 @@ impl Care for Topics {
                 None
             }
         };
-        let is_free = self.judge(&key, link.as_deref(), tasks, &mut verdicts).await;
+        let is_free = self.explain_unserved(&key, link.as_deref(), tasks, &mut verdicts).await;
         let may_go = |topic: &TopicGlimpse| is_free && topic.meta().deletion_timestamp.is_some();
         let next = self.conclude(verdicts, None, self.context.settings.full_interval, began, may_go).await;
         let gone = if again.is_some() { gone } else { Vec::new() };
@@ -275,7 +275,13 @@ impl Topics {
 
     /// Adds verdicts that explain why no cluster serves these resources. Returns whether deleted ones may have their
     /// finalizer removed.
-    async fn judge(&self, key: &Key, link: Option<&Link>, tasks: Vec<Task>, verdicts: &mut Vec<Verdict>) -> bool {
+    async fn explain_unserved(
+        &self,
+        key: &Key,
+        link: Option<&Link>,
+        tasks: Vec<Task>,
+        verdicts: &mut Vec<Verdict>,
+    ) -> bool {
         if tasks.is_empty() {
             return false;
         }
@@ -285,7 +291,7 @@ impl Topics {
                 served.is_nowhere()
             }
             Err(error) => {
-                tracing::warn!(namespace = key.0, cluster = key.1, %error, "it is unknown who serves these KafkaTopics");
+                tracing::warn!(namespace = key.0, cluster = key.1, %error, "failed to determine who serves these KafkaTopics");
                 verdicts.extend(tasks.into_iter().map(|task| unserved(task, None, Some(RETRY))));
                 false
             }

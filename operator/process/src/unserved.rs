@@ -80,8 +80,9 @@ impl Served {
     /// another operator.
     pub(crate) fn why_not<K: Marker>(&self, resource: &CustomResource<K>) -> Option<&str> {
         let Served::Nowhere { why, is_certain } = self else { return None };
-        let may_tell = resource.metadata.deletion_timestamp.is_none() && (*is_certain || is_untold(resource));
-        may_tell.then_some(why)
+        let may_write =
+            resource.metadata.deletion_timestamp.is_none() && (*is_certain || has_no_foreign_status(resource));
+        may_write.then_some(why)
     }
 
     /// Returns the requeue delay, if it differs from the regular interval.
@@ -96,7 +97,7 @@ impl Served {
 }
 
 /// Returns whether the status is empty or was written by this module.
-fn is_untold<K: Marker>(resource: &CustomResource<K>) -> bool {
+fn has_no_foreign_status<K: Marker>(resource: &CustomResource<K>) -> bool {
     let first = &resource.status["conditions"][0];
     first.is_null() || first["reason"] == "NotServed"
 }

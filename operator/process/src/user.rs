@@ -29,7 +29,7 @@ use crate::context::{Context, USERS_MAX, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
 use crate::glimpse::UserGlimpse;
 use crate::members::{Batch, Done, Member};
-use crate::passes::{self, Care, Shared, lock};
+use crate::passes::{self, Reconciler, Shared, lock};
 use crate::unserved::served;
 use crate::{apply, observe, report};
 
@@ -39,7 +39,7 @@ const INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// cost only a few reads, and a manual change is still seen when its user is next due.
 const KNOWN_MAX: Duration = Duration::from_secs(15);
 /// The most users deleted in one pass.
-const FAREWELLS_MAX: usize = 500;
+const REMOVALS_MAX: usize = 500;
 /// The retry delay for a problem that is temporary or that a user may have fixed.
 const RETRY: Duration = Duration::from_secs(10);
 
@@ -62,7 +62,7 @@ struct Memory {
     connection: Connection,
     known: Option<(Instant, KnownUsers)>,
     /// True if the last pass reached its limit on removed users. The next pass then starts early.
-    has_more_farewells: bool,
+    has_more_removals: bool,
 }
 
 /// A due user, with its own Secret and the Secret that holds a user-provided password.
@@ -85,7 +85,7 @@ enum Outcome {
     Refused(ClientError),
 }
 
-impl Care for Users {
+impl Reconciler for Users {
     type Kind = OfKafkaUser;
     type Memory = Memory;
 
@@ -99,7 +99,7 @@ impl Care for Users {
         let Batch { key, link, mut memory, members, .. } = batch;
         let done = |memory, next, again| Done { key: key.clone(), memory, next, gone: Vec::new(), again };
         let Some((link, controller)) = link.as_ref().and_then(|link| Some((link, link.users.as_ref()?))) else {
-            let next = self.judge(&key, link.as_deref(), members, began).await;
+            let next = self.report_unserved(&key, link.as_deref(), members, began).await;
             return done(Memory::default(), next, None);
         };
         let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
@@ -125,7 +125,7 @@ impl Care for Users {
                 let written = tasks.into_iter().zip(outcomes);
                 let written = written.map(|(task, outcome)| self.conclude(task, outcome, interval, began));
                 let next = stream::iter(written).buffer_unordered(WRITES_MAX).collect().await;
-                let again = if memory.has_more_farewells { INTERVAL_MIN } else { interval };
+                let again = if memory.has_more_removals { INTERVAL_MIN } else { interval };
                 done(memory, next, Some(again))
             }
             Err(unreached) => {
@@ -185,7 +185,7 @@ impl Users {
         tasks: &[Task],
         common: &Arc<Common>,
     ) -> Result<Vec<Outcome>, Unreached> {
-        let Memory { connection, known: memory, has_more_farewells } = memory;
+        let Memory { connection, known: memory, has_more_removals } = memory;
         let admin = connection.open(&link.access).await?;
         let worked = async {
             let kept = memory.take().filter(|(read_at, _)| read_at.elapsed() < KNOWN_MAX);
@@ -195,8 +195,8 @@ impl Users {
             };
             let planned = stream::iter(tasks).map(|task| plan(task, &known, Arc::clone(common)));
             let mut plans: Vec<UserPlan> = planned.buffered(COMPUTED_MAX).collect().await;
-            let mut changes = self.farewells(key, &known, &common.controller);
-            let is_full = changes.len() == FAREWELLS_MAX;
+            let mut changes = self.removals(key, &known, &common.controller);
+            let is_full = changes.len() == REMOVALS_MAX;
             for (task, plan) in tasks.iter().zip(&mut plans) {
                 let change = std::mem::take(&mut plan.change);
                 if change != UserChange::default() {
@@ -208,7 +208,7 @@ impl Users {
                 }
             }
             let refused = if changes.is_empty() { Refused::new() } else { known.change(admin, &changes).await? };
-            *has_more_farewells = is_full && refused.len() < FAREWELLS_MAX;
+            *has_more_removals = is_full && refused.len() < REMOVALS_MAX;
             *memory = Some((read_at, known)).filter(|_| refused.is_empty());
             Ok::<_, ClientError>((plans, refused))
         };
@@ -222,7 +222,7 @@ impl Users {
                 };
                 let outcomes = tasks.iter().zip(plans).map(outcome).collect();
                 for (name, error) in refused {
-                    tracing::warn!(namespace = key.0, cluster = key.1, %name, %error, "a user without a KafkaUser stays");
+                    tracing::warn!(namespace = key.0, cluster = key.1, %name, %error, "failed to delete a user without a KafkaUser");
                 }
                 Ok(outcomes)
             }
@@ -231,15 +231,15 @@ impl Users {
     }
 
     /// Returns the changes that delete the rules, quotas and passwords of users without a KafkaUser.
-    fn farewells(&self, key: &Key, known: &KnownUsers, controller: &UserController) -> BTreeMap<String, UserChange> {
+    fn removals(&self, key: &Key, known: &KnownUsers, controller: &UserController) -> BTreeMap<String, UserChange> {
         let members = lock(&self.members).names(key);
         let strays = known.names().into_iter().filter(|name| !members.contains(*name) && controller.forgets(name));
-        let strays = strays.filter_map(|name| Some((name, known.farewell(name, controller)?)));
-        let farewells = strays.take(FAREWELLS_MAX).map(|(name, change)| {
-            tracing::info!(namespace = key.0, cluster = key.1, user = name, "forget a user without a KafkaUser");
+        let strays = strays.filter_map(|name| Some((name, known.removal(name, controller)?)));
+        let removals = strays.take(REMOVALS_MAX).map(|(name, change)| {
+            tracing::info!(namespace = key.0, cluster = key.1, user = name, "delete a user without a KafkaUser");
             (name.to_owned(), change)
         });
-        farewells.collect()
+        removals.collect()
     }
 
     /// Writes the outcome for a user. Returns its name and the delay until it is due again.
@@ -251,7 +251,7 @@ impl Users {
             (Ok(_), Outcome::Refused(error)) => {
                 let status = user_failed(user, &error.to_string(), now());
                 let written = report::status(&self.context.client, user, &status).await;
-                written.and(Err(error).attempt(|| format!("have the brokers change the user {}", user.name())))
+                written.and(Err(error).attempt(|| format!("update the user {}", user.name())))
             }
             (Ok([secret, _]), Outcome::Planned(plan)) => self.write(user, &plan, secret.as_ref()).await,
         };
@@ -285,7 +285,7 @@ impl Users {
     }
 
     /// Writes statuses that explain why no cluster serves these users.
-    async fn judge(
+    async fn report_unserved(
         &self,
         key: &Key,
         link: Option<&Link>,
@@ -299,13 +299,13 @@ impl Users {
         let (served, again) = match &served {
             Ok(served) => (Some(served), served.next()),
             Err(error) => {
-                tracing::warn!(namespace = key.0, cluster = key.1, %error, "it is unknown who serves these KafkaUsers");
+                tracing::warn!(namespace = key.0, cluster = key.1, %error, "failed to determine who serves these KafkaUsers");
                 (None, Some(RETRY))
             }
         };
         let again = again.unwrap_or(self.context.settings.full_interval);
         let status = |user: &KafkaUser| Some(user_unserved(user, served?.why_not(user)?, now()));
-        self.tell(members, status, again, began).await
+        self.write_statuses(members, status, again, began).await
     }
 
     /// Requeues users whose brokers are unreachable. Ready users stay ready.
@@ -320,11 +320,11 @@ impl Users {
             let is_ready = conditions.into_iter().any(|each| each["type"] == "Ready" && each["status"] == "True");
             (unreached.is_lasting && !is_ready).then(|| user_failed(user, &unreached.why, now()))
         };
-        self.tell(members, status, unreached.wait, began).await
+        self.write_statuses(members, status, unreached.wait, began).await
     }
 
     /// Writes a status to each user for which `status` returns one.
-    async fn tell(
+    async fn write_statuses(
         &self,
         members: Vec<Member<OfKafkaUser>>,
         status: impl Fn(&KafkaUser) -> Option<Value>,

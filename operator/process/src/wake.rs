@@ -45,7 +45,7 @@ pub(crate) fn kafkas(
     failures: &Failures,
 ) -> impl Stream<Item = Result<KafkaGlimpse, watcher::Error>> + Send + use<> {
     let selected = Config { label_selector: selector, ..Config::default() };
-    shown(watch(kubernetes::resources(client, namespace), selected), writer, failures.clone())
+    cached(watch(kubernetes::resources(client, namespace), selected), writer, failures.clone())
 }
 
 /// Watches node pools.
@@ -55,7 +55,7 @@ pub(crate) fn pools(
     writer: Writer<PoolGlimpse>,
     failures: &Failures,
 ) -> impl Stream<Item = Result<PoolGlimpse, watcher::Error>> + Send + use<> {
-    shown(watch(kubernetes::resources(client, namespace), Config::default()), writer, failures.clone())
+    cached(watch(kubernetes::resources(client, namespace), Config::default()), writer, failures.clone())
 }
 
 /// Watches the objects of one kind that the operator manages.
@@ -73,13 +73,13 @@ pub(crate) fn owned(
     };
     let ours = format!("{}={}", names::MANAGED_BY, names::OPERATOR);
     let config = Config::default().labels(&ours).page_size(OBJECTS_PER_PAGE).timeout(WATCH_SECONDS);
-    shown(watch(api, config), writer, failures.clone())
+    cached(watch(api, config), writer, failures.clone())
 }
 
 /// Fills a store, and yields each change once the store shows it. A relist replaces the store's contents only when it
 /// is complete, so its items are held back until then. Otherwise a reconciliation would see the old contents and never
 /// be triggered again.
-pub(crate) fn shown<K>(
+pub(crate) fn cached<K>(
     events: impl Stream<Item = Result<Event<K>, watcher::Error>> + Send,
     writer: Writer<K>,
     failures: Failures,
@@ -105,17 +105,17 @@ where
         };
         stream::iter(shown.into_iter().map(Ok))
     });
-    mended(changes.try_flatten())
+    log_errors(changes.try_flatten())
 }
 
 /// Logs the errors of a watch and drops them. Each watch has its own backoff. If errors reached the controller, it
 /// would back off as well, and ignore all its other watches meanwhile.
-pub(crate) fn mended<T: Send>(
+pub(crate) fn log_errors<T: Send>(
     watch: impl Stream<Item = Result<T, watcher::Error>> + Send,
 ) -> impl Stream<Item = Result<T, watcher::Error>> + Send {
     watch.filter_map(|heard| {
         if let Err(error) = &heard {
-            tracing::warn!(%error, "a watch broke, and is begun again");
+            tracing::warn!(%error, "a watch failed; restarting it");
         }
         std::future::ready(heard.ok().map(Ok))
     })
@@ -137,7 +137,7 @@ pub(crate) async fn drive<T>(
         match result {
             Ok(_) => {}
             Err(Error::ObjectNotFound(object)) => gone(object.namespace.as_deref().unwrap_or_default(), &object.name),
-            Err(error) => tracing::warn!(%error, "a controller stumbled"),
+            Err(error) => tracing::warn!(%error, "a controller reported an error"),
         }
     }
 }
@@ -166,7 +166,7 @@ mod tests {
             Event::InitDone,
         ];
         let (store, writer) = reflector::store();
-        let changes = shown(stream::iter(events.map(Ok)), writer, Failures::default());
+        let changes = cached(stream::iter(events.map(Ok)), writer, Failures::default());
         let kept = |pool: &PoolGlimpse| store.get(&ObjectRef::from_obj(pool)).and_then(|kept| kept.resource_version());
         let changes = changes.map(|pool| pool.unwrap()).map(|pool| {
             assert_eq!(kept(&pool), pool.resource_version());

@@ -13,7 +13,7 @@ use crate::kubernetes::{Kubernetes, checkout, feed, kubernetes, run};
 /// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
 const PATIENCE: Duration = Duration::from_secs(180);
 /// The polling interval.
-const GLANCE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The name of the cluster in the examples.
 pub const CLUSTER: &str = "my-cluster";
@@ -110,7 +110,7 @@ impl Namespace {
                 return Ok(found);
             }
             ensure!(Instant::now() < deadline, "{resource} is not {what} in time: {found:#}\n{}", self.diagnosis());
-            std::thread::sleep(GLANCE);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 

@@ -32,7 +32,7 @@ fn kafka() -> String {
 }
 
 #[test]
-fn a_cluster_serves_and_takes_its_topics_and_all_that_runs_with_it() {
+fn a_cluster_serves_records_and_deleting_resources_deletes_topics_and_objects() {
     let namespace = Namespace::new("persistent");
     let bootstrap = namespace.cluster("kafka-persistent.yaml").unwrap();
     namespace.produce(&bootstrap, "my-topic", &records()).unwrap();
@@ -59,7 +59,7 @@ fn a_cluster_serves_and_takes_its_topics_and_all_that_runs_with_it() {
 }
 
 #[test]
-fn a_volume_is_taken_away_with_none_of_its_records() {
+fn removing_a_volume_loses_no_records() {
     let namespace = Namespace::new("volume");
     let bootstrap = namespace.cluster("kafka-jbod.yaml").unwrap();
     // Half of the partitions end up on the second volume.

@@ -17,7 +17,7 @@ use crate::{Kubectl, checkout, documents, with_hosts};
 /// The timeout for waits. They take a second or two on an idle machine, but longer on one that is compiling.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The polling interval. Most checks start kubectl, which takes CPU time away from the operator.
-const GLANCE: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The role of the chart that is granted in every namespace served.
 pub const SERVING_ROLE: &str = "ottla-cluster-operator";
 
@@ -212,6 +212,6 @@ pub fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !is_so() {
         assert!(Instant::now() < deadline, "{what}: not within {} s", PATIENCE.as_secs());
-        std::thread::sleep(GLANCE);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }

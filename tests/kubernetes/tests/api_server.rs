@@ -50,7 +50,7 @@ fn every_manifest_is_accepted_strictly_and_comes_back_whole_in_every_version() {
 }
 
 #[test]
-fn strict_validation_catches_what_no_age_had() {
+fn strict_validation_rejects_unknown_fields_and_values() {
     let server = api_server();
     let namespace = server.namespace("typos");
     let kafka = |part: Value| json!({"kafka": part});

@@ -114,14 +114,14 @@ fn rights_that_come_late_are_found_soon() {
     let (home, late) = (server.namespace("late-home"), server.namespace("late"));
     let kubeconfig = service_account(server, &home, Some(&[&home]));
     let operator = start(&kubeconfig, &home, &format!("{home},{late}"), &ALONE);
-    eventually("every watch was refused", || 10 < operator.log().matches("a watch broke").count());
+    eventually("every watch was refused", || 10 < operator.log().matches("a watch failed").count());
     apply_cluster(server, &late);
     grant(server, &home, &serving_role(), Some(&late));
     eventually("the cluster is served", || status(server, &late)["conditions"][0]["reason"] == "Creating");
 }
 
 #[test]
-fn of_two_one_works_and_the_other_takes_over_when_it_ends_or_hangs() {
+fn a_standby_takes_over_when_the_leader_exits_or_hangs() {
     let server = api_server();
     let namespace = server.namespace("leaders");
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
@@ -142,15 +142,15 @@ fn of_two_one_works_and_the_other_takes_over_when_it_ends_or_hangs() {
     let mut first = start("first");
     eventually("the first leads", || holder() == "first");
     let mut second = start("second");
-    assert!(!second.log().contains(" leads "), "one that stands by does not work");
+    assert!(!second.log().contains("elected as leader"), "one that stands by does not work");
 
     first.signal("TERM");
     assert!(first.ended(), "it was told to stop");
-    eventually("the second leads", || second.log().contains(" leads ") && holder() == "second");
+    eventually("the second leads", || second.log().contains("elected as leader") && holder() == "second");
 
     let third = start("third");
     second.signal("STOP");
-    eventually("the third leads", || third.log().contains(" leads ") && holder() == "third");
+    eventually("the third leads", || third.log().contains("elected as leader") && holder() == "third");
     second.signal("CONT");
     assert!(!second.ended(), "one that lost its lease ends, and not well");
     apply_cluster(server, &namespace);
@@ -213,7 +213,7 @@ fn what_another_operator_runs_is_left_alone_whatever_kind_it_is() {
 }
 
 #[test]
-fn what_is_no_longer_wanted_is_taken_away_and_what_was_changed_by_hand_is_changed_back() {
+fn unwanted_objects_are_pruned_and_manual_changes_reverted() {
     let server = api_server();
     let namespace = server.namespace("prune");
     apply_cluster(server, &namespace);
@@ -363,7 +363,7 @@ fn what_a_policy_changes_in_our_pods_is_named_and_stops_no_later_change() {
 }
 
 #[test]
-fn what_is_rewritten_on_its_way_is_named_and_not_written_again_and_again() {
+fn a_mutated_service_is_reported_and_rewritten_with_backoff() {
     let server = api_server();
     let namespace = server.namespace("rewritten");
     let patch = "[JSONPatch{op: 'replace', path: '/metadata/labels/app.kubernetes.io~1part-of', value: 'another'}]";
@@ -408,7 +408,7 @@ fn what_is_rewritten_on_its_way_is_named_and_not_written_again_and_again() {
 }
 
 #[test]
-fn a_stateful_set_that_is_rewritten_at_its_creation_is_not_made_anew_again_and_again() {
+fn a_stateful_set_that_is_mutated_at_creation_is_recreated_with_backoff() {
     let server = api_server();
     let namespace = server.namespace("remade");
     let patch = "[JSONPatch{op: 'add', path: '/metadata/annotations/ottla.io~1fixed', value: 'another'}]";
@@ -442,7 +442,7 @@ fn a_stateful_set_that_is_rewritten_at_its_creation_is_not_made_anew_again_and_a
 }
 
 #[test]
-fn a_cluster_of_which_not_everything_may_be_listed_says_what_is_missing() {
+fn a_missing_permission_is_reported_in_the_status() {
     let server = api_server();
     let (home, poor) = (server.namespace("rights-home"), server.namespace("rights-poor"));
     let kubeconfig = service_account(server, &home, Some(&[&home]));
@@ -485,7 +485,7 @@ fn a_topic_whose_cluster_is_gone_is_let_go() {
 }
 
 #[test]
-fn a_user_is_told_that_its_cluster_manages_none_and_a_cluster_of_too_long_a_name_what_is_wrong() {
+fn an_unserved_user_and_an_overlong_cluster_name_are_reported() {
     let server = api_server();
     let namespace = server.namespace("told");
     apply_cluster(server, &namespace);
@@ -568,7 +568,7 @@ fn a_topic_that_cannot_be_served_says_why_and_what_cannot_be_read_stops_no_other
     apply_cluster(server, &namespace);
     await_reason(server, &namespace, "early", "my-cluster-kafka-bootstrap");
     let log = operator.log();
-    assert!(!log.contains("orbidden") && !log.contains("a watch broke"), "{log}");
+    assert!(!log.contains("orbidden") && !log.contains("a watch failed"), "{log}");
 }
 
 #[test]
@@ -616,7 +616,7 @@ fn a_new_operator_serves_topics_of_a_paused_and_of_a_refused_cluster() {
 }
 
 #[test]
-fn a_topic_goes_where_nobody_could_delete_anything() {
+fn invalid_unlabelled_and_unmanaged_topics_are_deleted_without_brokers() {
     let server = api_server();
     let namespace = server.namespace("let-go");
     apply_cluster(server, &namespace);

@@ -24,7 +24,7 @@ fn requests(operator: &Operator) -> Vec<String> {
 }
 
 #[test]
-fn a_pass_in_which_nothing_is_to_be_done_asks_nothing() {
+fn an_idle_pass_sends_no_requests() {
     let server = api_server();
     let namespace = server.namespace("idle");
     for mut document in documents(&checkout().join("deploy/examples/kafka-ephemeral.yaml")) {

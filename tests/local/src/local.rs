@@ -14,7 +14,7 @@ use tempfile::TempDir;
 /// The timeout for waits. They take a second or two on an idle machine, but may take minutes on one that is compiling.
 pub const PATIENCE: Duration = Duration::from_secs(120);
 /// The polling interval.
-const GLANCE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A temporary folder and its clusters. Dropping it kills all of their processes.
 #[derive(Debug)]
@@ -230,7 +230,7 @@ pub fn wait<T>(what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Resul
         if let Some(found) = look()? {
             return Ok(found);
         }
-        ensure!(Instant::now() < deadline, "it does not come to that {what}");
-        std::thread::sleep(GLANCE);
+        ensure!(Instant::now() < deadline, "timed out waiting until {what}");
+        std::thread::sleep(POLL_INTERVAL);
     }
 }

@@ -107,12 +107,12 @@ fn deleting_spares_the_volumes_that_are_not_to_go_with_their_cluster() {
 }
 
 #[test]
-fn a_broken_file_changes_nothing_until_it_is_mended() {
+fn a_broken_file_changes_nothing_until_it_is_fixed() {
     let local = cluster();
     start(&local);
     let before = Local::nodes(&local).unwrap();
     local.write("topic.yaml", "kind: [").unwrap();
-    let is_named = || Ok(local.said(&["status"])?.contains("topic.yaml is no manifest").then_some(()));
+    let is_named = || Ok(local.said(&["status"])?.contains("topic.yaml is not a valid manifest").then_some(()));
     wait("the file is named", is_named).unwrap();
     produce(&local, &[], 0..10);
     local.await_condition(TOPIC, "Ready", "").unwrap();
@@ -121,7 +121,7 @@ fn a_broken_file_changes_nothing_until_it_is_mended() {
     local.write("topic.yaml", &manifest("topic.yaml").replace("partitions: 3", "partitions: 4")).unwrap();
     wait("the file is read", || Ok((local.get(TOPIC)?["spec"]["partitions"] == 4).then_some(()))).unwrap();
     local.await_condition(TOPIC, "Ready", "").unwrap();
-    assert!(!local.said(&["status"]).unwrap().contains("is no manifest"));
+    assert!(!local.said(&["status"]).unwrap().contains("is not a valid manifest"));
     assert_eq!(Local::nodes(&local).unwrap(), before);
     local.end().unwrap();
 }

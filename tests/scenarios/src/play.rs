@@ -19,9 +19,9 @@ use crate::{checkout, scripts};
 /// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
 const PATIENCE: Duration = Duration::from_secs(180);
 /// How long the final statuses may take to match the accepted ones.
-const LAST_WORDS: Duration = Duration::from_secs(20);
+const FINAL_STATUS_TIMEOUT: Duration = Duration::from_secs(20);
 /// The polling interval.
-const GLANCE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The JVM for Kafka's tools. It exits with this process.
 static TOOLS: Mutex<Option<Tools>> = Mutex::new(None);
@@ -195,7 +195,7 @@ impl<'d> Player<'d> {
             return std::fs::write(&file, self.statuses()?).with_context(|| format!("write {}", file.display()));
         }
         let accepted = std::fs::read_to_string(&file).with_context(|| format!("read {}", file.display()))?;
-        let deadline = Instant::now() + LAST_WORDS;
+        let deadline = Instant::now() + FINAL_STATUS_TIMEOUT;
         loop {
             let statuses = self.statuses()?;
             if statuses == accepted {
@@ -205,7 +205,7 @@ impl<'d> Player<'d> {
                 let difference = TextDiff::from_lines(&accepted, &statuses).unified_diff().to_string();
                 bail!("the statuses are not those of {}; OTTLA_ACCEPT=1 accepts them:\n{difference}", file.display());
             }
-            std::thread::sleep(GLANCE);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -229,8 +229,8 @@ impl<'d> Player<'d> {
     fn wait(&self, mut is_so: impl FnMut(&Self) -> Result<bool>) -> Result<()> {
         let deadline = Instant::now() + PATIENCE;
         while !is_so(self)? {
-            ensure!(Instant::now() < deadline, "that is not so after {} s", PATIENCE.as_secs());
-            std::thread::sleep(GLANCE);
+            ensure!(Instant::now() < deadline, "timed out after {} s", PATIENCE.as_secs());
+            std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }

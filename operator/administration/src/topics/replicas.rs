@@ -50,6 +50,6 @@ pub(super) async fn change(
 
 /// Returns the error for a replication factor that exceeds the number of brokers.
 fn too_many(factor: i16, brokers: usize) -> ClientError {
-    let message = format!("spec.replicas is {factor}, and {brokers} brokers are up: it must not be more");
+    let message = format!("spec.replicas: must not exceed the {brokers} available brokers (got {factor})");
     ClientError::Refused { request: "AlterPartitionReassignments", code: ErrorCode::InvalidReplicationFactor, message }
 }

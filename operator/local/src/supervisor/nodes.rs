@@ -28,7 +28,7 @@ impl Supervisor {
                     let is_kept = socket.pod != *pod || is_free(host, port);
                     if !is_kept && socket.is_remembered() {
                         self.failures.push(format!(
-                            "another program listens on port {port} of controller {pod}, which the other controllers know it by: end that program"
+                            "another program listens on port {port} of controller {pod}, which cannot change its port; stop that program"
                         ));
                     }
                     is_kept || socket.is_remembered()
@@ -110,7 +110,7 @@ impl Supervisor {
     }
 
     /// Stops the nodes of clusters that are no longer in the manifests. Their claims stay.
-    pub(super) fn part_with_clusters(&mut self) {
+    pub(super) fn stop_removed_clusters(&mut self) {
         for (home, name) in self.state.known("Kafka") {
             if self.manifests.kafkas.iter().any(|kafka| kafka.namespace() == home && kafka.name() == name) {
                 continue;
@@ -119,7 +119,9 @@ impl Supervisor {
             let pods: Vec<String> =
                 namespace.nodes.values().filter(|node| node.cluster == name).map(|node| node.pod.clone()).collect();
             if !pods.is_empty() {
-                tracing::info!("Kafka {home}/{name} stands in no file any more: its nodes end, and its data stays");
+                tracing::info!(
+                    "Kafka {home}/{name} was removed from the manifests; stopping its nodes and keeping its data"
+                );
             }
             for pod in pods {
                 terminate(namespace, &mut self.processes, &home, &pod);

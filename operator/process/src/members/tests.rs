@@ -17,12 +17,12 @@ fn topic(name: &str, cluster: &str, spec: &Value) -> Glimpse<OfKafkaTopic> {
 /// Returns the members after an initial list of `topics`.
 fn listed(topics: Vec<Glimpse<OfKafkaTopic>>, now: Instant) -> Topics {
     let mut members = Topics::default();
-    members.hear(Event::Init, now);
+    members.on_event(Event::Init, now);
     for topic in topics {
-        members.hear(Event::InitApply(topic), now);
+        members.on_event(Event::InitApply(topic), now);
         assert!(members.take(now).is_none(), "half a list tells nothing");
     }
-    members.hear(Event::InitDone, now);
+    members.on_event(Event::InitDone, now);
     members
 }
 
@@ -46,16 +46,16 @@ fn a_change_costs_one_topic_and_a_list_that_says_nothing_new_costs_none() {
     let mut members = listed(all(), now);
     assert_eq!(work(&mut members, now).iter().map(Vec::len).collect::<Vec<_>>(), [200, 200, 50]);
 
-    members.hear(Event::Apply(topic("t007", "one", &json!({"partitions": 2}))), now);
+    members.on_event(Event::Apply(topic("t007", "one", &json!({"partitions": 2}))), now);
     assert_eq!(work(&mut members, now), [["t007"]]);
     let mut told = topic("t007", "one", &json!({"partitions": 2}));
     told.meta_mut().resource_version = Some("8".to_owned());
-    members.hear(Event::Apply(told), now);
+    members.on_event(Event::Apply(told), now);
     assert_eq!(work(&mut members, now), Vec::<Vec<String>>::new(), "a status was written, probably by us");
 
-    members.hear(Event::Init, now);
-    all().into_iter().for_each(|topic| members.hear(Event::InitApply(topic), now));
-    members.hear(Event::InitDone, now);
+    members.on_event(Event::Init, now);
+    all().into_iter().for_each(|topic| members.on_event(Event::InitApply(topic), now));
+    members.on_event(Event::InitDone, now);
     assert_eq!(work(&mut members, now), [["t007"]], "the only one that is not as it was");
     assert_eq!(members.next(), Some(now + Duration::from_secs(100)));
 }
@@ -66,7 +66,7 @@ fn one_pass_at_a_time_works_on_a_cluster_and_changes_meanwhile_are_not_lost() {
     let mut members = listed(vec![topic("x", "one", &Value::Null), topic("y", "two", &Value::Null)], now);
     let first = members.take(now).unwrap();
     assert_eq!(members.take(now).unwrap().key.1, "two", "another cluster does not wait");
-    members.hear(Event::Apply(topic("x", "one", &json!({"partitions": 2}))), now);
+    members.on_event(Event::Apply(topic("x", "one", &json!({"partitions": 2}))), now);
     assert!(members.take(now).is_none());
     let next = vec![("x".to_owned(), Duration::from_secs(100))];
     members.settle(Done { key: first.key, memory: (), next, gone: Vec::new(), again: None }, now);
@@ -79,7 +79,7 @@ fn whoever_claims_the_same_topic_is_known_and_woken() {
     let shared = json!({"topicName": "shared"});
     let mut members = listed(vec![topic("x", "one", &shared), topic("y", "one", &Value::Null)], now);
     work(&mut members, now);
-    members.hear(Event::Apply(topic("z", "one", &shared)), now);
+    members.on_event(Event::Apply(topic("z", "one", &shared)), now);
     let batch = members.take(now).unwrap();
     let siblings =
         |member: &Member<OfKafkaTopic>| member.siblings.iter().map(|other| other.name().to_owned()).collect();
@@ -87,24 +87,24 @@ fn whoever_claims_the_same_topic_is_known_and_woken() {
         batch.members.iter().map(|member| (member.glimpse.name(), siblings(member))).collect();
     assert_eq!(seen, [("x", vec!["z".to_owned()]), ("z", vec!["x".to_owned()])]);
     members.settle(Done { key: batch.key, memory: (), next: Vec::new(), gone: Vec::new(), again: None }, now);
-    members.hear(Event::Delete(topic("x", "one", &Value::Null)), now);
+    members.on_event(Event::Delete(topic("x", "one", &Value::Null)), now);
     assert_eq!(work(&mut members, now), [["z"]], "the heir");
 }
 
 #[test]
-fn what_left_a_cluster_is_dealt_with_after_a_while_however_it_left() {
+fn departed_resources_are_due_after_the_grace_period_however_they_left() {
     let now = Instant::now();
     let names = ["deleted", "moved", "replaced", "unlisted"];
     let mut members = listed(names.iter().map(|name| topic(name, "one", &Value::Null)).collect(), now);
     work(&mut members, now);
-    members.hear(Event::Delete(topic("deleted", "one", &Value::Null)), now);
-    members.hear(Event::Apply(topic("moved", "two", &Value::Null)), now);
+    members.on_event(Event::Delete(topic("deleted", "one", &Value::Null)), now);
+    members.on_event(Event::Apply(topic("moved", "two", &Value::Null)), now);
     let mut replaced = topic("replaced", "one", &Value::Null);
     replaced.meta_mut().uid = Some("another".to_owned());
-    members.hear(Event::Init, now);
-    members.hear(Event::InitApply(replaced), now);
-    members.hear(Event::InitApply(topic("moved", "two", &Value::Null)), now);
-    members.hear(Event::InitDone, now);
+    members.on_event(Event::Init, now);
+    members.on_event(Event::InitApply(replaced), now);
+    members.on_event(Event::InitApply(topic("moved", "two", &Value::Null)), now);
+    members.on_event(Event::InitDone, now);
     assert_eq!(work(&mut members, now), [["replaced"], ["moved"]]);
     let links = BTreeMap::from([(
         ("a".to_owned(), "one".to_owned()),

@@ -56,7 +56,7 @@ pub(super) async fn recall(context: &Context, namespace: &str, missed: &mut [Arc
     // Only past events matter here. The regular watch delivers new ones.
     let events = match api.watch(&WatchParams::default().timeout(1).disable_bookmarks(), version).await {
         Ok(events) => events,
-        Err(error) => return tracing::debug!(%error, "deleted KafkaTopics are forgotten"),
+        Err(error) => return tracing::debug!(%error, "the final state of deleted KafkaTopics is no longer available"),
     };
     let mut events = std::pin::pin!(events.take_until(sleep(RECALL)));
     let mut unknown = missed.len();

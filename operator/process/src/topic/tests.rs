@@ -13,7 +13,7 @@ use serde_json::json;
 
 use self::broker::Broker;
 use super::*;
-use crate::pretended::{self, NAMESPACE, Server};
+use crate::fake_api::{self, NAMESPACE, Server};
 
 fn link(bootstrap: &str) -> Link {
     let topics = TopicController { namespace: NAMESPACE.to_owned(), interval_ms: 3_600_000 };
@@ -33,7 +33,7 @@ async fn operate_after(server: &Server, predecessor: Option<String>, bootstrap: 
     context.clusters.learn(NAMESPACE, "my-cluster", link(bootstrap));
     let running = run(context, Some(NAMESPACE.to_owned()), std::future::pending());
     tokio::select! {
-        () = running => panic!("nobody told it to stop"),
+        () = running => panic!("the controller stopped unexpectedly"),
         done = tokio::time::timeout(Duration::from_secs(60), work) => done.expect("it takes too long"),
     }
 }
@@ -46,11 +46,11 @@ async fn wait_for_grace() {
 }
 
 /// Returns the number of entries in the record.
-fn entries(server: &pretended::State) -> usize {
+fn entries(server: &fake_api::State) -> usize {
     server.configs["my-cluster-kafka-topics"]["data"].as_object().unwrap().len()
 }
 
-fn is_ready(server: &pretended::State, name: &str) -> bool {
+fn is_ready(server: &fake_api::State, name: &str) -> bool {
     server.condition(name).0 == "True"
 }
 
@@ -185,7 +185,7 @@ async fn a_topic_that_was_released_stays_whatever_happens_to_the_cluster_meanwhi
         server.until(|state| is_ready(state, "last")).await;
     };
     tokio::select! {
-        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("nobody told it to stop"),
+        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
         () = work => {}
     }
     assert!(broker.state().topics.contains_key("released"));
@@ -206,7 +206,7 @@ async fn a_topic_whose_resource_is_deleted_while_the_cluster_manages_no_topics_s
         server.until(|state| entries(state) == 0).await;
     };
     tokio::select! {
-        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("nobody told it to stop"),
+        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
         () = work => {}
     }
     assert!(broker.state().topics.contains_key("my-topic"));
@@ -246,7 +246,7 @@ async fn topics_stay_when_their_cluster_turns_to_the_kafkatopics_of_another_name
         }
     };
     tokio::select! {
-        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("nobody told it to stop"),
+        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
         () = work => {}
     }
 }
@@ -271,7 +271,7 @@ async fn a_record_takes_no_entries_of_its_predecessor() {
 }
 
 #[tokio::test]
-async fn topics_stay_when_their_resources_go_with_something_larger() {
+async fn topics_stay_when_their_namespace_cluster_or_crd_is_deleted() {
     let ending = || json!({"deletionTimestamp": "2026-01-01T00:00:00Z"});
     for (kind, metadata) in [
         ("namespaces", ending()),
@@ -291,7 +291,7 @@ async fn topics_stay_when_their_resources_go_with_something_larger() {
             wait_for_grace().await;
             let uid = "uid-my-topic";
             let is_recorded =
-                |state: &pretended::State| state.configs["my-cluster-kafka-topics"].to_string().contains(uid);
+                |state: &fake_api::State| state.configs["my-cluster-kafka-topics"].to_string().contains(uid);
             server.until(|state| !is_recorded(state)).await;
         })
         .await;
@@ -305,14 +305,14 @@ async fn strimzis_finalizer_is_taken_off() {
     let held = json!({"metadata": {"finalizers": [names::TOPIC_FINALIZER, "other/finalizer"]}, "spec": {}});
     server.state().apply("my-topic", &held);
     let is_free =
-        |state: &pretended::State| state.resources["my-topic"]["metadata"]["finalizers"] == json!(["other/finalizer"]);
+        |state: &fake_api::State| state.resources["my-topic"]["metadata"]["finalizers"] == json!(["other/finalizer"]);
     operate(&server, &broker.address, server.until(is_free)).await;
 }
 
 #[tokio::test]
-async fn a_value_that_the_brokers_keep_otherwise_is_named_and_not_written_for_ever() {
+async fn a_setting_that_the_brokers_ignore_is_reported_and_not_rewritten_forever() {
     let (server, broker) = (Server::start().await, Broker::start().await);
-    broker.state().is_stubborn = true;
+    broker.state().ignores_config_changes = true;
     broker.state().create("my-topic", BTreeMap::new());
     server.state().apply("my-topic", &json!({"spec": {"config": {"retention.ms": 7}}}));
     operate(&server, &broker.address, server.until(|state| state.condition("my-topic").1.contains("retention.ms")))
@@ -332,7 +332,7 @@ async fn a_cluster_that_swallows_packets_holds_up_only_its_own_topics() {
     (0..100).for_each(|number| server.state().apply(&format!("a-{number}"), &labels));
     server.state().apply("my-topic", &json!({"spec": {}}));
     tokio::select! {
-        () = run(context, None, std::future::pending()) => panic!("nobody told it to stop"),
+        () = run(context, None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
         () = server.until(|state| is_ready(state, "my-topic")) => {}
     }
 }

@@ -12,8 +12,8 @@ use serde_json::json;
 
 use self::broker::Broker;
 use super::*;
+use crate::fake_api::{NAMESPACE, Server, State};
 use crate::members::GRACE;
-use crate::pretended::{NAMESPACE, Server, State};
 
 /// Returns the plan for a new Kafka resource.
 fn plan_of(server: &Server) -> Plan {
@@ -56,7 +56,7 @@ async fn operate(server: &Server, broker: &Broker, work: impl Future<Output = ()
     context.clusters.learn(NAMESPACE, "my-cluster", link);
     let running = run(context, Some(NAMESPACE.to_owned()), std::future::pending());
     tokio::select! {
-        () = running => panic!("nobody told it to stop"),
+        () = running => panic!("the controller stopped unexpectedly"),
         done = tokio::time::timeout(Duration::from_secs(60), work) => done.expect("it takes too long"),
     }
 }
@@ -137,7 +137,7 @@ async fn brokers_forget_a_user_whose_resource_is_deleted_and_one_that_never_had_
 }
 
 #[tokio::test]
-async fn a_refusal_is_told_to_the_user_that_it_is_about() {
+async fn a_refusal_is_reported_on_the_affected_user_only() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     broker.state().refused = Some("User:CN=odd");
     ["even", "odd"].iter().for_each(|name| server.state().apply(name, &spec("tls")));
@@ -161,7 +161,7 @@ async fn users_of_a_cluster_that_manages_none_are_told_so() {
         Link::new(ottla_plan::Access::plaintext(&broker.address), None, true),
     );
     tokio::select! {
-        () = run(context, None, std::future::pending()) => panic!("nobody told it to stop"),
+        () = run(context, None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
         () = server.until(|state| state.resources["alice"]["status"].is_object()) => {}
     }
     let message = server.state().condition("alice").1;
@@ -185,7 +185,7 @@ async fn acls_stay_where_the_operator_does_not_manage_them() {
     let link = Link::new(ottla_plan::Access::plaintext(&broker.address), None, true).with_users(users);
     context.clusters.learn(NAMESPACE, "my-cluster", link);
     tokio::select! {
-        () = run(context, Some(NAMESPACE.to_owned()), std::future::pending()) => panic!("nobody told it to stop"),
+        () = run(context, Some(NAMESPACE.to_owned()), std::future::pending()) => panic!("the controller stopped unexpectedly"),
         () = server.until(|state| state.resources["alice"]["status"].is_object()) => {}
     }
     assert_eq!(principals(&broker), ["User:stray"]);
@@ -229,7 +229,7 @@ async fn old_rules_stay_while_new_ones_fail_for_a_passing_reason() {
 #[tokio::test]
 async fn users_beyond_the_limit_of_one_pass_are_removed_without_waiting_for_the_interval() {
     let (server, broker) = (Server::start().await, Broker::start().await);
-    broker.state().passwords.extend((0..=FAREWELLS_MAX).map(|number| (format!("user-{number}"), Vec::new())));
+    broker.state().passwords.extend((0..=REMOVALS_MAX).map(|number| (format!("user-{number}"), Vec::new())));
     operate(&server, &broker, async {
         while !broker.state().passwords.is_empty() {
             tokio::task::yield_now().await;

@@ -46,7 +46,7 @@ pub(super) struct State {
     /// The requests, in their order.
     pub(super) requests: Vec<ApiKey>,
     /// Whether it acknowledges configuration changes without applying them.
-    pub(super) is_stubborn: bool,
+    pub(super) ignores_config_changes: bool,
     /// The topic that is being reassigned before and after the next Metadata response.
     pub(super) moving: [Option<&'static str>; 2],
     created: u8,
@@ -154,7 +154,7 @@ impl State {
                 let responses = request.resources.iter().map(|resource| {
                     let name = resource.resource_name.into_owned();
                     let config = &mut self.topics.get_mut(&name).unwrap().config;
-                    for change in resource.configs.iter().filter(|_| !self.is_stubborn) {
+                    for change in resource.configs.iter().filter(|_| !self.ignores_config_changes) {
                         match change.value {
                             Some(value) => drop(config.insert(change.name.into_owned(), value.into_owned())),
                             None => drop(config.remove(&*change.name)),
