@@ -62,8 +62,6 @@ pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: 
 
 async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan, world: &World) -> Result<(), Error> {
     let namespace = kafka.namespace();
-    // This is `Ok` without any request if the action does not go to the brokers.
-    let asked = ottla_administration::carry_out(action).await.unwrap_or(Ok(()));
     match action {
         Action::Apply(object) => write(context, namespace, object, world).await?,
         Action::Delete { key, uid } => {
@@ -91,45 +89,14 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
             let metadata = json!({"labels": labels, "annotations": annotations});
             patch_metadata(context, namespace, &ObjectKind::Pod.named(pod), metadata, world).await?;
         }
-        Action::Configure { pod, .. } => {
-            asked.attempt(|| format!("configure the broker of {pod}"))?;
-            let note = action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
-            publish_event(context, kafka, EventType::Normal, "ConfigChanged", "Configure", note, None).await;
-        }
-        Action::SetDefaultQuotas { .. } => {
-            asked.attempt(|| "set the default quotas of users".to_owned())?;
-            let note = "the default quotas of users were changed".to_owned();
-            publish_event(context, kafka, EventType::Normal, "QuotasChanged", "Configure", note, None).await;
-        }
-        Action::Reassign { pod, partitions, .. } => {
-            asked.attempt(|| format!("move partitions away from {pod}"))?;
-            let note = format!("{pod} is leaving: {} partitions move to other brokers", partitions.len());
-            publish_event(context, kafka, EventType::Normal, "PartitionsMoved", "ScaleDown", note, None).await;
-        }
-        Action::CreateTopic { name, .. } => asked.attempt(|| format!("create the topic {name}"))?,
-        Action::Replicate { partitions, .. } => {
-            asked.attempt(|| "copy an internal topic to more brokers".to_owned())?;
-            let note = format!(
-                "{} partitions with the offsets of groups or the state of transactions get more replicas",
-                partitions.len()
-            );
-            publish_event(context, kafka, EventType::Normal, "OffsetsReplicated", "ScaleUp", note, None).await;
-        }
-        Action::Relocate { pod, .. } => {
-            asked.attempt(|| format!("move partitions of {pod} to other volumes"))?;
-            let note = action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
-            publish_event(context, kafka, EventType::Normal, "PartitionsMoved", "RemoveVolume", note, None).await;
-        }
-        Action::RemoveVoter { pod, .. } => {
-            asked.attempt(|| format!("remove controller {pod} from the quorum"))?;
-            let note = format!("{pod} is leaving: it was removed from the metadata quorum");
-            publish_event(context, kafka, EventType::Normal, "VoterRemoved", "ScaleDown", note, None).await;
-        }
-        Action::Unregister { pod, .. } => {
-            asked.attempt(|| format!("unregister {pod}"))?;
-            let note = format!("{pod} has left the cluster");
-            publish_event(context, kafka, EventType::Normal, "NodeRemoved", "ScaleDown", note, None).await;
-        }
+        Action::Configure { .. }
+        | Action::SetDefaultQuotas { .. }
+        | Action::Reassign { .. }
+        | Action::CreateTopic { .. }
+        | Action::Replicate { .. }
+        | Action::Relocate { .. }
+        | Action::RemoveVoter { .. }
+        | Action::Unregister { .. } => carry_out_on_brokers(context, kafka, action).await?,
         Action::RestartPod { pod, uid, reasons } => {
             let key = ObjectKind::Pod.named(pod);
             let delete = DeleteParams::default().preconditions(unchanged(&key, uid, world));
@@ -142,6 +109,48 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
             }
         }
     }
+    Ok(())
+}
+
+/// Carries out an action that goes to the brokers, and publishes an event about it.
+async fn carry_out_on_brokers(context: &Context, kafka: &Kafka, action: &Action) -> Result<(), Error> {
+    let done = ottla_administration::carry_out(action).await.expect("the action goes to the brokers");
+    let summary = || action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
+    let (reason, verb, note) = match action {
+        Action::Configure { pod, .. } => {
+            done.attempt(|| format!("configure the broker of {pod}"))?;
+            ("ConfigChanged", "Configure", summary())
+        }
+        Action::SetDefaultQuotas { .. } => {
+            done.attempt(|| "set the default quotas of users".to_owned())?;
+            ("QuotasChanged", "Configure", "the default quotas of users were changed".to_owned())
+        }
+        Action::Reassign { pod, partitions, .. } => {
+            done.attempt(|| format!("move partitions away from {pod}"))?;
+            let note = format!("{pod} is leaving: {} partitions move to other brokers", partitions.len());
+            ("PartitionsMoved", "ScaleDown", note)
+        }
+        Action::CreateTopic { name, .. } => return done.attempt(|| format!("create the topic {name}")),
+        Action::Replicate { partitions, .. } => {
+            done.attempt(|| "copy an internal topic to more brokers".to_owned())?;
+            let note = format!("{} partitions of internal topics get more replicas", partitions.len());
+            ("OffsetsReplicated", "ScaleUp", note)
+        }
+        Action::Relocate { pod, .. } => {
+            done.attempt(|| format!("move partitions of {pod} to other volumes"))?;
+            ("PartitionsMoved", "RemoveVolume", summary())
+        }
+        Action::RemoveVoter { pod, .. } => {
+            done.attempt(|| format!("remove controller {pod} from the quorum"))?;
+            ("VoterRemoved", "ScaleDown", format!("{pod} is leaving: it was removed from the metadata quorum"))
+        }
+        Action::Unregister { pod, .. } => {
+            done.attempt(|| format!("unregister {pod}"))?;
+            ("NodeRemoved", "ScaleDown", format!("{pod} has left the cluster"))
+        }
+        other => unreachable!("this action does not go to the brokers: {other}"),
+    };
+    publish_event(context, kafka, EventType::Normal, reason, verb, note, None).await;
     Ok(())
 }
 

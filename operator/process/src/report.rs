@@ -33,6 +33,15 @@ pub(crate) fn is_written(seen: &Observed, plan: &Plan) -> bool {
     seen.kafka.status == plan.status && of_pools(seen, plan).all(|(pool, planned)| pool.status == *planned)
 }
 
+/// Returns whether a status has the condition `Ready=True`.
+pub(crate) fn is_ready(status: &Value) -> bool {
+    status["conditions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .any(|each| each["type"] == "Ready" && each["status"] == "True")
+}
+
 fn of_pools<'a>(seen: &'a Observed, plan: &'a Plan) -> impl Iterator<Item = (&'a KafkaNodePool, &'a Value)> {
     seen.pools.iter().filter_map(|pool| Some((pool, plan.pool_statuses.get(pool.name())?)))
 }

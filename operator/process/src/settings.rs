@@ -65,86 +65,29 @@ impl Settings {
     /// # Errors
     /// When a variable has an invalid value.
     pub(crate) fn from_environment(read: &dyn Fn(&str) -> Option<String>) -> Result<Settings> {
-        let text = |name: &str| read(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty());
-        let millis = |name: &str, default: u64| match text(name) {
-            Some(value) => value
-                .parse::<u64>()
-                .ok()
-                .filter(|millis| 0 < *millis)
-                .with_context(|| format!("{name} is {value:?} and must be a number of milliseconds above 0")),
-            None => Ok(default),
-        };
-        let flag = |name: &str, default: bool| match text(name).as_deref() {
-            Some("true") => Ok(true),
-            Some("false") => Ok(false),
-            Some(other) => bail!("{name} is {other:?} and must be true or false"),
-            None => Ok(default),
-        };
-        let pattern = |name: &str| match text(name) {
-            Some(value) => KeyPattern::read(&value)
-                .map_err(|error| anyhow!("{name} is {value:?} and must be a regular expression: {error}")),
-            None => Ok(None),
-        };
-        let instance = text("STRIMZI_OPERATOR_NAME").or_else(|| text("HOSTNAME")).unwrap_or("ottla-operator".into());
-        let http_address = text("OTTLA_HTTP_ADDRESS").unwrap_or_else(|| "0.0.0.0:8080".to_owned());
-        let defaults = ottla_plan::Settings::default();
-        let plan = ottla_plan::Settings {
-            image: text("OTTLA_BROKER_IMAGE").unwrap_or(defaults.image),
-            image_pull_policy: text("STRIMZI_IMAGE_PULL_POLICY"),
-            image_pull_secrets: text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
-            operator_namespace: text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),
-            service_domain: text("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
-            // Set later, by API discovery.
-            assigned_users: defaults.assigned_users,
-            network_policies: flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
-            disruption_budgets: flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
-            watched_namespaces: flag(WATCHED_NAMESPACES, false)?,
-            labels_exclusion: pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
-            ignored_users: pattern(IGNORED_USERS)?,
-            operator_labels: defaults.operator_labels,
-            operator_version: defaults.operator_version,
-        };
-        let election = match flag("STRIMZI_LEADER_ELECTION_ENABLED", true)? {
-            false => None,
-            true => {
-                // A Lease stores its duration in seconds.
-                let duration = millis("STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS", 15_000)?.div_ceil(1000) * 1000;
-                let renew_deadline = millis("STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS", 10_000)?;
-                let retry = millis("STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS", 2_000)?;
-                if !(retry < renew_deadline && renew_deadline < duration) {
-                    bail!(
-                        "of STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS ({retry}), STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS \
-                         ({renew_deadline}) and STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS ({duration}) each must be less \
-                         than the next"
-                    );
-                }
-                Some(Election {
-                    lease: text("STRIMZI_LEADER_ELECTION_LEASE_NAME").unwrap_or("ottla-cluster-operator".into()),
-                    namespace: text("STRIMZI_LEADER_ELECTION_LEASE_NAMESPACE").unwrap_or_default(),
-                    identity: text("STRIMZI_LEADER_ELECTION_IDENTITY").unwrap_or_else(|| instance.clone()),
-                    duration: Duration::from_millis(duration),
-                    renew_deadline: Duration::from_millis(renew_deadline),
-                    retry: Duration::from_millis(retry),
-                })
-            }
-        };
-        let log_json = match text("OTTLA_LOG_FORMAT").as_deref() {
+        let variables = Variables(read);
+        let instance = variables
+            .text("STRIMZI_OPERATOR_NAME")
+            .or_else(|| variables.text("HOSTNAME"))
+            .unwrap_or("ottla-operator".into());
+        let http_address = variables.text("OTTLA_HTTP_ADDRESS").unwrap_or_else(|| "0.0.0.0:8080".to_owned());
+        let log_json = match variables.text("OTTLA_LOG_FORMAT").as_deref() {
             None | Some("text") => false,
             Some("json") => true,
             Some(other) => bail!("OTTLA_LOG_FORMAT is {other:?} and must be text or json"),
         };
         Ok(Settings {
-            scope: scope(text("STRIMZI_NAMESPACE").as_deref()),
-            selector: text("STRIMZI_CUSTOM_RESOURCE_SELECTOR"),
-            full_interval: Duration::from_millis(millis("STRIMZI_FULL_RECONCILIATION_INTERVAL_MS", 120_000)?),
-            operation_timeout: Duration::from_millis(millis("STRIMZI_OPERATION_TIMEOUT_MS", 300_000)?),
-            election,
+            scope: scope(variables.text("STRIMZI_NAMESPACE").as_deref()),
+            selector: variables.text("STRIMZI_CUSTOM_RESOURCE_SELECTOR"),
+            full_interval: Duration::from_millis(variables.millis("STRIMZI_FULL_RECONCILIATION_INTERVAL_MS", 120_000)?),
+            operation_timeout: Duration::from_millis(variables.millis("STRIMZI_OPERATION_TIMEOUT_MS", 300_000)?),
+            election: variables.election(&instance)?,
             http_address: http_address
                 .parse()
                 .with_context(|| format!("OTTLA_HTTP_ADDRESS is {http_address:?} and must be address:port"))?,
             instance,
-            plan,
-            log_filter: text("STRIMZI_LOG_LEVEL").unwrap_or_else(|| "info".to_owned()).to_lowercase(),
+            plan: variables.plan()?,
+            log_filter: variables.text("STRIMZI_LOG_LEVEL").unwrap_or_else(|| "info".to_owned()).to_lowercase(),
             log_json,
         })
     }
@@ -163,6 +106,81 @@ impl Settings {
             false => log.with_ansi(false).init(),
         }
         Ok(())
+    }
+}
+
+/// Typed access to environment variables.
+struct Variables<'a>(&'a dyn Fn(&str) -> Option<String>);
+
+impl Variables<'_> {
+    fn plan(&self) -> Result<ottla_plan::Settings> {
+        let defaults = ottla_plan::Settings::default();
+        Ok(ottla_plan::Settings {
+            image: self.text("OTTLA_BROKER_IMAGE").unwrap_or(defaults.image),
+            image_pull_policy: self.text("STRIMZI_IMAGE_PULL_POLICY"),
+            image_pull_secrets: self.text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
+            operator_namespace: self.text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),
+            service_domain: self.text("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
+            // Set later, by API discovery.
+            assigned_users: defaults.assigned_users,
+            network_policies: self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
+            disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
+            watched_namespaces: self.flag(WATCHED_NAMESPACES, false)?,
+            labels_exclusion: self.pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
+            ignored_users: self.pattern(IGNORED_USERS)?,
+            operator_labels: defaults.operator_labels,
+            operator_version: defaults.operator_version,
+        })
+    }
+
+    fn election(&self, instance: &str) -> Result<Option<Election>> {
+        if !self.flag("STRIMZI_LEADER_ELECTION_ENABLED", true)? {
+            return Ok(None);
+        }
+        // A Lease stores its duration in seconds.
+        let duration = self.millis("STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS", 15_000)?.div_ceil(1000) * 1000;
+        let renew_deadline = self.millis("STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS", 10_000)?;
+        let retry = self.millis("STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS", 2_000)?;
+        if !(retry < renew_deadline && renew_deadline < duration) {
+            bail!(
+                "STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS ({retry}) must be less than \
+                 STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS ({renew_deadline}), which must be less than \
+                 STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS ({duration})"
+            );
+        }
+        Ok(Some(Election {
+            lease: self.text("STRIMZI_LEADER_ELECTION_LEASE_NAME").unwrap_or("ottla-cluster-operator".into()),
+            namespace: self.text("STRIMZI_LEADER_ELECTION_LEASE_NAMESPACE").unwrap_or_default(),
+            identity: self.text("STRIMZI_LEADER_ELECTION_IDENTITY").unwrap_or_else(|| instance.to_owned()),
+            duration: Duration::from_millis(duration),
+            renew_deadline: Duration::from_millis(renew_deadline),
+            retry: Duration::from_millis(retry),
+        }))
+    }
+
+    fn text(&self, name: &str) -> Option<String> {
+        (self.0)(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
+    }
+
+    fn millis(&self, name: &str, default: u64) -> Result<u64> {
+        let Some(value) = self.text(name) else { return Ok(default) };
+        let millis = value.parse::<u64>().ok().filter(|millis| 0 < *millis);
+        millis.with_context(|| format!("{name} is {value:?} and must be a number of milliseconds above 0"))
+    }
+
+    fn flag(&self, name: &str, default: bool) -> Result<bool> {
+        match self.text(name).as_deref() {
+            Some("true") => Ok(true),
+            Some("false") => Ok(false),
+            Some(other) => bail!("{name} is {other:?} and must be true or false"),
+            None => Ok(default),
+        }
+    }
+
+    fn pattern(&self, name: &str) -> Result<Option<KeyPattern>> {
+        let Some(value) = self.text(name) else { return Ok(None) };
+        KeyPattern::read(&value)
+            .map_err(|error| anyhow!("{name} is {value:?} and must be a regular expression: {error}"))
     }
 }
 

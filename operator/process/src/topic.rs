@@ -383,8 +383,7 @@ fn judged(served: &Served, task: Task) -> Verdict {
 /// Returns the verdict for a resource whose topic could not be checked. A ready topic stays ready until the retry.
 fn unserved(task: Task, why: Option<&str>, next: Option<Duration>) -> Verdict {
     let topic = task.resource.resource();
-    let conditions = topic.status["conditions"].as_array().into_iter().flatten();
-    let is_ready = conditions.into_iter().any(|each| each["type"] == "Ready" && each["status"] == "True");
+    let is_ready = report::is_ready(&topic.status);
     let status = why.filter(|_| !(is_ready && next.is_some())).map(|why| topic_failed(&topic, why, now()));
     Verdict { resource: task.resource, control: Control::Keep, status, next: Ok(next) }
 }

@@ -316,8 +316,7 @@ impl Users {
         began: Instant,
     ) -> Vec<(String, Duration)> {
         let status = |user: &KafkaUser| {
-            let conditions = user.status["conditions"].as_array().into_iter().flatten();
-            let is_ready = conditions.into_iter().any(|each| each["type"] == "Ready" && each["status"] == "True");
+            let is_ready = report::is_ready(&user.status);
             (unreached.is_lasting && !is_ready).then(|| user_failed(user, &unreached.why, now()))
         };
         self.write_statuses(members, status, unreached.wait, began).await

@@ -151,27 +151,29 @@ impl State {
             }
             ApiKey::IncrementalAlterConfigs => {
                 let request = IncrementalAlterConfigsRequest::read(&mut reader, version).unwrap();
-                let responses = request.resources.iter().map(|resource| {
-                    let name = resource.resource_name.into_owned();
-                    let config = &mut self.topics.get_mut(&name).unwrap().config;
-                    for change in resource.configs.iter().filter(|_| !self.ignores_config_changes) {
-                        match change.value {
-                            Some(value) => drop(config.insert(change.name.into_owned(), value.into_owned())),
-                            None => drop(config.remove(&*change.name)),
-                        }
-                    }
-                    AlterConfigsResourceResponse { resource_name: name.into(), resource_type: 2, ..Default::default() }
-                });
-                let responses = responses.collect();
-                response_frame(
-                    &IncrementalAlterConfigsResponse { responses, ..Default::default() },
-                    version,
-                    correlation,
-                )
+                response_frame(&self.alter_configs(&request), version, correlation)
             }
             other => panic!("{other:?} is not asked of brokers here"),
         };
         framed.unwrap().into_bytes()
+    }
+
+    fn alter_configs(
+        &mut self,
+        request: &IncrementalAlterConfigsRequest<'_>,
+    ) -> IncrementalAlterConfigsResponse<'static> {
+        let responses = request.resources.iter().map(|resource| {
+            let name = resource.resource_name.into_owned();
+            let config = &mut self.topics.get_mut(&name).unwrap().config;
+            for change in resource.configs.iter().filter(|_| !self.ignores_config_changes) {
+                match change.value {
+                    Some(value) => drop(config.insert(change.name.into_owned(), value.into_owned())),
+                    None => drop(config.remove(&*change.name)),
+                }
+            }
+            AlterConfigsResourceResponse { resource_name: name.into(), resource_type: 2, ..Default::default() }
+        });
+        IncrementalAlterConfigsResponse { responses: responses.collect(), ..Default::default() }
     }
 
     fn metadata(&mut self, request: &MetadataRequest<'_>) -> MetadataResponse<'static> {
