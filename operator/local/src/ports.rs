@@ -6,10 +6,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::net::{IpAddr, TcpListener};
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
 use ottla_plan::ground::Socket;
+use tokio::net::TcpSocket;
 
 const STEP: u16 = 100;
 /// Above the ports that people usually choose, and below the ephemeral range.
@@ -51,7 +53,16 @@ fn internal(folder: &Path) -> impl Iterator<Item = u16> {
 
 /// Returns whether a server could listen on a port.
 pub(crate) fn is_free(host: IpAddr, port: u16) -> bool {
-    TcpListener::bind((host, port)).is_ok()
+    probe(SocketAddr::new(host, port)).is_ok()
+}
+
+/// Binds an address the way a server would, but does not listen. A child that another thread forks at this moment holds
+/// a copy of the socket until its `exec`. A listening copy would keep the real server from binding, and reset its clients.
+fn probe(address: SocketAddr) -> io::Result<TcpSocket> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    Ok(socket)
 }
 
 #[cfg(test)]
@@ -64,6 +75,17 @@ mod tests {
         let taken = taken.iter().copied().collect();
         let assigned = assign(&sockets.collect(), &taken, Path::new("/a"), |port| !busy.contains(&port));
         assigned.into_iter().map(|(socket, port)| (socket.pod, socket.port, port)).collect()
+    }
+
+    #[test]
+    fn a_probe_that_a_forked_child_still_holds_neither_accepts_clients_nor_blocks_the_server() {
+        // No other test uses this address, so nothing else can take the port.
+        let inherited = probe(SocketAddr::from(([127, 0, 243, 1], 0))).unwrap();
+        let address = inherited.local_addr().unwrap();
+        assert!(std::net::TcpStream::connect(address).is_err());
+        assert!(is_free(address.ip(), address.port()));
+        let _server = std::net::TcpListener::bind(address).unwrap();
+        assert!(!is_free(address.ip(), address.port()));
     }
 
     #[test]
