@@ -61,6 +61,8 @@ struct Users {
 struct Memory {
     connection: Connection,
     known: Option<(Instant, KnownUsers)>,
+    /// The cluster's link at the time when `known` was read.
+    link: Option<Arc<Link>>,
     /// True if the last pass reached its limit on removed users. The next pass then starts early.
     has_more_removals: bool,
 }
@@ -104,6 +106,10 @@ impl Reconciler for Users {
         };
         let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
         let interval = interval.max(INTERVAL_MIN);
+        if !memory.link.as_ref().is_some_and(|before| Arc::ptr_eq(before, link)) {
+            // The brokers may have restarted, and those without persistent storage have lost all users.
+            (memory.known, memory.link) = (None, Some(Arc::clone(link)));
+        }
         // Connect first, so that no Secrets are read while the brokers are unreachable.
         let opened = memory.connection.open(&link.access).await.map(drop);
         if let Err(unreached) = opened {
@@ -185,7 +191,7 @@ impl Users {
         tasks: &[Task],
         common: &Arc<Common>,
     ) -> Result<Vec<Outcome>, Unreached> {
-        let Memory { connection, known: memory, has_more_removals } = memory;
+        let Memory { connection, known: memory, has_more_removals, .. } = memory;
         let admin = connection.open(&link.access).await?;
         let worked = async {
             let kept = memory.take().filter(|(read_at, _)| read_at.elapsed() < KNOWN_MAX);

@@ -237,3 +237,30 @@ async fn users_beyond_the_limit_of_one_pass_are_removed_without_waiting_for_the_
     })
     .await;
 }
+
+#[tokio::test]
+async fn users_are_restored_as_soon_as_brokers_that_lost_them_are_ready_again() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    server.state().apply("alice", &spec("scram-sha-512"));
+    let (context, users) = (Arc::new(server.context()), plan_of(&server).users);
+    let learn = |is_ready| {
+        let link = Link::new(ottla_plan::Access::plaintext(&broker.address), None, is_ready);
+        context.clusters.learn(NAMESPACE, "my-cluster", link.with_users(users.clone()));
+    };
+    learn(true);
+    let work = async {
+        server.until(all_ready).await;
+        learn(false);
+        broker.state().rules.clear();
+        broker.state().passwords.clear();
+        learn(true);
+        while broker.state().passwords.is_empty() {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::select! {
+        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
+        done = tokio::time::timeout(Duration::from_secs(60), work) => done.expect("the user is restored"),
+    }
+    assert_eq!(principals(&broker), ["User:alice"]);
+}
