@@ -82,6 +82,9 @@ pub(crate) async fn run<C: Reconciler>(
     let mut passes = FuturesUnordered::new();
     loop {
         while let Some(batch) = { lock(members).take(Instant::now()) } {
+            for gone in &batch.gone {
+                context.gone(C::Kind::KIND, gone.namespace(), gone.name());
+            }
             let served = if batch.link.is_some() { batch.members.len() } else { 0 };
             passes.push(reconciler.pass(batch).inspect(move |done| {
                 tracing::debug!(

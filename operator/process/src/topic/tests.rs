@@ -349,3 +349,32 @@ async fn a_partition_counts_as_moving_if_its_move_ends_or_begins_while_it_is_des
         assert_eq!((found.partitions.len(), found.moving.len()), (1, count), "{moving:?}");
     }
 }
+
+#[tokio::test]
+async fn the_backoff_of_a_deleted_resource_is_dropped() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    let context = Arc::new(server.context());
+    context.clusters.learn(NAMESPACE, "my-cluster", link(&broker.address));
+    let fail = || {
+        let failed = Err::<(), _>(Error::Questions(0));
+        context.settled(Kind::KafkaTopic, NAMESPACE, "failing", Duration::ZERO, failed).unwrap_err()
+    };
+    server.state().apply("failing", &json!({"spec": {}}));
+    let work = async {
+        server.until(|state| is_ready(state, "failing")).await;
+        // Passes run one at a time, so the one for "failing" is over once another topic is ready.
+        server.state().apply("second", &json!({"spec": {}}));
+        server.until(|state| is_ready(state, "second")).await;
+        let first = fail();
+        server.state().delete("failing");
+        server.state().apply("third", &json!({"spec": {}}));
+        server.until(|state| is_ready(state, "third")).await;
+        wait_for_grace().await;
+        server.until(|state| entries(state) == 2).await;
+        assert_eq!(fail(), first, "the second failure counts as a first one");
+    };
+    tokio::select! {
+        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
+        () = work => {}
+    }
+}
