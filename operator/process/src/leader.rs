@@ -134,8 +134,13 @@ impl Candidate {
         }
         match self.write(self.claim(before)).await {
             Ok(()) => Ok(Standing::Leads),
-            // Another candidate wrote first.
-            Err(kube::Error::Api(status)) if status.code == 409 => Ok(Standing::StandsBy),
+            // Usually another candidate wrote first. But the conflict may also come from a renewal of our own that
+            // arrived after its timeout, or from a new label on the lease, and then this process is still the holder.
+            Err(kube::Error::Api(status)) if status.code == 409 => {
+                self.look().await?;
+                let is_ours = self.seen.as_ref().is_some_and(|seen| seen.holder() == Some(&self.election.identity));
+                if is_ours { Err(kube::Error::Api(status)) } else { Ok(Standing::StandsBy) }
+            }
             Err(error) => Err(error),
         }
     }
@@ -345,6 +350,39 @@ mod tests {
             assert_eq!(candidate.attempt().await.unwrap(), Standing::Leads);
             assert_eq!(candidate.predecessor(), Some("41"), "its own renewals are no predecessor");
             keeping.abort();
+        }
+    }
+
+    #[tokio::test]
+    async fn a_write_conflict_ends_the_leadership_only_if_the_lease_has_another_holder() {
+        for (holder, expected) in [("me", None), ("other", Some(Standing::StandsBy))] {
+            let ((listener, client), election) = (server().await, election());
+            let current = Arc::new(Mutex::new("me"));
+            let answer = service_fn(move |request: Request<Incoming>| {
+                let current = Arc::clone(&current);
+                async move {
+                    let is_write = request.method() != hyper::Method::GET;
+                    request.into_body().collect().await?;
+                    let (code, body) = if is_write {
+                        *current.lock().unwrap() = holder;
+                        (409, json!({"kind": "Status", "status": "Failure", "reason": "Conflict", "code": 409}))
+                    } else {
+                        let spec = json!({"holderIdentity": *current.lock().unwrap(), "leaseDurationSeconds": 15});
+                        (200, json!({"metadata": {"name": "lease", "resourceVersion": "1"}, "spec": spec}))
+                    };
+                    let response = Response::builder().status(code).body(Full::new(Bytes::from(body.to_string())));
+                    Ok::<_, hyper::Error>(response.unwrap())
+                }
+            });
+            tokio::spawn(async move {
+                loop {
+                    let (stream, _) = listener.accept().await.unwrap();
+                    tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), answer.clone()));
+                }
+            });
+            let mut candidate = Candidate::stand(&client, &election).await.unwrap();
+            // An error makes the leader try again.
+            assert_eq!(candidate.attempt().await.ok(), expected, "held by {holder}");
         }
     }
 
