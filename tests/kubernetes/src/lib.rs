@@ -4,6 +4,7 @@
 //! The control plane is started if necessary. If that fails, the test fails.
 
 pub mod broker;
+pub mod controllers;
 pub mod operator;
 
 use std::io::Write;
@@ -44,6 +45,17 @@ pub fn documents(file: &Path) -> Vec<Value> {
     let documents = serde_yaml::Deserializer::from_str(&text);
     let documents = documents.map(|document| Value::deserialize(document).expect("it is YAML"));
     documents.filter(|document| !document.is_null()).collect()
+}
+
+/// Joins documents into one input for kubectl. A `List` would make kubectl validate on the client, which is slow.
+#[must_use]
+pub fn json_stream<'a>(documents: impl IntoIterator<Item = &'a Value>) -> String {
+    documents.into_iter().map(Value::to_string).collect::<Vec<_>>().join("\n")
+}
+
+/// Makes a Kafka resource use ECDSA keys. Generating the RSA keys of a cluster takes the operator several seconds.
+pub fn use_ecdsa(kafka: &mut Value) {
+    kafka["metadata"]["annotations"]["ottla.io/key-algorithm"] = json!("ECDSA");
 }
 
 /// Wraps a command so that it sees this file as `/etc/hosts`. That needs root. The process id is that of the program itself.
@@ -124,9 +136,41 @@ impl Kubectl {
     /// # Panics
     /// When the API server refuses it.
     pub fn apply(&self, document: &Value) {
-        let arguments = ["apply", "--server-side", "--force-conflicts", "-f", "-"];
-        let done = self.try_run(&arguments, &document.to_string());
-        done.unwrap_or_else(|error| panic!("{error}\n{document:#}"));
+        self.apply_all(std::slice::from_ref(document));
+    }
+
+    /// Applies documents in order, with one call of kubectl.
+    ///
+    /// # Panics
+    /// When the API server refuses any.
+    pub fn apply_all(&self, documents: &[Value]) {
+        // For validation, kubectl would first download and parse the schemas, which are several megabytes for our CRDs.
+        let arguments = ["apply", "--server-side", "--force-conflicts", "--validate=false", "-f", "-"];
+        let input = json_stream(documents);
+        self.try_run(&arguments, &input).unwrap_or_else(|error| panic!("{error}\n{input}"));
+    }
+
+    /// Applies the single-node example cluster, with [ECDSA keys](use_ecdsa).
+    ///
+    /// # Panics
+    /// When the API server refuses it.
+    pub fn apply_cluster(&self, namespace: &str) {
+        self.apply_example(namespace, "kafka-ephemeral.yaml", use_ecdsa);
+    }
+
+    /// Applies a file of `deploy/examples`, after `change` has modified its Kafka resource.
+    ///
+    /// # Panics
+    /// When the API server refuses it.
+    pub fn apply_example(&self, namespace: &str, file: &str, change: impl Fn(&mut Value)) {
+        let mut documents = documents(&checkout().join("deploy/examples").join(file));
+        for document in &mut documents {
+            document["metadata"]["namespace"] = json!(namespace);
+            if document["kind"] == "Kafka" {
+                change(document);
+            }
+        }
+        self.apply_all(&documents);
     }
 
     /// Waits until the resources of all CRDs can be listed.
@@ -172,8 +216,10 @@ impl Kubectl {
     #[must_use]
     pub fn namespace(&self, name: &str) -> String {
         let name = format!("{name}-{}", std::process::id());
-        self.run(&["create", "namespace", &name]);
-        self.run(&["label", "namespace", &name, "pod-security.kubernetes.io/enforce=restricted"]);
+        let metadata = json!({"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}});
+        let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata});
+        let created = self.try_run(&["create", "--validate=false", "-f", "-"], &namespace.to_string());
+        created.unwrap_or_else(|error| panic!("{error}"));
         name
     }
 

@@ -44,9 +44,16 @@ pub fn roles() -> Vec<Value> {
 
 /// Grants the rules of a role to the operator whose account is in `home`, in one namespace or everywhere.
 pub fn grant(server: &Kubectl, home: &str, role: &Value, namespace: Option<&str>) {
+    server.apply_all(&role_and_binding(home, role, namespace));
+}
+
+fn role_and_binding(home: &str, role: &Value, namespace: Option<&str>) -> [Value; 2] {
     let (kind, version) = (if namespace.is_some() { "Role" } else { "ClusterRole" }, &role["apiVersion"]);
     let name = format!("{home}-{}", role["metadata"]["name"].as_str().unwrap_or_default());
-    let metadata = json!({"name": name, "namespace": namespace});
+    let metadata = match namespace {
+        Some(namespace) => json!({"name": name, "namespace": namespace}),
+        None => json!({"name": name}),
+    };
     let copy = json!({"apiVersion": version, "kind": kind, "metadata": metadata, "rules": role["rules"]});
     let binding = json!({
         "apiVersion": version,
@@ -55,7 +62,7 @@ pub fn grant(server: &Kubectl, home: &str, role: &Value, namespace: Option<&str>
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": kind, "name": name},
         "subjects": [{"kind": "ServiceAccount", "name": "operator", "namespace": home}],
     });
-    server.apply(&json!({"apiVersion": "v1", "kind": "List", "items": [copy, binding]}));
+    [copy, binding]
 }
 
 /// Creates a service account in `home` with the roles of `deploy/ottla.yaml`, in the `served` namespaces or in all.
@@ -65,14 +72,17 @@ pub fn grant(server: &Kubectl, home: &str, role: &Value, namespace: Option<&str>
 /// When the API server refuses any of it.
 #[must_use]
 pub fn service_account(server: &Kubectl, home: &str, served: Option<&[&str]>) -> PathBuf {
-    server.run(&["--namespace", home, "create", "serviceaccount", "operator"]);
+    let metadata = json!({"name": "operator", "namespace": home});
+    let mut objects = vec![json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata})];
     for role in roles() {
-        match (role["metadata"]["name"] == SERVING_ROLE, served) {
-            (true, Some(served)) => served.iter().for_each(|namespace| grant(server, home, &role, Some(namespace))),
-            (true, None) => grant(server, home, &role, None),
-            (false, _) => grant(server, home, &role, (role["kind"] == "Role").then_some(home)),
-        }
+        let namespaces: Vec<Option<&str>> = match (role["metadata"]["name"] == SERVING_ROLE, served) {
+            (true, Some(served)) => served.iter().copied().map(Some).collect(),
+            (true, None) => vec![None],
+            (false, _) => vec![(role["kind"] == "Role").then_some(home)],
+        };
+        objects.extend(namespaces.into_iter().flat_map(|namespace| role_and_binding(home, &role, namespace)));
     }
+    server.apply_all(&objects);
     let token = server.run(&["--namespace", home, "create", "token", "operator"]);
     let mut config: Value =
         serde_json::from_str(&server.run(&["config", "view", "--raw", "--output=json"])).expect("it is JSON");

@@ -3,7 +3,7 @@
 use ottla_crds::{Kafka, KafkaNodePool, Kind};
 use ottla_pki::PrivateKey;
 use ottla_plan::{Action, Answer, Object, Plan, Settings, World, plan_kafka};
-use ottla_test_kubernetes::{Kubectl, api_server, checkout, documents, manifests};
+use ottla_test_kubernetes::{Kubectl, api_server, checkout, documents, json_stream, manifests};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -146,26 +146,36 @@ fn a_pool_is_scaled_by_kubectl() {
 
 /// Applies a plan as the operator does: server-side, under one field manager.
 fn apply(server: &Kubectl, plan: &Plan) {
-    for action in &plan.actions {
-        let Action::Apply(object) = action else { panic!("nothing stands yet, and yet: {action}") };
-        let arguments = [
-            "apply",
-            "--server-side",
-            "--force-conflicts",
-            "--field-manager=ottla-operator",
-            "--validate=strict",
-            "-f",
-            "-",
-        ];
-        server.try_run(&arguments, &object.body.to_string()).unwrap_or_else(|error| panic!("{}: {error}", object.key));
+    if plan.actions.is_empty() {
+        return;
     }
+    let objects = plan.actions.iter().map(|action| match action {
+        Action::Apply(object) => &object.body,
+        other => panic!("a new cluster needs no such action: {other}"),
+    });
+    let arguments = [
+        "apply",
+        "--server-side",
+        "--force-conflicts",
+        "--field-manager=ottla-operator",
+        "--validate=strict",
+        "-f",
+        "-",
+    ];
+    server.try_run(&arguments, &json_stream(objects)).unwrap_or_else(|error| panic!("{error}"));
 }
 
 /// Reads the objects of a plan back from the API server.
 fn observe(server: &Kubectl, namespace: &str, plan: &Plan) -> World {
+    let names: Vec<String> =
+        plan.objects.iter().map(|object| format!("{}/{}", object.key.kind.plural(), object.key.name)).collect();
+    let mut arguments = vec!["--namespace", namespace, "get", "--output=json"];
+    arguments.extend(names.iter().map(String::as_str));
+    let mut list: Value = serde_json::from_str(&server.run(&arguments)).expect("kubectl writes JSON");
+    let items = list["items"].as_array_mut().expect("a plan has several objects");
+    assert_eq!(items.len(), names.len());
     let mut world = World::default();
-    for object in &plan.objects {
-        let body = server.get(namespace, object.key.kind.plural(), &object.key.name);
+    for body in items.drain(..) {
         world.insert(Object::observed(body).expect("it is of a kind that the plan knows"));
     }
     world

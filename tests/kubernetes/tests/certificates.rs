@@ -3,7 +3,7 @@
 
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
-use ottla_test_kubernetes::{Kubectl, api_server, checkout, documents};
+use ottla_test_kubernetes::{Kubectl, api_server};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -11,13 +11,7 @@ const ENVIRONMENT: [(&str, &str); 2] =
     [("STRIMZI_LEADER_ELECTION_ENABLED", "false"), ("STRIMZI_FULL_RECONCILIATION_INTERVAL_MS", "2000")];
 
 fn apply_cluster(server: &Kubectl, namespace: &str, field: &str, authority: &Value) {
-    for mut document in documents(&checkout().join("deploy/examples/kafka-ephemeral.yaml")) {
-        document["metadata"]["namespace"] = json!(namespace);
-        if document["kind"] == "Kafka" {
-            document["spec"][field] = authority.clone();
-        }
-        server.apply(&document);
-    }
+    server.apply_example(namespace, "kafka-ephemeral.yaml", |kafka| kafka["spec"][field] = authority.clone());
 }
 
 fn start(server: &Kubectl, namespace: &str) -> impl Fn() -> Operator {

@@ -22,10 +22,7 @@ fn a_definition_that_lacks_fields_of_a_status_costs_only_those() {
     }
     let namespace = server.namespace("definitions");
     server.apply(&theirs);
-    for mut document in documents(&checkout().join("deploy/examples/kafka-ephemeral.yaml")) {
-        document["metadata"]["namespace"] = json!(namespace);
-        server.apply(&document);
-    }
+    server.apply_cluster(&namespace);
     eventually("the definition holds", || {
         let patch = json!({"status": {"phase": "x"}}).to_string();
         let arguments = ["patch", "kafka/my-cluster", "--subresource=status", "--type=merge", "--dry-run=server"];

@@ -5,9 +5,8 @@
 mod access;
 mod permissions;
 
+use ottla_test_kubernetes::api_server;
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
-use ottla_test_kubernetes::{api_server, checkout, documents};
-use serde_json::json;
 
 /// Returns the number of reconciliations of Kafka resources so far.
 fn passes(operator: &Operator) -> usize {
@@ -27,10 +26,7 @@ fn requests(operator: &Operator) -> Vec<String> {
 fn an_idle_pass_sends_no_requests() {
     let server = api_server();
     let namespace = server.namespace("idle");
-    for mut document in documents(&checkout().join("deploy/examples/kafka-ephemeral.yaml")) {
-        document["metadata"]["namespace"] = json!(namespace);
-        server.apply(&document);
-    }
+    server.apply_cluster(&namespace);
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
     let environment = [
         ("STRIMZI_NAMESPACE", namespace.as_str()),

@@ -4,12 +4,12 @@
 //! This is a separate test binary, because the controllers act on every namespace.
 
 use std::collections::BTreeMap;
-use std::process::{Child, Stdio};
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_pki::PrivateKey;
 use ottla_plan::question::{Answer, Members, ObservedVoter};
 use ottla_plan::{Action, Object, ObjectKind, Plan, Question, Settings, World, plan_kafka};
+use ottla_test_kubernetes::controllers::Controllers;
 use ottla_test_kubernetes::operator::eventually;
 use ottla_test_kubernetes::{Kubectl, api_server};
 use ottla_vocabulary::{NodeId, Timestamp, Uuid};
@@ -20,29 +20,6 @@ const KINDS: &str = "serviceaccounts,configmaps,secrets,services,networkpolicies
 
 /// An arbitrary fixed time.
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
-
-/// The controllers' process. Dropping this stops it.
-struct Controllers(Child);
-
-impl Controllers {
-    fn start(server: &Kubectl) -> Controllers {
-        let mut command = server.program("kube-controller-manager");
-        let config = command.get_envs().find(|(name, _)| *name == "KUBECONFIG").and_then(|(_, value)| value);
-        let config = config.expect("the environment names a configuration").to_string_lossy().into_owned();
-        command.arg(format!("--kubeconfig={config}"));
-        command.args(["--controllers=statefulset-controller,garbage-collector-controller", "--leader-elect=false"]);
-        command.args(["--secure-port=0"]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        Controllers(command.spawn().expect("the controllers start"))
-    }
-}
-
-impl Drop for Controllers {
-    fn drop(&mut self) {
-        // It may have exited already.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 /// A multi-node cluster in its own namespace.
 struct Cluster<'a> {
@@ -169,7 +146,7 @@ fn a_pod_that_is_evicted_while_a_volume_is_added_comes_back() {
         "spec": {"kafka": {"listeners": [listener]}},
     }));
     server.apply(&pool(&cluster.namespace, &[0]));
-    let _controllers = Controllers::start(server);
+    let _controllers = Controllers::start(server, "statefulset-controller,garbage-collector-controller");
     // Wait for one step of the controllers at a time, each with its own timeout, since all of them together take long
     // on a busy machine.
     let reconcile_until = |what: &str, is_so: &dyn Fn() -> bool| {

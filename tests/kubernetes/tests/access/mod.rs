@@ -1,15 +1,17 @@
 //! A KafkaAccess in another namespace than its cluster, with a real broker and the permissions of the chart.
 
-use ottla_test_kubernetes::api_server;
 use ottla_test_kubernetes::broker::{Brokers, kafka};
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
+use ottla_test_kubernetes::{api_server, use_ecdsa};
 use serde_json::json;
 
 #[test]
 fn a_binding_follows_consent_and_new_passwords_without_polling() {
     let server = api_server();
     let (home, shop) = (server.namespace("access-home"), server.namespace("access-shop"));
-    server.apply(&kafka(&home, "c"));
+    let mut cluster = kafka(&home, "c");
+    use_ecdsa(&mut cluster);
+    server.apply(&cluster);
     let mut brokers = Brokers::new(&home, &["c".to_owned()]);
     let kubeconfig = service_account(server, &home, Some(&[&home, &shop]));
     let environment = [

@@ -90,10 +90,11 @@ fn create_leftovers(server: &Kubectl, namespace: &str) {
 fn start(server: &Kubectl, name: &str) -> (String, Operator) {
     server.define_routes();
     let namespace = server.namespace(name);
-    for mut document in documents(&checkout().join("tests/kubernetes/tests/permissions/resources.yaml")) {
-        document["metadata"]["namespace"] = json!(namespace);
-        server.apply(&document);
+    let mut resources = documents(&checkout().join("tests/kubernetes/tests/permissions/resources.yaml"));
+    for resource in &mut resources {
+        resource["metadata"]["namespace"] = json!(namespace);
     }
+    server.apply_all(&resources);
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
     let operator = Operator::start(&kubeconfig, &namespace, &[("STRIMZI_LOG_LEVEL", "info,kube_client=debug")]);
     (namespace, operator)
