@@ -116,7 +116,10 @@ impl Kubernetes {
     /// Wraps a local program so that it resolves the cluster's DNS names.
     #[must_use]
     pub fn within(&self, command: &Command) -> Command {
-        let mut seeing = xtask(["kubernetes", "within"]);
+        // Not through cargo, which would check the workspace and wait for its lock at each of hundreds of calls.
+        let xtask = ottla_harness::process::built("ottla-xtask", "OTTLA_XTASK", "ottla-xtask");
+        let mut seeing = Command::new(xtask.expect("it was built to start the cluster"));
+        seeing.args(["kubernetes", "within"]).current_dir(checkout());
         seeing.arg(command.get_program()).args(command.get_args());
         for (name, value) in command.get_envs() {
             if let Some(value) = value {

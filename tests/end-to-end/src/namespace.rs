@@ -200,6 +200,14 @@ impl Namespace {
         run(self.kubernetes.command("kubectl").args(["delete", "namespace", &self.name, "--timeout=60s"])).map(drop)
     }
 
+    /// Starts deleting the namespace, without waiting for it to go.
+    ///
+    /// # Errors
+    /// When kubectl fails.
+    pub fn discard(&self) -> Result<()> {
+        run(self.kubernetes.command("kubectl").args(["delete", "namespace", &self.name, "--wait=false"])).map(drop)
+    }
+
     /// Returns diagnostics for a failed test.
     pub(crate) fn diagnosis(&self) -> String {
         let questions: [&[&str]; 4] = [

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use ottla_test_clients::Record;
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, kubernetes, run};
+use ottla_test_end_to_end::load::kafka;
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
 use serde_json::{Value, json};
 
@@ -25,10 +26,6 @@ fn values(records: &[Record]) -> Vec<Option<&str>> {
     let mut values: Vec<_> = records.iter().map(|record| record.value.as_deref()).collect();
     values.sort_unstable();
     values
-}
-
-fn kafka() -> String {
-    format!("kafka/{CLUSTER}")
 }
 
 #[test]
@@ -64,12 +61,7 @@ fn removing_a_volume_loses_no_records() {
     let bootstrap = namespace.cluster("kafka-jbod.yaml").unwrap();
     // Half of the partitions end up on the second volume.
     namespace.patch("kafkatopic/my-topic", &json!({"spec": {"partitions": 8}})).unwrap();
-    namespace
-        .wait("kafkatopic/my-topic", "grown", |found| {
-            condition(found, "Ready").is_some_and(|ready| ready["status"] == "True")
-                && found["status"]["observedGeneration"] == found["metadata"]["generation"]
-        })
-        .unwrap();
+    namespace.wait_ready("kafkatopic/my-topic").unwrap();
     namespace.produce(&bootstrap, "my-topic", &records()).unwrap();
     let claim = format!("pvc/data-1-{CLUSTER}-dual-role-0");
     let one =
@@ -87,7 +79,7 @@ fn removing_a_volume_loses_no_records() {
     assert!(pod.contains("/var/lib/kafka/data-0") && !pod.contains("/var/lib/kafka/data-1"), "{pod}");
     let read = namespace.consume(&bootstrap, "my-topic", "readers", 300).unwrap();
     assert_eq!(values(&read), values(&records()));
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }
 
 #[test]
@@ -120,7 +112,7 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
     assert!(reasons().contains("ManualRollingUpdate"), "{}", reasons());
     let log = kubernetes().operator_log().unwrap();
     assert!(!log.contains("is forbidden: User"), "the chart gives the rights that are needed:\n{log}");
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }
 
 #[test]
@@ -142,7 +134,7 @@ fn what_another_operator_runs_is_not_touched() {
         namespace.ask(&["get", "statefulsets,serviceaccounts,pods", "--output=name"]).unwrap().trim(),
         "serviceaccount/default"
     );
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }
 
 #[test]
@@ -156,7 +148,7 @@ fn a_new_operator_takes_over_from_a_killed_one() {
     namespace.patch("kafkatopic/my-topic", &json!({"spec": {"partitions": 4}})).unwrap();
     namespace.wait_ready("kafkatopic/my-topic").unwrap();
     assert_eq!(namespace.pod().unwrap()["metadata"]["uid"], before["metadata"]["uid"], "nothing restarts for that");
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }
 
 #[test]
@@ -215,5 +207,5 @@ fn names_are_resolved_inside_the_brokers_image() {
     let log = namespace.ask(&["logs", "alone"]).unwrap();
     let address = namespace.get("pod/alone").unwrap()["status"]["podIP"].as_str().unwrap().to_owned();
     assert!(log.contains(&format!("address={address}:9092")), "{log}");
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }

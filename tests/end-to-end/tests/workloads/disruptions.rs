@@ -1,8 +1,6 @@
 //! A multi-node cluster on a real Kubernetes with one zone per machine: racks, restarts, a drain, a replaced disk. A
 //! producer runs throughout, and every acknowledged record is read afterwards.
 
-#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
-
 use std::collections::BTreeSet;
 
 use ottla_test_end_to_end::Namespace;
@@ -65,5 +63,5 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
         assert_ne!(namespace.get(&claim).unwrap()["metadata"]["uid"], disk);
     });
     check_all_there(&namespace, bootstrap, &acknowledged);
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }

@@ -1,8 +1,6 @@
 //! Records pass through each type of external listener. Cluster IPs and node ports are real; the test provides the load
 //! balancers and routers.
 
-#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
@@ -91,7 +89,7 @@ fn records_pass_through_cluster_ips_node_ports_load_balancers_and_ingresses() {
         let router = (listener["name"] == "ingress").then_some(&router);
         round_trip(listener, listener["certificates"][0].as_str(), router, index * RECORDS);
     }
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }
 
 /// Returns `kafka-full.yaml`, scaled down to fit on one machine.
@@ -152,5 +150,5 @@ fn the_full_manifest_is_ready_without_routes_and_serves_its_route_once_there_is_
     assert!(!status["conditions"].to_string().contains("Listener"), "{status:#}");
     // Clients trust only the authority of `my-secret`.
     round_trip(&status["listeners"][2], Some(&authority), Some(&router), RECORDS);
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }

@@ -1,8 +1,6 @@
 //! Runs some of the scripts of `tests/scenarios` on a real Kubernetes. `tests/local` runs all of them with local
 //! processes. Ending with the same statuses in both places shows that the local results carry over to Kubernetes.
 
-#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
-
 use ottla_test_end_to_end::Namespace;
 use ottla_test_scenarios::{play, scenarios};
 
@@ -16,5 +14,5 @@ fn plays(name: &str) {
     let short: Vec<&str> = name.split('_').take(4).collect();
     let namespace = Namespace::new(&short.join("-"));
     play(&namespace, name).unwrap_or_else(|error| panic!("{error:#}"));
-    namespace.remove().unwrap();
+    namespace.discard().unwrap();
 }
