@@ -210,6 +210,11 @@ fn is_listed(record: &str, pod: &Value) -> bool {
     record.strip_prefix(PODS).unwrap_or(record).split(',').any(|uid| uid == world::uid(pod))
 }
 
+/// Returns the uid in the record of an ephemeral cluster, if it lists exactly one pod.
+pub(crate) fn only_holder(record: &str) -> Option<&str> {
+    record.strip_prefix(PODS).filter(|uids| !uids.contains(','))
+}
+
 /// Returns the value of [`names::FOUNDED`] for a claim with a metadata log. It is needed if the ConfigMap is lost.
 pub(crate) fn mark(founding: &Founding) -> &'static str {
     match founding.founded_on {

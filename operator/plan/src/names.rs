@@ -120,7 +120,8 @@ pub const FOUNDED_ON: &str = "ottla.io/founded-on";
 /// Annotation of the founder's ConfigMap: the uid of a founder pod that started before it was allowed to found the
 /// cluster again.
 pub const OUTDATED_FOUNDER: &str = "ottla.io/outdated-founder";
-/// Annotation of brokers' pods in a cluster without disks: the uid of the only controller's pod, or `shared` if there are several.
+/// Annotation of brokers' pods in an ephemeral cluster: the uid of the only controller pod that has the metadata log, or
+/// `shared` if several have it.
 pub const METADATA_LOG: &str = "ottla.io/metadata-log";
 /// Annotation that users set on a cluster: `true` lets a controller with an empty disk found the cluster again.
 pub const FOUND_ANEW: &str = "ottla.io/found-anew";

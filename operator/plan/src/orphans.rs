@@ -1,6 +1,6 @@
-//! Replaces brokers that have outlived the metadata log of a cluster without disks. Such a cluster is founded anew when its
-//! controllers have gone (see `founding`). A broker of another pool still has a copy of the old log, which contradicts the new one,
-//! and only a new pod has an empty volume.
+//! Replaces brokers that have outlived the metadata log of an ephemeral cluster. Such a cluster is founded again when its
+//! controllers are lost (see `founding`). A broker of another pool still has a copy of the old log, which conflicts with
+//! the new one, and only a new pod has an empty volume.
 //!
 //! Each broker's pod records which log it follows. Creation times would not show this: a controller can also be younger
 //! than the brokers because it has taken the log over from another one.
@@ -25,10 +25,12 @@ pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
     }
     let living = |name: &str| world.named(ObjectKind::Pod, name).filter(|pod| !world::is_terminating(pod));
     let founding = &cluster.founding;
+    // A log is named after its pod until a second controller has it, however many are wanted. Otherwise a scale-up
+    // would hide the loss of the only controller.
     let log = match living(&founding.founder) {
         Some(pod) if founding.is_alone => Some(world::uid(pod)),
         None if founding.is_alone => return Vec::new(),
-        _ => (!founding.is_allowed).then_some(SHARED),
+        _ => founding.founded_on.as_deref().map(|record| founding::only_holder(record).unwrap_or(SHARED)),
     };
     let brokers = cluster.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes);
     brokers.filter_map(|node| decide_for_pod(&node.pod, living(&node.pod)?, log)).collect()

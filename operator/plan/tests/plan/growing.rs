@@ -130,6 +130,27 @@ fn ephemeral_brokers_are_replaced_only_when_the_metadata_log_is_lost() {
 }
 
 #[test]
+fn a_scale_up_does_not_hide_the_loss_of_the_only_ephemeral_controller() {
+    let mut pools = [dual("a", 1, true), dual("b", 1, true)];
+    pools[1].spec["roles"] = json!(["broker"]);
+    let (start, kafka) = built_of(&mut pools);
+    pools[0].spec["replicas"] = json!(3);
+    let broker = |namespace: &Namespace| {
+        namespace.world.named(ObjectKind::Pod, "my-cluster-b-1").unwrap()["metadata"]["uid"].clone()
+    };
+    for is_lost in [true, false] {
+        let (mut namespace, mut kafka) = (start.clone(), kafka.clone());
+        if is_lost {
+            // The new pod founds a new log before the operator sees either change.
+            namespace.world.remove(&ObjectKind::Pod.named("my-cluster-a-0")).unwrap();
+            namespace.settle();
+        }
+        namespace.converge(&mut kafka, &mut pools);
+        assert_eq!((broker(&namespace) != broker(&start), state(&kafka.status).as_str()), (is_lost, "Ready"));
+    }
+}
+
+#[test]
 fn a_pool_that_never_started_is_replaced_by_one_that_founds_the_cluster() {
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
     namespace.is_without_image = true;
