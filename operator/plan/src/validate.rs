@@ -145,7 +145,10 @@ fn read(
         return None;
     }
     let name = kafka.name().to_owned();
-    if !nodes::check_names(&name, pools, findings) || !nodes::check_pools(kafka, pools, findings) {
+    if !nodes::check_names(&name, pools, findings)
+        || !nodes::check_pools(kafka, pools, findings)
+        || !nodes::check_count(&part, pools, findings)
+    {
         return None;
     }
     let broker_count = nodes::broker_count(&part, pools);

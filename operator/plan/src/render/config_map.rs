@@ -98,13 +98,15 @@ fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeM
     let running = running.iter().map(|(file, storage)| (file.clone(), storage));
     // The files named after their volumes come last and win. If a pod was given the wrong file, that file stays correct
     // for other pods.
-    let all = running.chain(named);
-    all.map(|(file, storage)| {
-        let pool = Pool { storage: storage.clone(), ..pool.clone() };
-        (file, properties::of_node(cluster, &pool, node))
-    })
-    .chain(outdated)
-    .collect()
+    // Usually all three are the same file, which is rendered once.
+    let all: BTreeMap<_, _> = running.chain(named).collect();
+    all.into_iter()
+        .map(|(file, storage)| {
+            let other = (*storage != pool.storage).then(|| Pool { storage: storage.clone(), ..pool.clone() });
+            (file, properties::of_node(cluster, other.as_ref().unwrap_or(pool), node))
+        })
+        .chain(outdated)
+        .collect()
 }
 
 /// Returns the existing configuration of a pod without certificates, unchanged. Such a pod was, or is about to be,

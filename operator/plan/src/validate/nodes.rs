@@ -33,7 +33,7 @@ pub(crate) fn pools_of<'a>(kafka: &Kafka, pools: &'a [KafkaNodePool]) -> Vec<&'a
     pools
 }
 
-/// Returns the requested number of brokers, even if it exceeds the limit.
+/// Returns the requested number of brokers.
 pub(super) fn broker_count(part: &Place<'_>, pools: &[&KafkaNodePool]) -> usize {
     let count = match pools {
         [] => part.field("replicas").peek().and_then(Value::as_i64).unwrap_or(0),
@@ -89,7 +89,33 @@ pub(super) fn check_pools(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mu
     is_right
 }
 
-/// Reads the nodes of a cluster.
+/// Checks that the number of nodes is within [`NODES_MAX`]. Validation must stop otherwise: even a refused cluster is
+/// rendered, at a cost that grows with the square of its controllers.
+pub(super) fn check_count(part: &Place<'_>, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
+    let of_kafka = part.field("replicas");
+    let total = match pools {
+        [] => of_kafka.peek().and_then(Value::as_i64).unwrap_or(0),
+        pools => total(pools.iter().copied()),
+    };
+    if total <= NODES_MAX {
+        return true;
+    }
+    if pools.is_empty() {
+        let why = format!("is {total}, and a cluster has at most {NODES_MAX} nodes");
+        findings.refuse(&Subject::Kafka, of_kafka.path(), why);
+    }
+    for pool in pools.iter().filter(|pool| 0 < replicas(pool)) {
+        let message = format!(
+            "spec.replicas of KafkaNodePool {} is {}, and the cluster has {total} nodes: at most {NODES_MAX} are possible",
+            pool.name(),
+            replicas(pool)
+        );
+        findings.refuse_as(&Subject::Pool(pool.name().to_owned()), Reason::InvalidResource, message);
+    }
+    false
+}
+
+/// Reads the nodes of a cluster that has passed [`check_count`].
 pub(super) fn read(
     kafka: &Kafka,
     pools: &[&KafkaNodePool],
@@ -103,7 +129,7 @@ pub(super) fn read(
         return vec![read_virtual(kafka, part, &mut ids, world, settings, findings)];
     }
     let read = pools.iter().map(|pool| read_pool(kafka, pool, part, &mut ids, world, settings, findings)).collect();
-    check_count(pools, findings);
+    check_roles(pools, findings);
     read
 }
 
@@ -127,9 +153,6 @@ fn read_virtual(
         }
     }
     let count = replicas.whole().unwrap_or(0);
-    if NODES_MAX < count {
-        findings.refuse(&subject, replicas.path(), format!("is {count}, and a cluster has at most {NODES_MAX} nodes"));
-    }
     let storage = storage::read(&storage_place, &subject, world, kafka.name(), names::VIRTUAL_POOL, findings);
     let template = part.field("template");
     let (storage, leaving) = storage.unwrap_or_else(|| (storage::none(), BTreeSet::new()));
@@ -138,7 +161,7 @@ fn read_virtual(
         inherited_labels: inherited(&kafka.metadata, settings),
         is_broker: true,
         is_controller: true,
-        nodes: ids.of_pool(kafka.name(), names::VIRTUAL_POOL, count.min(NODES_MAX), &[]),
+        nodes: ids.of_pool(kafka.name(), names::VIRTUAL_POOL, count, &[]),
         wanted: 0,
         started: 0,
         storage_now: storage.clone(),
@@ -181,7 +204,7 @@ fn read_pool(
         inherited_labels: labels,
         is_broker: roles.contains(&"broker"),
         is_controller: roles.contains(&"controller"),
-        nodes: ids.of_pool(kafka.name(), name, count.min(NODES_MAX), &wanted_ids),
+        nodes: ids.of_pool(kafka.name(), name, count, &wanted_ids),
         wanted: 0,
         started: 0,
         storage_now: storage.clone(),
@@ -254,25 +277,13 @@ pub(crate) fn present_roles(cluster: &str, pool: &str, world: &World) -> Option<
     Some(["broker", "controller"].map(|role| roles.split(',').any(|one| one == role)))
 }
 
-/// Checks that each role has a node, and that the total is within [`NODES_MAX`].
-fn check_count(pools: &[&KafkaNodePool], findings: &mut Findings) {
-    let total = total(pools.iter().copied());
+/// Checks that each role has a node.
+fn check_roles(pools: &[&KafkaNodePool], findings: &mut Findings) {
     for role in ["broker", "controller"] {
         if !pools.iter().any(|pool| has_role(pool, role) && 0 < replicas(pool)) {
             let message = format!("no KafkaNodePool has a node with the role {role}, by spec.roles and spec.replicas");
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
         }
-    }
-    if total <= NODES_MAX {
-        return;
-    }
-    for pool in pools.iter().filter(|pool| 0 < replicas(pool)) {
-        let message = format!(
-            "spec.replicas of KafkaNodePool {} is {}, and the cluster has {total} nodes: at most {NODES_MAX} are possible",
-            pool.name(),
-            replicas(pool)
-        );
-        findings.refuse_as(&Subject::Pool(pool.name().to_owned()), Reason::InvalidResource, message);
     }
 }
 

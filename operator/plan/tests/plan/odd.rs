@@ -166,6 +166,19 @@ fn a_port_that_is_none_is_refused_with_its_bounds() {
     }
 }
 
+/// Planning a thousand nodes takes seconds and hundreds of megabytes, which a typo must not cost in every pass.
+#[test]
+fn a_cluster_with_too_many_nodes_is_refused_without_planning_them() {
+    let mut kafka = smallest();
+    kafka.spec["kafka"]["replicas"] = json!(1001);
+    let pools = vec![pool("a", 1, &json!(["controller"])), pool("b", 1000, &json!(["broker"]))];
+    for (kafka, pools) in [(kafka, Vec::new()), (pooled(), pools)] {
+        let plan = plan_kafka(&kafka, &pools, &World::partial(), &Settings::default(), NOW);
+        assert!(messages(&plan.status)[0].contains("at most 1000"), "{:#}", plan.status);
+        assert_eq!(plan.questions.len(), 0, "no pod or claim is looked up");
+    }
+}
+
 #[test]
 fn numbers_of_nodes_and_ids_stop_at_what_a_node_id_can_be() {
     let plan = |pools: &[KafkaNodePool]| plan_kafka(&pooled(), pools, &World::default(), &Settings::default(), NOW);
