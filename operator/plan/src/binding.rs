@@ -18,7 +18,7 @@ use crate::finding::{Finding, Findings, Reason, Subject};
 use crate::model::Metadata;
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
-use crate::status::{dated, warnings};
+use crate::status::{warnings, with_conditions};
 use crate::{names, validate, world};
 
 /// The validated spec of a KafkaAccess.
@@ -78,7 +78,11 @@ impl Binding {
     /// The status to write, if the resource is invalid or paused.
     pub fn read(resource: &KafkaAccess, now: Timestamp) -> Result<Binding, Value> {
         if resource.annotation(names::PAUSE) == Some("true") {
-            return Err(status(resource, vec![json!({"type": "ReconciliationPaused", "status": "True"})], now));
+            return Err(with_conditions(
+                resource,
+                vec![json!({"type": "ReconciliationPaused", "status": "True"})],
+                now,
+            ));
         }
         let mut findings = Findings::default();
         validate::check_schema(resource, Kind::KafkaAccess, &Subject::Access, &mut findings);
@@ -170,7 +174,7 @@ impl Binding {
         actions.extend(own.filter(|secret| secret.key != self.secret).map(delete));
         let mut conditions = vec![json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "Ready"})];
         conditions.extend(warnings(&self.warnings, &Subject::Access));
-        let mut status = status(resource, conditions, now);
+        let mut status = with_conditions(resource, conditions, now);
         status["binding"] = json!({"name": self.secret.name});
         BindingPlan { actions, status }
     }
@@ -286,14 +290,11 @@ impl Binding {
 /// Returns the status of a KafkaAccess that is not ready. Unlike a Kafka, it uses `Ready=False`, as service bindings
 /// do.
 pub fn binding_failed(resource: &KafkaAccess, reason: &str, message: &str, now: Timestamp) -> Value {
-    status(resource, vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})], now)
-}
-
-fn status(resource: &KafkaAccess, conditions: Vec<Value>, now: Timestamp) -> Value {
-    let mut status = resource.status.as_object().cloned().unwrap_or_default();
-    status.insert("conditions".to_owned(), dated(conditions, &resource.status, now));
-    status.insert("observedGeneration".to_owned(), json!(resource.metadata.generation.unwrap_or(0)));
-    Value::Object(status)
+    with_conditions(
+        resource,
+        vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})],
+        now,
+    )
 }
 
 /// Reads a name. It becomes part of a URL, so it must be a valid Kubernetes name.

@@ -34,6 +34,7 @@ use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
 use crate::status;
+use crate::window;
 use crate::world::{self, World};
 
 /// The wanted certificates of a cluster.
@@ -321,7 +322,7 @@ impl Certificates {
 /// Returns the renewal settings that apply now.
 fn upkeep(cluster: &Cluster, role: Role, now: Timestamp) -> Upkeep {
     let authority = cluster.authority(role);
-    let window_open = cluster.maintenance.is_empty() || cluster.maintenance.iter().any(|window| window.is_open(now));
+    let window_open = window::allows_maintenance(&cluster.maintenance, now);
     Upkeep { term: authority.term, policy: authority.policy, window_open }
 }
 

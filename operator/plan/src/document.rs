@@ -5,7 +5,7 @@
 //! everything below it as read.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use ottla_crds::Path;
@@ -144,6 +144,14 @@ pub fn plain_text(value: &Value) -> Option<String> {
     }
 }
 
+/// Converts a scalar to a string, and a list of scalars to a comma-separated string, as brokers read settings.
+pub(crate) fn setting_text(value: &Value) -> Option<String> {
+    match value {
+        Value::Array(elements) => Some(elements.iter().map(plain_text).collect::<Option<Vec<_>>>()?.join(",")),
+        scalar => plain_text(scalar),
+    }
+}
+
 /// Collects the topmost unread places. Returns whether anything at or below `path` was read.
 fn collect_unread(path: &Path, value: &Value, marks: &Marks, unread: &mut Vec<Path>) -> bool {
     if marks.read.contains(path) {
@@ -168,11 +176,6 @@ fn collect_unread(path: &Path, value: &Value, marks: &Marks, unread: &mut Vec<Pa
         unread.push(path.clone());
     }
     any_read
-}
-
-/// Converts a map of strings to JSON.
-pub fn keys_to_value(keys: &BTreeMap<String, String>) -> Value {
-    Value::Object(keys.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect())
 }
 
 #[cfg(test)]

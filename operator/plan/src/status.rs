@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::jiff;
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::resource::Marker;
+use ottla_crds::{CustomResource, Kafka, KafkaNodePool};
 use ottla_pki::Certificate;
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Map, Value, json};
@@ -263,11 +264,20 @@ pub(crate) fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMa
 
 /// Builds the status of a paused resource.
 pub(crate) fn paused(kafka: &Kafka, now: Timestamp) -> Value {
-    let mut status = kafka.status.as_object().cloned().unwrap_or_default();
-    let condition = json!({"type": "ReconciliationPaused", "status": "True"});
-    status.insert("phase".to_owned(), json!("Paused"));
-    status.insert("conditions".to_owned(), dated(vec![condition], &kafka.status, now));
-    status.insert("observedGeneration".to_owned(), json!(kafka.metadata.generation.unwrap_or(0)));
+    let mut status = with_conditions(kafka, vec![json!({"type": "ReconciliationPaused", "status": "True"})], now);
+    status["phase"] = json!("Paused");
+    status
+}
+
+/// Returns the status of a resource with new conditions, and with its current generation marked as observed.
+pub(crate) fn with_conditions<K: Marker>(
+    resource: &CustomResource<K>,
+    conditions: Vec<Value>,
+    now: Timestamp,
+) -> Value {
+    let mut status = resource.status.as_object().cloned().unwrap_or_default();
+    status.insert("conditions".to_owned(), dated(conditions, &resource.status, now));
+    status.insert("observedGeneration".to_owned(), json!(resource.metadata.generation.unwrap_or(0)));
     Value::Object(status)
 }
 
@@ -321,7 +331,7 @@ pub fn not_ready(planned: &Value, old: &Value, reason: &str, message: &str, now:
 
 /// Sets `lastTransitionTime` on conditions. An unchanged condition keeps its time, so that an unchanged status needs no
 /// write.
-pub(crate) fn dated(conditions: Vec<Value>, old: &Value, now: Timestamp) -> Value {
+fn dated(conditions: Vec<Value>, old: &Value, now: Timestamp) -> Value {
     let now = text_of(now);
     let old: Vec<&Value> = old["conditions"].as_array().into_iter().flatten().collect();
     let same = |old: &Value, new: &Value| {

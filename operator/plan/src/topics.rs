@@ -22,11 +22,11 @@ use ottla_crds::{CustomResource, Fault, KafkaTopic, Kind, Path};
 use ottla_vocabulary::{Timestamp, TopicName, Uuid};
 use serde_json::{Value, json};
 
-use crate::document::plain_text;
+use crate::document::setting_text;
 use crate::effect;
 use crate::finding::Reason;
 use crate::names;
-use crate::status::dated;
+use crate::status::with_conditions;
 
 /// Settings that reassignment tools set temporarily. They are left alone.
 const THROTTLES: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
@@ -383,15 +383,10 @@ fn answered(key: &str, text: &str) -> String {
 }
 
 fn setting(value: &Value) -> Option<String> {
-    match value {
-        Value::Array(parts) => Some(parts.iter().map(plain_text).collect::<Option<Vec<_>>>()?.join(",")),
-        // Tools may write an integer as 1e9.
-        Value::Number(number) if number.is_f64() => number
-            .as_f64()
-            .filter(|number| number.fract() == 0.0)
-            .map(|number| format!("{number:.0}"))
-            .or_else(|| plain_text(value)),
-        plain => plain_text(plain),
+    // Tools may write an integer as 1e9.
+    match value.as_f64().filter(|number| value.is_f64() && number.fract() == 0.0) {
+        Some(number) => Some(format!("{number:.0}")),
+        None => setting_text(value),
     }
 }
 
@@ -417,12 +412,10 @@ fn ready(warnings: &[Value]) -> Vec<Value> {
 }
 
 fn status(resource: &KafkaTopic, conditions: Vec<Value>, observed: Option<&ObservedTopic>, now: Timestamp) -> Value {
-    let mut status = resource.status.as_object().cloned().unwrap_or_default();
-    status.insert("conditions".to_owned(), dated(conditions, &resource.status, now));
-    status.insert("observedGeneration".to_owned(), json!(resource.metadata.generation.unwrap_or(0)));
+    let mut status = with_conditions(resource, conditions, now);
     if let Some(observed) = observed {
-        status.insert("topicName".to_owned(), json!(topic_name(resource)));
-        status.insert("topicId".to_owned(), json!(observed.id.to_string()));
+        status["topicName"] = json!(topic_name(resource));
+        status["topicId"] = json!(observed.id.to_string());
     }
-    Value::Object(status)
+    status
 }

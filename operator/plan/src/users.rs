@@ -31,7 +31,7 @@ use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::quotas::{self, QuotaChanges, Quotas};
 use crate::settings::Settings;
-use crate::status::{dated, unready, warnings};
+use crate::status::{unready, warnings, with_conditions};
 use crate::validate;
 use crate::world;
 
@@ -157,7 +157,7 @@ pub fn plan_user(
     }
     if resource.annotation(names::PAUSE) == Some("true") {
         let paused = vec![json!({"type": "ReconciliationPaused", "status": "True"})];
-        return UserPlan { status: Some(status(resource, paused, now)), ..UserPlan::default() };
+        return UserPlan { status: Some(with_conditions(resource, paused, now)), ..UserPlan::default() };
     }
     let mut findings = Findings::default();
     validate::check_schema(resource, Kind::KafkaUser, &Subject::User, &mut findings);
@@ -189,7 +189,7 @@ pub fn plan_user(
     };
     let mut conditions = vec![json!({"type": "Ready", "status": "True"})];
     conditions.extend(warnings(&findings.warnings, &Subject::User));
-    let mut status = status(resource, conditions, now);
+    let mut status = with_conditions(resource, conditions, now);
     status["username"] = json!(asked.username);
     match asked.authentication {
         Authentication::Certificate(_) | Authentication::Password(_) => {
@@ -202,12 +202,12 @@ pub fn plan_user(
 
 /// Returns the status of a KafkaUser whose changes were refused or could not be sent.
 pub fn user_failed(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
-    status(resource, unready(false, "KafkaError", message), now)
+    with_conditions(resource, unready(false, "KafkaError", message), now)
 }
 
 /// Returns the status of a KafkaUser that no cluster serves.
 pub fn user_unserved(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
-    status(resource, unready(true, "NotServed", message), now)
+    with_conditions(resource, unready(true, "NotServed", message), now)
 }
 
 type Decided<T> = Result<T, Finding>;
@@ -395,12 +395,5 @@ fn refused(resource: &KafkaUser, findings: &Findings, now: Timestamp) -> UserPla
     let reason = findings.refusals.first().map_or(Reason::InvalidResource, |finding| finding.reason);
     let mut conditions = unready(true, reason.name(), &texts.join("; "));
     conditions.extend(warnings(&findings.warnings, &Subject::User));
-    UserPlan { status: Some(status(resource, conditions, now)), ..UserPlan::default() }
-}
-
-fn status(resource: &KafkaUser, conditions: Vec<Value>, now: Timestamp) -> Value {
-    let mut status = resource.status.as_object().cloned().unwrap_or_default();
-    status.insert("conditions".to_owned(), dated(conditions, &resource.status, now));
-    status.insert("observedGeneration".to_owned(), json!(resource.metadata.generation.unwrap_or(0)));
-    Value::Object(status)
+    UserPlan { status: Some(with_conditions(resource, conditions, now)), ..UserPlan::default() }
 }

@@ -102,6 +102,11 @@ impl Window {
     }
 }
 
+/// Returns whether maintenance is allowed now: a window is open, or there are no windows.
+pub(crate) fn allows_maintenance(windows: &[Window], now: Timestamp) -> bool {
+    windows.is_empty() || windows.iter().any(|window| window.is_open(now))
+}
+
 impl Days {
     fn contain(&self, date: Date) -> bool {
         let (day, last) = (i16::from(date.day()), i16::from(date.days_in_month()));

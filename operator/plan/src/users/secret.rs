@@ -16,6 +16,7 @@ use crate::names;
 use crate::object::{Object, ObjectKind};
 use crate::render;
 use crate::validate;
+use crate::window;
 
 /// The base name of the certificate entries `user.crt` and `user.key`.
 const IDENTITY: &str = "user";
@@ -57,8 +58,7 @@ pub(super) fn with_certificate(
 ) -> Result<Contents, String> {
     let is_held = stored.data.contains_key(&format!("{IDENTITY}.crt"));
     let held = is_held.then(|| Identity::read(Role::Clients, stored, IDENTITY));
-    let maintenance = &around.controller.maintenance;
-    let window_open = maintenance.is_empty() || maintenance.iter().any(|window| window.is_open(now));
+    let window_open = window::allows_maintenance(&around.controller.maintenance, now);
     let upkeep = Upkeep { term, policy: Policy::default(), window_open };
     let (held, due) = match held {
         None => (None, Some(Due::Missing)),

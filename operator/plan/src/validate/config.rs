@@ -11,7 +11,7 @@ use ottla_config::providers::Providers;
 use ottla_config::{Complaint, Properties, catalogue, layers};
 use serde_json::Value;
 
-use crate::document::{Place, plain_text};
+use crate::document::{Place, setting_text};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::Listener;
 use crate::reconfigure;
@@ -232,12 +232,7 @@ fn is_forbidden(key: &str, listeners: &[Listener]) -> bool {
 /// Reads a value as a string. Booleans and numbers may be quoted or not, and lists may be YAML lists.
 fn read_value(key: &str, place: &Place<'_>, findings: &mut Findings) -> Option<String> {
     let value = place.take()?;
-    let text = match value {
-        Value::Array(elements) => {
-            elements.iter().map(plain_text).collect::<Option<Vec<_>>>().map(|elements| elements.join(","))
-        }
-        plain => plain_text(plain),
-    };
+    let text = setting_text(value);
     if text.is_none() {
         findings.refuse(&Subject::Kafka, place.path(), "must be a plain value or a list of such");
     }

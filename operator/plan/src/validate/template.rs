@@ -225,7 +225,7 @@ fn lay(place: &Place<'_>, name: &str, subject: &Subject, spec: &mut core::PodSpe
     let Some(value) = place.take() else { return };
     let mut value = value.clone();
     if name == "volumes" {
-        value.as_array_mut().into_iter().flatten().for_each(mend_size_limit);
+        value.as_array_mut().into_iter().flatten().for_each(convert_size_limit);
     }
     let part: Option<core::PodSpec> = typed(&json!({"containers": [], name: value}), place, subject, findings);
     let Some(part) = part else { return };
@@ -251,7 +251,7 @@ fn lay(place: &Place<'_>, name: &str, subject: &Subject, spec: &mut core::PodSpe
 }
 
 /// Converts an `emptyDir` size limit to a string. In Strimzi 0.43 to 0.48 it was an object with `amount` and `format`.
-fn mend_size_limit(volume: &mut Value) {
+fn convert_size_limit(volume: &mut Value) {
     let Some(limit) = volume.get_mut("emptyDir").and_then(|directory| directory.get_mut("sizeLimit")) else { return };
     let part = |name: &str| limit.get(name).and_then(plain_text).unwrap_or_default();
     let text = if limit.is_object() { Some(part("amount") + &part("format")) } else { plain_text(limit) };

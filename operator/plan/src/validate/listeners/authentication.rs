@@ -6,7 +6,7 @@ use ottla_config::key::Honoured;
 use ottla_config::{Warnings, catalogue, layers};
 
 use super::{Asked, oauth};
-use crate::document::{Place, plain_text};
+use crate::document::{Place, setting_text};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Listener};
 use crate::names;
@@ -65,7 +65,7 @@ fn read_custom(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) ->
             findings.refuse(&Subject::Kafka, &path, why);
             continue;
         }
-        match value.take().and_then(listed) {
+        match value.take().and_then(setting_text) {
             Some(text) => drop(settings.insert(key.to_owned(), text)),
             None => findings.refuse(&Subject::Kafka, &path, "must be a plain value or a list of such"),
         }
@@ -77,14 +77,6 @@ fn read_custom(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) ->
         // The error may be about a key that the operator sets for this kind of listener.
         Some((key, why)) if !config.field(&key).is_present() => Err(format!("brokers refuse {}: {why}", place.path())),
         Some((key, why)) => Err(format!("brokers refuse {}: {why}", config.field(&key).path())),
-    }
-}
-
-/// Converts a scalar or a list to the string that brokers expect.
-fn listed(value: &serde_json::Value) -> Option<String> {
-    match value.as_array() {
-        Some(elements) => Some(elements.iter().map(plain_text).collect::<Option<Vec<_>>>()?.join(",")),
-        None => plain_text(value),
     }
 }
 
