@@ -161,3 +161,17 @@ pub(super) fn warn_of_removal(resource: &KafkaNodePool, pool: &Pool, findings: &
         findings.warn(&Subject::Pool(resource.name().to_owned()), Reason::InvalidAnnotation, message);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_huge_stateful_set_neither_fills_memory_nor_overflows() {
+        for (start, expected) in [(7, IDS_MAX), (i32::MAX - 2, 2)] {
+            let set = json!({"spec": {"ordinals": {"start": start}, "replicas": i32::MAX}});
+            assert_eq!(made(("pool", &set)).len(), expected);
+        }
+    }
+}

@@ -14,7 +14,7 @@ use ottla_pki::Certificate;
 use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan};
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, built, messages, pool, pooled, smallest, state, with};
+use crate::support::{Namespace, built, messages, parsed, pool, pooled, smallest, state, trusts, with};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 const KEY: &str = "my-cluster-cluster-ca";
@@ -56,12 +56,11 @@ fn several() -> (Namespace, Kafka, [KafkaNodePool; 1]) {
 /// Asserts that the operator and every pod accept the certificate that each other pod has loaded.
 fn check_mutual_trust(namespace: &Namespace) {
     let nodes = namespace.keystores.iter().filter(|(pod, _)| namespace.world.named(ObjectKind::Pod, pod).is_some());
-    let operator = namespace.data(OPERATOR);
-    let mut truststores = BTreeMap::from([(&operator["ca.crt"], OPERATOR)]);
-    let mut keystores = vec![(OPERATOR, &operator["cluster-operator.crt"])];
+    let [trusted, own] = ["ca.crt", "cluster-operator.crt"].map(|entry| namespace.entry(OPERATOR, entry));
+    let mut truststores = BTreeMap::from([(&trusted, OPERATOR)]);
+    let mut keystores = vec![(OPERATOR, &own)];
     for (pod, [truststore, keystore, _]) in nodes {
-        let shown = &Certificate::read_all(keystore).unwrap()[0];
-        assert!(shown.names.iter().any(|name| name.to_string().starts_with(&format!("{pod}."))), "{pod}");
+        assert!(parsed(keystore)[0].names.iter().any(|name| name.to_string().starts_with(&format!("{pod}."))), "{pod}");
         truststores.insert(truststore, pod);
         keystores.push((pod, keystore));
     }
@@ -70,11 +69,6 @@ fn check_mutual_trust(namespace: &Namespace) {
             assert!(trusts(truststore, keystore), "{client} does not trust {server}");
         }
     }
-}
-
-fn trusts(truststore: &[u8], keystore: &[u8]) -> bool {
-    let shown = &Certificate::read_all(keystore).unwrap()[0];
-    Certificate::read_all(truststore).unwrap().iter().any(|issuer| shown.is_signed_by(issuer))
 }
 
 /// Writes a Secret, as someone other than the operator would.

@@ -101,26 +101,9 @@ fn every_road_ends_with_nothing_left_to_do_and_says_so() {
 #[test]
 fn a_crash_after_any_action_changes_nothing_of_where_it_ends() {
     for (name, before, after) in roads() {
-        let (start, kafka) = built(&before);
-        let mut wanted = kafka;
-        write(&mut wanted, &after);
-        let (mut whole, mut kafka) = (start.clone(), wanted.clone());
-        let plans = whole.converge(&mut kafka, &mut []);
-        let expected = shown(&whole.world);
-        for stop in 0..plans.len() {
-            for actions_done in 0..=plans[stop].actions.len() {
-                let (mut namespace, mut kafka) = (start.clone(), wanted.clone());
-                for plan in &plans[..stop] {
-                    plan.actions.iter().for_each(|action| namespace.act(action));
-                    namespace.settle();
-                }
-                plans[stop].actions[..actions_done].iter().for_each(|action| namespace.act(action));
-                // The operator restarts with no memory except the last written status.
-                namespace.converge(&mut kafka, &mut []);
-                let what = format!("{name}: crash in plan {stop} after {actions_done} actions");
-                crate::support::assert_same(&shown(&namespace.world), &expected, &what);
-            }
-        }
+        let (start, mut kafka) = built(&before);
+        write(&mut kafka, &after);
+        crate::support::converge_with_crashes(name, &start, &kafka, &[]);
     }
 }
 
@@ -378,15 +361,6 @@ fn nodes_keep_their_ids_whatever_is_lost_of_what_remembers_them() {
         assert_eq!(state(&kafka.status), "Ready", "{lost}: {:#}", kafka.status);
         assert_eq!(shown(&namespace.world), before, "{lost}");
     }
-    // Without the ConfigMap, any pod may be a node. A huge replica count set by hand must neither fill memory nor
-    // overflow.
-    let key = ObjectKind::StatefulSet.named("my-cluster-dual");
-    let mut set = namespace.world.get(&key).unwrap().clone();
-    set["spec"]["replicas"] = json!(i32::MAX);
-    namespace.world.insert(ottla_plan::Object { key, body: set });
-    namespace.world.remove(&ObjectKind::ConfigMap.named("my-cluster-dual-config")).unwrap();
-    namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(shown(&namespace.world), before);
 }
 
 /// After `kubectl scale statefulset` or an autoscaler, the extra pods have no configuration and never run.

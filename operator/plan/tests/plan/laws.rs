@@ -77,17 +77,18 @@ fn effective(plan: &Plan) -> Vec<Object> {
 
 /// Returns whether a plan differs from the base in effect, or reports the leaf.
 fn shows(plan: &Plan, base: &Plan, leaf: &Leaf) -> bool {
-    let has_changed = !plan.objects.is_empty()
-        && (effective(plan) != effective(base)
-            || plan.topics != base.topics
-            || plan.users != base.users
-            || plan.access != base.access
-            || plan.again_at != base.again_at
-            || plan.questions != base.questions);
     let before = all_messages(base);
-    let new = all_messages(plan).into_iter().filter(|message| !before.contains(message));
+    let mut new = all_messages(plan).into_iter().filter(|message| !before.contains(message));
     let paths = narrow_paths(leaf);
-    has_changed || new.into_iter().any(|message| paths.iter().any(|path| names(&message, path)))
+    // The cheap checks come first.
+    new.any(|message| paths.iter().any(|path| names(&message, path)))
+        || (!plan.objects.is_empty()
+            && (plan.topics != base.topics
+                || plan.users != base.users
+                || plan.access != base.access
+                || plan.again_at != base.again_at
+                || plan.questions != base.questions
+                || effective(plan) != effective(base)))
 }
 
 /// Leaves that cannot change the base, whose only volume holds the metadata log anyway.

@@ -2,11 +2,11 @@
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Action, Object, ObjectKind};
+use ottla_plan::{Object, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, again, built, built_of, messages, pool, pooled, smallest, state, with};
+use crate::support::{Namespace, Sweep, again, built, built_of, messages, pool, pooled, smallest, state, with};
 
 fn entry(namespace: &Namespace, config: &str, file: &str) -> String {
     namespace.world.named(ObjectKind::ConfigMap, config).unwrap()["data"][file].as_str().unwrap_or_default().to_owned()
@@ -267,30 +267,23 @@ fn with_volumes(namespace: &Namespace, count: usize) -> Vec<String> {
 fn while_a_volume_is_added_an_evicted_pod_always_comes_back() {
     let mut pools = [pool("a", 4, &json!(["controller", "broker"]))];
     pools[0].spec["storage"] = jbod(&[0]);
-    let (start, kafka) = built_of(&mut pools);
+    let (mut namespace, mut kafka) = built_of(&mut pools);
     pools[0].spec["storage"] = jbod(&[0, 1]);
-    let run = |evicted: Option<(usize, i64)>| {
-        let (mut namespace, mut kafka, mut pools) = (start.clone(), kafka.clone(), pools.clone());
-        for pass in 0..60 {
-            if let Some((_, ordinal)) = evicted.filter(|(when, _)| *when == pass) {
+    let mut sweep = Sweep::default();
+    for pass in 0.. {
+        for evicted in [None, Some(0), Some(1), Some(2), Some(3)] {
+            let mut start = namespace.clone();
+            if let Some(ordinal) = evicted {
                 // It may be the one that is being restarted.
-                drop(namespace.world.remove(&ObjectKind::Pod.named(format!("my-cluster-a-{ordinal}"))));
+                start.world.remove(&ObjectKind::Pod.named(format!("my-cluster-a-{ordinal}")));
             }
-            let plan = namespace.reconcile(&mut kafka, &mut pools);
-            let restarts = plan.actions.iter().filter(|action| matches!(action, Action::RestartPod { .. })).count();
-            assert!(restarts <= 1, "{evicted:?} {plan}");
-            if plan.is_settled() && evicted.is_none_or(|(when, _)| when < pass) {
-                assert_eq!(with_volumes(&namespace, 2).len(), 4, "{evicted:?}");
-                check_configurations(&namespace, &pools[0]);
-                return pass;
+            if let Some((end, _)) = sweep.finish(&start, &kafka, &pools) {
+                assert_eq!(with_volumes(&end, 2).len(), 4, "{evicted:?} in pass {pass}");
+                check_configurations(&end, &pools[0]);
             }
         }
-        panic!("{evicted:?}: it never ends: {}", namespace.plan(&kafka, &pools));
-    };
-    let passes = run(None);
-    for when in 0..passes {
-        for ordinal in 0..4 {
-            run(Some((when, ordinal)));
+        if namespace.reconcile(&mut kafka, &mut pools).is_settled() {
+            break;
         }
     }
 }

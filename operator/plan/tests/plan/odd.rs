@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 
 use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, Kind, Path, Step};
 use ottla_plan::topics::plan_topic;
-use ottla_plan::{Object, Settings, World, plan_kafka};
+use ottla_plan::{Object, ObjectKind, Settings, World, plan_kafka};
 use serde_json::{Value, json};
 
-use crate::support::{NOW, Namespace, messages, pool, pooled, set, smallest, state};
+use crate::support::{NOW, Namespace, built_of, messages, pool, pooled, set, shown, smallest, state};
 
 /// Returns values that violate our schemas or overflow our types.
 fn odd_values() -> Vec<Value> {
@@ -47,9 +47,14 @@ fn places(kind: Kind) -> Vec<Path> {
     places.into_iter().collect()
 }
 
+/// Returns whether this is `cargo xtask long odd-values`.
+fn is_long_run() -> bool {
+    std::env::var_os("OTTLA_ALL_ODD_VALUES").is_some()
+}
+
 /// Returns the values for the place with this index: every `step`th in turn, or all in a long run.
 fn in_turn(values: &[Value], place: usize, step: usize) -> impl Iterator<Item = &Value> {
-    let step = if std::env::var_os("OTTLA_ALL_ODD_VALUES").is_some() { 1 } else { step };
+    let step = if is_long_run() { 1 } else { step };
     values.iter().skip(place % step).step_by(step)
 }
 
@@ -129,25 +134,46 @@ fn no_value_in_what_stands_stops_the_operator() {
     namespace.converge(&mut smallest(), &mut []);
     let ids = ["{\"a\":2147483647}", "{\"a\":-1}", "{\"volumes\":[],\"metadata\":0}"].map(Value::from);
     let values: Vec<Value> = odd_values().into_iter().chain(ids).collect();
-    let objects: Vec<_> = namespace.world.iter().map(|(key, body)| (key.clone(), body.clone())).collect();
-    let mut planned = 0;
-    for (key, body) in objects {
+    let (strings, others): (Vec<Value>, Vec<Value>) = values.iter().cloned().partition(Value::is_string);
+    let (mut world, mut planned) = (namespace.world.clone(), 0);
+    for (key, body) in namespace.world.iter() {
         let mut places = Vec::new();
-        pointers(&body, "", &mut places);
+        pointers(body, "", &mut places);
         for (at, place) in places.iter().enumerate() {
-            // The plan mostly reads annotations and replica counts. Other fields get one value each, in turn.
-            let step = if place.contains("annotations") || place.contains("replicas") { 1 } else { values.len() };
-            for value in in_turn(&values, at, step) {
+            // The plan mostly reads annotations, as strings, and replica counts. Other fields get one value each, in turn.
+            let chosen: Vec<&Value> = match place.contains("/annotations/") {
+                true => strings.iter().chain(in_turn(&others, at, others.len())).collect(),
+                false if place.ends_with("/annotations") || place.contains("replicas") => values.iter().collect(),
+                false => in_turn(&values, at, values.len()).collect(),
+            };
+            for value in chosen {
                 let mut odd = body.clone();
                 *odd.pointer_mut(place).unwrap() = value.clone();
-                let mut world = namespace.world.clone();
                 world.insert(Object { key: key.clone(), body: odd });
                 plan_kafka(&smallest(), &[], &world, &Settings::default(), NOW);
                 planned += 1;
             }
         }
+        world.insert(Object { key: key.clone(), body: body.clone() });
     }
-    assert!(1000 < planned, "{planned} worlds are not all");
+    assert!(500 < planned, "{planned} worlds are not all");
+}
+
+/// Without the ConfigMap, any pod of a StatefulSet may be a node. A unit test in `ids.rs` covers the limit on their number.
+#[test]
+fn no_value_of_replicas_set_by_hand_outlasts_a_lost_config_map() {
+    let mut pools = [pool("dual", 1, &json!(["controller", "broker"]))];
+    pools[0].metadata.annotations = Some([("strimzi.io/next-node-ids".to_owned(), "[7-9]".to_owned())].into());
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    pools[0].metadata.annotations = None;
+    let before = shown(&namespace.world);
+    let key = ObjectKind::StatefulSet.named("my-cluster-dual");
+    let mut body = namespace.world.get(&key).unwrap().clone();
+    body["spec"]["replicas"] = json!(if is_long_run() { i32::MAX } else { 12 });
+    namespace.world.insert(Object { key, body });
+    namespace.world.remove(&ObjectKind::ConfigMap.named("my-cluster-dual-config")).unwrap();
+    namespace.converge(&mut kafka, &mut pools);
+    assert_eq!(shown(&namespace.world), before);
 }
 
 #[test]

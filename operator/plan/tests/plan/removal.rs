@@ -7,7 +7,7 @@ use ottla_plan::{Action, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
-use crate::support::{Namespace, built_of, messages, pool, pooled, state};
+use crate::support::{Namespace, Sweep, built_of, messages, pool, pooled, state};
 
 fn partition(name: &str, replicas: &[i32]) -> ObservedPartition {
     let replicas: Vec<NodeId> = replicas.iter().copied().map(NodeId).collect();
@@ -149,17 +149,19 @@ fn brokers_that_do_not_answer_are_not_taken_apart() {
 
 #[test]
 fn a_pod_that_was_stopped_is_not_started_again_because_brokers_are_silent() {
+    let (mut namespace, mut kafka, mut pools) = mixed(3);
+    pools[0].spec["replicas"] = json!(1);
+    let mut sweep = Sweep::default();
     for passes in 0..8 {
-        let (mut namespace, mut kafka, mut pools) = mixed(3);
-        pools[0].spec["replicas"] = json!(1);
-        (0..passes).for_each(|_| drop(namespace.reconcile(&mut kafka, &mut pools)));
-        let before = pods(&namespace).into_iter().map(str::to_owned).collect::<Vec<_>>();
-        namespace.silence = Some("they sleep".to_owned());
-        (0..3).for_each(|_| drop(namespace.reconcile(&mut kafka, &mut pools)));
-        assert_eq!(pods(&namespace), before, "after {passes} passes");
-        namespace.silence = None;
-        namespace.converge(&mut kafka, &mut pools);
-        assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", 1), "after {passes} passes");
+        let (mut silent, mut reported, mut its_pools) = (namespace.clone(), kafka.clone(), pools.clone());
+        silent.silence = Some("they sleep".to_owned());
+        (0..3).for_each(|_| drop(silent.reconcile(&mut reported, &mut its_pools)));
+        assert_eq!(pods(&silent), pods(&namespace), "after {passes} passes");
+        silent.silence = None;
+        if let Some((end, kafka)) = sweep.finish(&silent, &reported, &its_pools) {
+            assert_eq!((state(&kafka.status).as_str(), pods(&end).len()), ("Ready", 1), "after {passes} passes");
+        }
+        namespace.reconcile(&mut kafka, &mut pools);
     }
 }
 
@@ -193,15 +195,17 @@ fn the_nodes_of_a_deleted_pool_hand_everything_on() {
 #[test]
 fn whoever_changes_his_mind_loses_nothing() {
     for [before, then, last] in [[3, 1, 3], [3, 1, 2], [3, 2, 1], [1, 3, 1], [2, 1, 2], [2, 3, 2]] {
+        let (mut namespace, mut kafka, mut pools) = mixed(before);
+        let mut sweep = Sweep::default();
         for passes in 0..12 {
-            let (mut namespace, mut kafka, mut pools) = mixed(before);
-            pools[0].spec["replicas"] = json!(then);
-            (0..passes).for_each(|_| drop(namespace.reconcile(&mut kafka, &mut pools)));
             pools[0].spec["replicas"] = json!(last);
-            namespace.converge(&mut kafka, &mut pools);
-            let what = format!("{before} to {then} to {last} after {passes} passes");
-            assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", last as usize), "{what}");
-            assert_eq!(namespace.brokers.len(), last as usize, "{what}");
+            if let Some((end, kafka)) = sweep.finish(&namespace, &kafka, &pools) {
+                let what = format!("{before} to {then} to {last} after {passes} passes");
+                assert_eq!((state(&kafka.status).as_str(), pods(&end).len()), ("Ready", last as usize), "{what}");
+                assert_eq!(end.brokers.len(), last as usize, "{what}");
+            }
+            pools[0].spec["replicas"] = json!(then);
+            namespace.reconcile(&mut kafka, &mut pools);
         }
     }
 }

@@ -231,6 +231,10 @@ fn are_restarted_one_by_one(change: fn(&mut Settings)) {
         assert!((0..600_000).contains(&delay), "{delay}");
         times.insert(delay / 15_000);
 
+        // Only the time depends on the cluster's uid, so a few clusters are enough for the rest.
+        if 3 <= number {
+            continue;
+        }
         let mut impatient = namespace.clone();
         let mut changed = kafka.clone();
         configure(&mut changed, json!({"num.partitions": 3}));

@@ -62,7 +62,7 @@ fn a_refused_change_of_storage_is_never_carried_out_later() {
         (json!({"type": "persistent-claim", "size": "10Gi"}), json!({"type": "ephemeral"})),
         (jbod, json!({"type": "jbod", "volumes": [claim(1)]})),
     ] {
-        let (start, kafka) = built(&labelled(&with(&smallest(), "/kafka/storage", made), &[("tier", "b")]));
+        let (mut start, mut kafka) = built(&labelled(&with(&smallest(), "/kafka/storage", made), &[("tier", "b")]));
         let volumes = |namespace: &Namespace| {
             let set = namespace.world.named(ObjectKind::StatefulSet, "my-cluster-kafka").unwrap();
             let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap();
@@ -74,21 +74,21 @@ fn a_refused_change_of_storage_is_never_carried_out_later() {
             )
         };
         let before = volumes(&start);
-        for (name, accident) in &accidents {
-            for (second, other) in &accidents {
-                let (mut namespace, mut kafka) = (start.clone(), kafka.clone());
-                kafka.spec["kafka"]["storage"] = refused.clone();
-                namespace.converge(&mut kafka, &mut []);
-                for accident in [accident, other] {
-                    accident(&mut namespace, &mut kafka);
-                    namespace.converge(&mut kafka, &mut []);
-                    assert_eq!(volumes(&namespace), before, "{name}, then {second}");
-                    let said = messages(&kafka.status);
-                    assert!(
-                        said.iter().any(|message| message.contains("cannot be done to nodes that exist")),
-                        "{said:#?}"
-                    );
-                }
+        kafka.spec["kafka"]["storage"] = refused;
+        start.converge(&mut kafka, &mut []);
+        let after = |mut state: (Namespace, Kafka), accident: Accident, what: &str| {
+            let (namespace, kafka) = &mut state;
+            accident(namespace, kafka);
+            namespace.converge(kafka, &mut []);
+            assert_eq!(volumes(namespace), before, "{what}");
+            let said = messages(&kafka.status);
+            assert!(said.iter().any(|message| message.contains("cannot be done to nodes that exist")), "{said:#?}");
+            state
+        };
+        for (name, accident) in accidents {
+            let state = after((start.clone(), kafka.clone()), accident, name);
+            for (second, other) in accidents {
+                after(state.clone(), other, &format!("{name}, then {second}"));
             }
         }
     }

@@ -7,7 +7,7 @@ use ottla_plan::{Action, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, built_of, messages, pool, state};
+use crate::support::{Namespace, Sweep, built_of, messages, pool, state};
 
 const PODS: [&str; 2] = ["my-cluster-dual-0", "my-cluster-dual-1"];
 
@@ -80,15 +80,17 @@ fn a_crash_after_any_action_loses_nothing_of_a_volume() {
 
 #[test]
 fn whoever_wants_the_volume_back_gets_it_at_any_time() {
+    let (mut namespace, mut kafka, mut pools) = built();
+    let mut sweep = Sweep::default();
     for passes in 0..14 {
-        let (mut namespace, mut kafka, mut pools) = built();
-        pools[0].spec["storage"] = jbod(&[0, 2]);
-        (0..passes).for_each(|_| drop(namespace.reconcile(&mut kafka, &mut pools)));
         pools[0].spec["storage"] = jbod(&[0, 1, 2]);
-        namespace.converge(&mut kafka, &mut pools);
-        assert_eq!((state(&kafka.status).as_str(), claims(&namespace).len()), ("Ready", 6), "after {passes} passes");
-        let cordoned = namespace.dynamic.values().any(|value| value.contains("data-1"));
-        assert!(!cordoned, "after {passes} passes: {:?}", namespace.dynamic);
+        if let Some((end, kafka)) = sweep.finish(&namespace, &kafka, &pools) {
+            assert_eq!((state(&kafka.status).as_str(), claims(&end).len()), ("Ready", 6), "after {passes} passes");
+            let cordoned = end.dynamic.values().any(|value| value.contains("data-1"));
+            assert!(!cordoned, "after {passes} passes: {:?}", end.dynamic);
+        }
+        pools[0].spec["storage"] = jbod(&[0, 2]);
+        namespace.reconcile(&mut kafka, &mut pools);
     }
 }
 

@@ -38,10 +38,12 @@ fn outline(namespace: &Namespace) -> String {
         }
     }
     let secrets = [OPERATOR, "my-cluster-brokers-node-certs", "my-cluster-voters-node-certs"];
-    let stored =
-        secrets.into_iter().flat_map(|name| namespace.data(name)).filter(|(entry, _)| entry.ends_with("ca.crt"));
-    for file in stored.map(|(_, file)| file).chain(namespace.keystores.values().flatten().cloned()) {
-        text += &format!("{:?}\n", Certificate::read_all(&file));
+    let stored = secrets.map(|name| ["ca.crt", "clients-ca.crt"].map(|entry| namespace.entry(name, entry)));
+    for file in stored.iter().flatten().chain(namespace.keystores.values().flatten()) {
+        for certificate in parsed(file).iter() {
+            text += &format!("{} {},", certificate.subject, certificate.expires.0);
+        }
+        text.push('\n');
     }
     text
 }
@@ -87,6 +89,7 @@ fn explore(name: &str, request: &'static str) -> (Namespace, Vec<u8>) {
     let mut users = Cluster::default();
     let earlier = issue_to_user(&mut users, &start, &start.plan(&kafka, &pools)).unwrap();
     ask(&mut start, name, request);
+    let mut issued_for = BTreeMap::new();
     let mut numbers = BTreeMap::from([(outline(&start), 0)]);
     let (mut open, mut edges, mut ends) = (vec![(0, start)], Vec::new(), Vec::new());
     while let Some((number, namespace)) = open.pop() {
@@ -94,7 +97,10 @@ fn explore(name: &str, request: &'static str) -> (Namespace, Vec<u8>) {
         let plan = namespace.plan(&kafka, &pools);
         assert_eq!((state(&plan.status).as_str(), restarts(std::slice::from_ref(&plan))), ("Ready", 0), "{plan}");
         check_mutual_trust(&namespace);
-        let issued = issue_to_user(&mut users, &namespace, &plan);
+        // Most states share the inputs of this certificate, and its keystore is expensive.
+        let authority = [CLIENTS_KEY, CLIENTS_CERTIFICATE].map(|name| namespace.world.get(&secret(name)));
+        let inputs = format!("{} {:?}", json!(authority), plan.users.as_ref().map(|users| &users.trust));
+        let issued = issued_for.entry(inputs).or_insert_with(|| issue_to_user(&mut users, &namespace, &plan)).clone();
         let is_half_written = targets(&plan).contains(&secret(CLIENTS_CERTIFICATE).to_string());
         assert!(issued.is_some() || is_half_written, "a new user has to wait: {plan}");
         for (pod, [.., clients]) in namespace.keystores.iter().filter(|(pod, _)| pod.contains("brokers")) {

@@ -1,6 +1,8 @@
 //! The certificates that nodes have loaded, and how they report them.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use ottla_pki::Certificate;
 use ottla_plan::Access;
@@ -8,12 +10,33 @@ use ottla_plan::question::Setting;
 
 use super::Namespace;
 
+// Sweeps look at the same few files in thousands of states.
+thread_local! {
+    static PARSED: RefCell<BTreeMap<Vec<u8>, Rc<[Certificate]>>> = const { RefCell::new(BTreeMap::new()) };
+    static TRUSTED: RefCell<BTreeMap<[Vec<u8>; 2], bool>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+/// Returns the certificates in a PEM file, or none if it is invalid.
+pub fn parsed(file: &[u8]) -> Rc<[Certificate]> {
+    let parse = || Certificate::read_all(file).unwrap_or_default().into();
+    PARSED.with_borrow_mut(|known| Rc::clone(known.entry(file.to_vec()).or_insert_with(parse)))
+}
+
+/// Returns whether the first certificate of a keystore is signed by a CA in a truststore.
+pub fn trusts(truststore: &[u8], keystore: &[u8]) -> bool {
+    let verify = || {
+        let chain = parsed(keystore);
+        parsed(truststore).iter().any(|issuer| chain[0].is_signed_by(issuer))
+    };
+    TRUSTED.with_borrow_mut(|known| *known.entry([truststore.to_vec(), keystore.to_vec()]).or_insert_with(verify))
+}
+
 impl Namespace {
     /// Lets a node read its mounted Secret.
     pub fn load_certificates(&mut self, pod: &str) {
         let (set, _) = pod.rsplit_once('-').expect("a pod is named after its set");
-        let mut data = self.data(&format!("{set}-node-certs"));
-        self.keystores.insert(pod.to_owned(), entries(pod).map(|entry| data.remove(&entry).unwrap_or_default()));
+        let files = entries(pod).map(|entry| self.entry(&format!("{set}-node-certs"), &entry));
+        self.keystores.insert(pod.to_owned(), files);
     }
 
     /// Answers for the stores that the configuration of a node names.
@@ -31,7 +54,7 @@ impl Namespace {
         let report = |key: &String| {
             let location = file.get(&format!("{}.location", key.rsplit_once('.')?.0))?;
             let place = entries(pod).iter().position(|entry| location.ends_with(&format!("/{entry}")))?;
-            let loaded = Certificate::read_all(&self.keystores[pod][place]).ok()?;
+            let loaded = Some(parsed(&self.keystores[pod][place])).filter(|loaded| !loaded.is_empty())?;
             let count = if key.contains("keystore") { 1 } else { loaded.len() };
             let value = loaded[..count].iter().map(Certificate::fingerprint).collect::<Vec<_>>().join(",");
             Some((key.clone(), Setting { value: Some(value), is_dynamic: false }))

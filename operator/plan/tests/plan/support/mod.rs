@@ -29,8 +29,9 @@ use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+pub use self::certificates::{parsed, trusts};
 pub use self::resources::{Resources, again, labelled, pool, pooled, set, smallest, with, write};
-pub use self::sweep::crash_after_any_action;
+pub use self::sweep::{Sweep, converge_with_crashes, crash_after_any_action};
 
 /// A fixed time: 2026-01-01T00:00:00Z.
 pub const NOW: Timestamp = Timestamp(1_767_225_600_000);
@@ -266,6 +267,12 @@ impl Namespace {
     fn next_uid(&mut self) -> String {
         self.uids += 1;
         format!("uid-{}", self.uids)
+    }
+
+    /// Returns one entry of a Secret, which is empty if it does not exist.
+    pub fn entry(&self, secret: &str, entry: &str) -> Vec<u8> {
+        let text = self.world.named(ObjectKind::Secret, secret).and_then(|body| body["data"].get(entry));
+        text.map(|text| ByteString::deserialize(text).expect("the operator writes base64").0).unwrap_or_default()
     }
 
     /// Returns the contents of a Secret, which are empty if it does not exist.
