@@ -183,7 +183,7 @@ impl Kind {
         let condition = |kind: &str| format!(".status.conditions[?(@.type==\"{kind}\")].status");
         let cluster =
             || column("Cluster", "string", ".metadata.labels.strimzi\\.io/cluster", "The cluster that this belongs to");
-        let ready = || column("Ready", "string", &condition("Ready"), "Whether what is wanted is what is");
+        let ready = || column("Ready", "string", &condition("Ready"), "Whether the resource is ready");
         // The API server adds the age column only if no other column is defined.
         let age = column("Age", "date", ".metadata.creationTimestamp", "Time since the resource was created");
         let mut columns = match self {
@@ -191,7 +191,7 @@ impl Kind {
                 ready(),
                 column("Phase", "string", ".status.phase", "What the cluster is doing"),
                 column("Brokers", "string", ".status.readyBrokers", "Number of brokers that are ready, and of all"),
-                column("Warnings", "string", &condition("Warning"), "Whether something is to be looked at"),
+                column("Warnings", "string", &condition("Warning"), "Whether the status has warnings"),
                 column("Kafka version", "string", ".status.kafkaVersion", "Version of Kafka that the brokers speak"),
                 column("Metadata version", "string", ".status.kafkaMetadataVersion", "Version of the metadata log"),
             ],
@@ -203,13 +203,13 @@ impl Kind {
             Kind::KafkaTopic => vec![
                 cluster(),
                 column("Partitions", "integer", ".spec.partitions", "Number of partitions wanted"),
-                column("Replication factor", "integer", ".spec.replicas", "Number of copies wanted"),
+                column("Replication factor", "integer", ".spec.replicas", "Desired number of replicas"),
                 ready(),
             ],
             Kind::KafkaUser => vec![
                 cluster(),
-                column("Authentication", "string", ".spec.authentication.type", "How the user proves who it is"),
-                column("Authorization", "string", ".spec.authorization.type", "How rights are given"),
+                column("Authentication", "string", ".spec.authentication.type", "How the user authenticates"),
+                column("Authorization", "string", ".spec.authorization.type", "How the user is authorized"),
                 ready(),
             ],
             Kind::KafkaAccess => vec![

@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shapes_are_put_in_their_places() {
+    fn shapes_are_expanded() {
         let kinds = parse(&["shape A -- an A\n  x int 1..\n", "kind K\n  a A\n    y bool\n  b [A] -- many\n"]).unwrap();
         let x = Field {
             name: "x".into(),

@@ -322,14 +322,14 @@ mod tests {
     }
 
     #[test]
-    fn a_right_document_has_no_problem() {
+    fn a_valid_document_has_no_problem() {
         let spec = json!({"replicas": 3, "name": "abc", "type": "a", "labels": {"a": 1}, "list": [{"on": true}], "either": {"left": 3}});
         assert_eq!(check(&json!({"spec": spec})), "");
         assert_eq!(check(&json!({"spec": {"replicas": 3, "either": ["a"], "name": null}})), "");
     }
 
     #[test]
-    fn a_problem_names_its_place_and_what_would_be_right() {
+    fn a_problem_names_its_path_and_the_allowed_values() {
         assert_eq!(
             check(&json!({"spec": {"replicas": 9}})),
             "spec.replicas must be a whole number from 1 to 5, and is 9"

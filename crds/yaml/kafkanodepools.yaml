@@ -51,7 +51,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the nodes that are wanted
+            description: the desired state of the nodes
             properties:
               jvmOptions:
                 description: options of a Java virtual machine; Ottla has none, so they change nothing
@@ -82,7 +82,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory that are asked for and that are the most
+                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -94,16 +94,16 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'the most, such as `memory: 4Gi`'
+                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'what is reserved, such as `cpu: 500m`'
+                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               roles:
-                description: what the nodes do
+                description: roles of the nodes
                 items:
                   enum:
                   - controller
@@ -111,13 +111,13 @@ spec:
                   type: string
                 type: array
               storage:
-                description: where data lies
+                description: storage of the nodes
                 properties:
                   class:
                     description: storage class of the claim
                     type: string
                   deleteClaim:
-                    description: whether the claim goes with the cluster
+                    description: whether the claim is deleted with the cluster
                     type: boolean
                   id:
                     description: number of the volume among those of jbod
@@ -146,11 +146,11 @@ spec:
                     description: size of the claim
                     type: string
                   sizeLimit:
-                    description: largest size of ephemeral storage
+                    description: size limit of ephemeral storage
                     pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                     type: string
                   type:
-                    description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                    description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                     enum:
                     - ephemeral
                     - persistent-claim
@@ -208,13 +208,13 @@ spec:
                 - type
                 type: object
               template:
-                description: what is laid over the objects of this pool; each part replaces that of the Kafka resource
+                description: templates for the objects of this pool; each part replaces that of the Kafka resource
                 properties:
                   initContainer:
-                    description: what is laid over the container
+                    description: template for the container
                     properties:
                       env:
-                        description: further environment variables
+                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -329,10 +329,10 @@ spec:
                         type: array
                     type: object
                   kafkaContainer:
-                    description: what is laid over the container
+                    description: template for the container
                     properties:
                       env:
-                        description: further environment variables
+                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -499,10 +499,10 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: what is laid over the pods
+                    description: template for the pods
                     properties:
                       affinity:
-                        description: which nodes, and which pods beside it
+                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -1177,7 +1177,7 @@ spec:
             - storage
             type: object
           status:
-            description: the nodes that are
+            description: the observed state of the nodes
             properties:
               clusterId:
                 type: string
@@ -1252,7 +1252,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the nodes that are wanted
+            description: the desired state of the nodes
             properties:
               jvmOptions:
                 description: options of a Java virtual machine; Ottla has none, so they change nothing
@@ -1283,7 +1283,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory that are asked for and that are the most
+                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -1295,16 +1295,16 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'the most, such as `memory: 4Gi`'
+                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'what is reserved, such as `cpu: 500m`'
+                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               roles:
-                description: what the nodes do
+                description: roles of the nodes
                 items:
                   enum:
                   - controller
@@ -1312,13 +1312,13 @@ spec:
                   type: string
                 type: array
               storage:
-                description: where data lies
+                description: storage of the nodes
                 properties:
                   class:
                     description: storage class of the claim
                     type: string
                   deleteClaim:
-                    description: whether the claim goes with the cluster
+                    description: whether the claim is deleted with the cluster
                     type: boolean
                   id:
                     description: number of the volume among those of jbod
@@ -1347,11 +1347,11 @@ spec:
                     description: size of the claim
                     type: string
                   sizeLimit:
-                    description: largest size of ephemeral storage
+                    description: size limit of ephemeral storage
                     pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                     type: string
                   type:
-                    description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                    description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                     enum:
                     - ephemeral
                     - persistent-claim
@@ -1409,13 +1409,13 @@ spec:
                 - type
                 type: object
               template:
-                description: what is laid over the objects of this pool; each part replaces that of the Kafka resource
+                description: templates for the objects of this pool; each part replaces that of the Kafka resource
                 properties:
                   initContainer:
-                    description: what is laid over the container
+                    description: template for the container
                     properties:
                       env:
-                        description: further environment variables
+                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -1530,10 +1530,10 @@ spec:
                         type: array
                     type: object
                   kafkaContainer:
-                    description: what is laid over the container
+                    description: template for the container
                     properties:
                       env:
-                        description: further environment variables
+                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -1700,10 +1700,10 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: what is laid over the pods
+                    description: template for the pods
                     properties:
                       affinity:
-                        description: which nodes, and which pods beside it
+                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -2378,7 +2378,7 @@ spec:
             - storage
             type: object
           status:
-            description: the nodes that are
+            description: the observed state of the nodes
             properties:
               clusterId:
                 type: string

@@ -28,15 +28,15 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: How the user proves who it is
+    - description: How the user authenticates
       jsonPath: .spec.authentication.type
       name: Authentication
       type: string
-    - description: How rights are given
+    - description: How the user is authorized
       jsonPath: .spec.authorization.type
       name: Authorization
       type: string
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -55,10 +55,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: the user that is wanted
+            description: the desired state of the user
             properties:
               authentication:
-                description: how the user proves who it is
+                description: how the user authenticates
                 properties:
                   password:
                     properties:
@@ -93,7 +93,7 @@ spec:
                 - type
                 type: object
               authorization:
-                description: what the user may do
+                description: access rules of the user
                 properties:
                   acls:
                     items:
@@ -168,7 +168,7 @@ spec:
                 - acls
                 type: object
               quotas:
-                description: limits of the user
+                description: quotas of the user
                 properties:
                   consumerByteRate:
                     minimum: 0
@@ -201,7 +201,7 @@ spec:
                 type: object
             type: object
           status:
-            description: the user that is
+            description: the observed state of the user
             properties:
               conditions:
                 items:
@@ -235,15 +235,15 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: How the user proves who it is
+    - description: How the user authenticates
       jsonPath: .spec.authentication.type
       name: Authentication
       type: string
-    - description: How rights are given
+    - description: How the user is authorized
       jsonPath: .spec.authorization.type
       name: Authorization
       type: string
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -262,10 +262,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: the user that is wanted
+            description: the desired state of the user
             properties:
               authentication:
-                description: how the user proves who it is
+                description: how the user authenticates
                 properties:
                   password:
                     properties:
@@ -300,7 +300,7 @@ spec:
                 - type
                 type: object
               authorization:
-                description: what the user may do
+                description: access rules of the user
                 properties:
                   acls:
                     items:
@@ -375,7 +375,7 @@ spec:
                 - acls
                 type: object
               quotas:
-                description: limits of the user
+                description: quotas of the user
                 properties:
                   consumerByteRate:
                     minimum: 0
@@ -408,7 +408,7 @@ spec:
                 type: object
             type: object
           status:
-            description: the user that is
+            description: the observed state of the user
             properties:
               conditions:
                 items:
@@ -442,15 +442,15 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: How the user proves who it is
+    - description: How the user authenticates
       jsonPath: .spec.authentication.type
       name: Authentication
       type: string
-    - description: How rights are given
+    - description: How the user is authorized
       jsonPath: .spec.authorization.type
       name: Authorization
       type: string
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -469,10 +469,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: the user that is wanted
+            description: the desired state of the user
             properties:
               authentication:
-                description: how the user proves who it is
+                description: how the user authenticates
                 properties:
                   password:
                     properties:
@@ -507,7 +507,7 @@ spec:
                 - type
                 type: object
               authorization:
-                description: what the user may do
+                description: access rules of the user
                 properties:
                   acls:
                     items:
@@ -582,7 +582,7 @@ spec:
                 - acls
                 type: object
               quotas:
-                description: limits of the user
+                description: quotas of the user
                 properties:
                   consumerByteRate:
                     minimum: 0
@@ -615,7 +615,7 @@ spec:
                 type: object
             type: object
           status:
-            description: the user that is
+            description: the observed state of the user
             properties:
               conditions:
                 items:
@@ -649,15 +649,15 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: How the user proves who it is
+    - description: How the user authenticates
       jsonPath: .spec.authentication.type
       name: Authentication
       type: string
-    - description: How rights are given
+    - description: How the user is authorized
       jsonPath: .spec.authorization.type
       name: Authorization
       type: string
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -676,10 +676,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: the user that is wanted
+            description: the desired state of the user
             properties:
               authentication:
-                description: how the user proves who it is
+                description: how the user authenticates
                 properties:
                   password:
                     properties:
@@ -714,7 +714,7 @@ spec:
                 - type
                 type: object
               authorization:
-                description: what the user may do
+                description: access rules of the user
                 properties:
                   acls:
                     items:
@@ -789,7 +789,7 @@ spec:
                 - acls
                 type: object
               quotas:
-                description: limits of the user
+                description: quotas of the user
                 properties:
                   consumerByteRate:
                     minimum: 0
@@ -822,7 +822,7 @@ spec:
                 type: object
             type: object
           status:
-            description: the user that is
+            description: the observed state of the user
             properties:
               conditions:
                 items:

@@ -36,7 +36,7 @@ spec:
       jsonPath: .spec.user.name
       name: User
       type: string
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string

@@ -24,7 +24,7 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -36,7 +36,7 @@ spec:
       jsonPath: .status.readyBrokers
       name: Brokers
       type: string
-    - description: Whether something is to be looked at
+    - description: Whether the status has warnings
       jsonPath: .status.conditions[?(@.type=="Warning")].status
       name: Warnings
       type: string
@@ -63,7 +63,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the cluster that is wanted
+            description: the desired state of the cluster
             properties:
               clientsCa:
                 description: a certificate authority
@@ -274,7 +274,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -351,7 +351,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -367,7 +367,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -379,11 +379,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -416,10 +416,10 @@ spec:
                             type: object
                         type: object
                       cruiseControlContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -552,10 +552,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -1211,7 +1211,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -1240,10 +1240,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -1359,12 +1359,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -1391,7 +1391,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -1407,7 +1407,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -1419,11 +1419,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -1786,10 +1786,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -2445,7 +2445,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -2474,10 +2474,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -2592,10 +2592,10 @@ spec:
                             type: array
                         type: object
                       topicOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -2723,10 +2723,10 @@ spec:
                             type: object
                         type: object
                       userOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -2855,12 +2855,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -2887,7 +2887,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -2903,7 +2903,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -2915,11 +2915,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -2969,7 +2969,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -3013,7 +3013,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -3035,7 +3035,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -3047,16 +3047,16 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       startupProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -3110,7 +3110,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -3154,7 +3154,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -3176,7 +3176,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -3188,11 +3188,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -3206,7 +3206,7 @@ spec:
                     type: object
                 type: object
               jmxTrans:
-                description: sent metrics elsewhere, until 0.34
+                description: JmxTrans, which forwarded metrics until 0.34
                 properties:
                   image:
                     type: string
@@ -3254,7 +3254,7 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -3266,21 +3266,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -3413,10 +3413,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -4413,7 +4413,7 @@ spec:
                         type: object
                     type: object
                   authorization:
-                    description: who may do what
+                    description: authorization of clients
                     properties:
                       allowOnError:
                         type: boolean
@@ -4502,7 +4502,7 @@ spec:
                     description: image of the pods; the operator's default when absent
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -4540,14 +4540,14 @@ spec:
                     type: object
                   listeners:
                     description: |
-                      where clients connect: an array, or an object in the oldest ages
+                      where clients connect: an array, or an object in the oldest versions
 
                       Fields of each element of a list:
                         name <string> -required-: 1 to 11 lower-case letters and digits
-                        port <integer> -required-: port inside of Kubernetes; 9404 and 9999 are taken
+                        port <integer> -required-: port inside Kubernetes; 9404 and 9999 are reserved
                         type <internal | cluster-ip | nodeport | loadbalancer | route | ingress | tlsroute> -required-: how clients reach it; internal is for clients in the same Kubernetes
                         tls <boolean> -required-: whether connections are encrypted
-                        authentication <Object>: how clients prove who they are; everybody may connect without it
+                        authentication <Object>: how clients authenticate; without it, everyone may connect
                           type <tls | scram-sha-512 | oauth | custom> -required-: tls: client certificates
                           sasl <boolean>
                           listenerConfig <Object>
@@ -4616,8 +4616,8 @@ spec:
                           useServiceDnsDomain <boolean>
                           ipFamilyPolicy <SingleStack | PreferDualStack | RequireDualStack>
                           ipFamilies <[]IPv4 | IPv6>
-                          maxConnections <integer>: most connections to one broker
-                          maxConnectionCreationRate <integer>: most new connections to one broker in a second
+                          maxConnections <integer>: maximum connections per broker
+                          maxConnectionCreationRate <integer>: maximum new connections per broker and second
                           preferredNodePortAddressType <ExternalDNS | ExternalIP | InternalDNS | InternalIP | Hostname>
                           parentRefs <[]Object>
 
@@ -4640,7 +4640,7 @@ spec:
                           overrides <Object>
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -4721,7 +4721,7 @@ spec:
                     - type
                     type: object
                   quotas:
-                    description: limits of clients
+                    description: default client quotas
                     properties:
                       consumerByteRate:
                         minimum: 0
@@ -4769,7 +4769,7 @@ spec:
                         type: string
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -4785,11 +4785,11 @@ spec:
                         type: integer
                     type: object
                   replicas:
-                    description: number of nodes, in the ages without node pools
+                    description: number of nodes of a cluster without node pools
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -4801,22 +4801,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -4845,11 +4845,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -4907,7 +4907,7 @@ spec:
                     - type
                     type: object
                   template:
-                    description: what is laid over the objects that are made
+                    description: templates for the generated objects
                     properties:
                       bootstrapService:
                         description: labels, annotations and IP families of the service
@@ -5036,10 +5036,10 @@ spec:
                             type: object
                         type: object
                       initContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -5167,10 +5167,10 @@ spec:
                             type: object
                         type: object
                       kafkaContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -5346,10 +5346,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -6005,7 +6005,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -6065,10 +6065,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -6204,12 +6204,12 @@ spec:
                     - type
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -6236,7 +6236,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -6252,7 +6252,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -6264,11 +6264,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -6306,7 +6306,7 @@ spec:
                   image:
                     type: string
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -6324,7 +6324,7 @@ spec:
                   logging:
                     type: string
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -6340,7 +6340,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -6352,11 +6352,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -6365,10 +6365,10 @@ spec:
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -6501,10 +6501,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -7160,7 +7160,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -7213,7 +7213,7 @@ spec:
                   type: string
                 type: array
               topicOperator:
-                description: the operator of topics, in the oldest age
+                description: the topic operator, as the oldest versions declared it
                 properties:
                   affinity:
                     properties:
@@ -7562,7 +7562,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -7606,7 +7606,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -7625,7 +7625,7 @@ spec:
                     minimum: 0
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -7637,21 +7637,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -7678,7 +7678,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -7694,7 +7694,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -7706,11 +7706,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -8053,7 +8053,7 @@ spec:
                   image:
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -8090,7 +8090,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -8167,7 +8167,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -8186,7 +8186,7 @@ spec:
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -8198,22 +8198,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -8242,11 +8242,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -8384,10 +8384,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -9043,7 +9043,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -9103,10 +9103,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -9221,10 +9221,10 @@ spec:
                             type: array
                         type: object
                       zookeeperContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -9340,12 +9340,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -9372,7 +9372,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -9388,7 +9388,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -9400,11 +9400,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -9432,7 +9432,7 @@ spec:
             - kafka
             type: object
           status:
-            description: the cluster that is
+            description: the observed state of the cluster
             properties:
               autoRebalance:
                 properties:
@@ -9529,10 +9529,10 @@ spec:
               operatorLastSuccessfulVersion:
                 type: string
               phase:
-                description: what the cluster is doing, in words
+                description: short description of the state of the cluster
                 type: string
               readyBrokers:
-                description: number of brokers that are ready, and of all, such as 1/1
+                description: ready and total brokers, such as 1/1
                 type: string
               registeredNodeIds:
                 items:
@@ -9545,7 +9545,7 @@ spec:
     subresources:
       status: {}
   - additionalPrinterColumns:
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -9557,7 +9557,7 @@ spec:
       jsonPath: .status.readyBrokers
       name: Brokers
       type: string
-    - description: Whether something is to be looked at
+    - description: Whether the status has warnings
       jsonPath: .status.conditions[?(@.type=="Warning")].status
       name: Warnings
       type: string
@@ -9584,7 +9584,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the cluster that is wanted
+            description: the desired state of the cluster
             properties:
               clientsCa:
                 description: a certificate authority
@@ -9795,7 +9795,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -9872,7 +9872,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -9888,7 +9888,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -9900,11 +9900,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -9937,10 +9937,10 @@ spec:
                             type: object
                         type: object
                       cruiseControlContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -10073,10 +10073,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -10732,7 +10732,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -10761,10 +10761,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -10880,12 +10880,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -10912,7 +10912,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -10928,7 +10928,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -10940,11 +10940,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -11307,10 +11307,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -11966,7 +11966,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -11995,10 +11995,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -12113,10 +12113,10 @@ spec:
                             type: array
                         type: object
                       topicOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -12244,10 +12244,10 @@ spec:
                             type: object
                         type: object
                       userOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -12376,12 +12376,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -12408,7 +12408,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -12424,7 +12424,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -12436,11 +12436,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -12490,7 +12490,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -12534,7 +12534,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -12556,7 +12556,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -12568,16 +12568,16 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       startupProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -12631,7 +12631,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -12675,7 +12675,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -12697,7 +12697,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -12709,11 +12709,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -12727,7 +12727,7 @@ spec:
                     type: object
                 type: object
               jmxTrans:
-                description: sent metrics elsewhere, until 0.34
+                description: JmxTrans, which forwarded metrics until 0.34
                 properties:
                   image:
                     type: string
@@ -12775,7 +12775,7 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -12787,21 +12787,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -12934,10 +12934,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -13934,7 +13934,7 @@ spec:
                         type: object
                     type: object
                   authorization:
-                    description: who may do what
+                    description: authorization of clients
                     properties:
                       allowOnError:
                         type: boolean
@@ -14023,7 +14023,7 @@ spec:
                     description: image of the pods; the operator's default when absent
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -14061,14 +14061,14 @@ spec:
                     type: object
                   listeners:
                     description: |
-                      where clients connect: an array, or an object in the oldest ages
+                      where clients connect: an array, or an object in the oldest versions
 
                       Fields of each element of a list:
                         name <string> -required-: 1 to 11 lower-case letters and digits
-                        port <integer> -required-: port inside of Kubernetes; 9404 and 9999 are taken
+                        port <integer> -required-: port inside Kubernetes; 9404 and 9999 are reserved
                         type <internal | cluster-ip | nodeport | loadbalancer | route | ingress | tlsroute> -required-: how clients reach it; internal is for clients in the same Kubernetes
                         tls <boolean> -required-: whether connections are encrypted
-                        authentication <Object>: how clients prove who they are; everybody may connect without it
+                        authentication <Object>: how clients authenticate; without it, everyone may connect
                           type <tls | scram-sha-512 | oauth | custom> -required-: tls: client certificates
                           sasl <boolean>
                           listenerConfig <Object>
@@ -14137,8 +14137,8 @@ spec:
                           useServiceDnsDomain <boolean>
                           ipFamilyPolicy <SingleStack | PreferDualStack | RequireDualStack>
                           ipFamilies <[]IPv4 | IPv6>
-                          maxConnections <integer>: most connections to one broker
-                          maxConnectionCreationRate <integer>: most new connections to one broker in a second
+                          maxConnections <integer>: maximum connections per broker
+                          maxConnectionCreationRate <integer>: maximum new connections per broker and second
                           preferredNodePortAddressType <ExternalDNS | ExternalIP | InternalDNS | InternalIP | Hostname>
                           parentRefs <[]Object>
 
@@ -14161,7 +14161,7 @@ spec:
                           overrides <Object>
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -14242,7 +14242,7 @@ spec:
                     - type
                     type: object
                   quotas:
-                    description: limits of clients
+                    description: default client quotas
                     properties:
                       consumerByteRate:
                         minimum: 0
@@ -14290,7 +14290,7 @@ spec:
                         type: string
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -14306,11 +14306,11 @@ spec:
                         type: integer
                     type: object
                   replicas:
-                    description: number of nodes, in the ages without node pools
+                    description: number of nodes of a cluster without node pools
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -14322,22 +14322,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -14366,11 +14366,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -14428,7 +14428,7 @@ spec:
                     - type
                     type: object
                   template:
-                    description: what is laid over the objects that are made
+                    description: templates for the generated objects
                     properties:
                       bootstrapService:
                         description: labels, annotations and IP families of the service
@@ -14557,10 +14557,10 @@ spec:
                             type: object
                         type: object
                       initContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -14688,10 +14688,10 @@ spec:
                             type: object
                         type: object
                       kafkaContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -14867,10 +14867,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -15526,7 +15526,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -15586,10 +15586,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -15725,12 +15725,12 @@ spec:
                     - type
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -15757,7 +15757,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -15773,7 +15773,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -15785,11 +15785,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -15827,7 +15827,7 @@ spec:
                   image:
                     type: string
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -15845,7 +15845,7 @@ spec:
                   logging:
                     type: string
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -15861,7 +15861,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -15873,11 +15873,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -15886,10 +15886,10 @@ spec:
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -16022,10 +16022,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -16681,7 +16681,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -16734,7 +16734,7 @@ spec:
                   type: string
                 type: array
               topicOperator:
-                description: the operator of topics, in the oldest age
+                description: the topic operator, as the oldest versions declared it
                 properties:
                   affinity:
                     properties:
@@ -17083,7 +17083,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -17127,7 +17127,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -17146,7 +17146,7 @@ spec:
                     minimum: 0
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -17158,21 +17158,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -17199,7 +17199,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -17215,7 +17215,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -17227,11 +17227,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -17574,7 +17574,7 @@ spec:
                   image:
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -17611,7 +17611,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -17688,7 +17688,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -17707,7 +17707,7 @@ spec:
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -17719,22 +17719,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -17763,11 +17763,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -17905,10 +17905,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -18564,7 +18564,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -18624,10 +18624,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -18742,10 +18742,10 @@ spec:
                             type: array
                         type: object
                       zookeeperContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -18861,12 +18861,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -18893,7 +18893,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -18909,7 +18909,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -18921,11 +18921,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -18953,7 +18953,7 @@ spec:
             - kafka
             type: object
           status:
-            description: the cluster that is
+            description: the observed state of the cluster
             properties:
               autoRebalance:
                 properties:
@@ -19050,10 +19050,10 @@ spec:
               operatorLastSuccessfulVersion:
                 type: string
               phase:
-                description: what the cluster is doing, in words
+                description: short description of the state of the cluster
                 type: string
               readyBrokers:
-                description: number of brokers that are ready, and of all, such as 1/1
+                description: ready and total brokers, such as 1/1
                 type: string
               registeredNodeIds:
                 items:
@@ -19066,7 +19066,7 @@ spec:
     subresources:
       status: {}
   - additionalPrinterColumns:
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -19078,7 +19078,7 @@ spec:
       jsonPath: .status.readyBrokers
       name: Brokers
       type: string
-    - description: Whether something is to be looked at
+    - description: Whether the status has warnings
       jsonPath: .status.conditions[?(@.type=="Warning")].status
       name: Warnings
       type: string
@@ -19105,7 +19105,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the cluster that is wanted
+            description: the desired state of the cluster
             properties:
               clientsCa:
                 description: a certificate authority
@@ -19316,7 +19316,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -19393,7 +19393,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -19409,7 +19409,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -19421,11 +19421,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -19458,10 +19458,10 @@ spec:
                             type: object
                         type: object
                       cruiseControlContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -19594,10 +19594,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -20253,7 +20253,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -20282,10 +20282,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -20401,12 +20401,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -20433,7 +20433,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -20449,7 +20449,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -20461,11 +20461,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -20828,10 +20828,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -21487,7 +21487,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -21516,10 +21516,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -21634,10 +21634,10 @@ spec:
                             type: array
                         type: object
                       topicOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -21765,10 +21765,10 @@ spec:
                             type: object
                         type: object
                       userOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -21897,12 +21897,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -21929,7 +21929,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -21945,7 +21945,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -21957,11 +21957,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -22011,7 +22011,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -22055,7 +22055,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -22077,7 +22077,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -22089,16 +22089,16 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       startupProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -22152,7 +22152,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -22196,7 +22196,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -22218,7 +22218,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -22230,11 +22230,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -22248,7 +22248,7 @@ spec:
                     type: object
                 type: object
               jmxTrans:
-                description: sent metrics elsewhere, until 0.34
+                description: JmxTrans, which forwarded metrics until 0.34
                 properties:
                   image:
                     type: string
@@ -22296,7 +22296,7 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -22308,21 +22308,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -22455,10 +22455,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -23455,7 +23455,7 @@ spec:
                         type: object
                     type: object
                   authorization:
-                    description: who may do what
+                    description: authorization of clients
                     properties:
                       allowOnError:
                         type: boolean
@@ -23544,7 +23544,7 @@ spec:
                     description: image of the pods; the operator's default when absent
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -23582,14 +23582,14 @@ spec:
                     type: object
                   listeners:
                     description: |
-                      where clients connect: an array, or an object in the oldest ages
+                      where clients connect: an array, or an object in the oldest versions
 
                       Fields of each element of a list:
                         name <string> -required-: 1 to 11 lower-case letters and digits
-                        port <integer> -required-: port inside of Kubernetes; 9404 and 9999 are taken
+                        port <integer> -required-: port inside Kubernetes; 9404 and 9999 are reserved
                         type <internal | cluster-ip | nodeport | loadbalancer | route | ingress | tlsroute> -required-: how clients reach it; internal is for clients in the same Kubernetes
                         tls <boolean> -required-: whether connections are encrypted
-                        authentication <Object>: how clients prove who they are; everybody may connect without it
+                        authentication <Object>: how clients authenticate; without it, everyone may connect
                           type <tls | scram-sha-512 | oauth | custom> -required-: tls: client certificates
                           sasl <boolean>
                           listenerConfig <Object>
@@ -23658,8 +23658,8 @@ spec:
                           useServiceDnsDomain <boolean>
                           ipFamilyPolicy <SingleStack | PreferDualStack | RequireDualStack>
                           ipFamilies <[]IPv4 | IPv6>
-                          maxConnections <integer>: most connections to one broker
-                          maxConnectionCreationRate <integer>: most new connections to one broker in a second
+                          maxConnections <integer>: maximum connections per broker
+                          maxConnectionCreationRate <integer>: maximum new connections per broker and second
                           preferredNodePortAddressType <ExternalDNS | ExternalIP | InternalDNS | InternalIP | Hostname>
                           parentRefs <[]Object>
 
@@ -23682,7 +23682,7 @@ spec:
                           overrides <Object>
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -23763,7 +23763,7 @@ spec:
                     - type
                     type: object
                   quotas:
-                    description: limits of clients
+                    description: default client quotas
                     properties:
                       consumerByteRate:
                         minimum: 0
@@ -23811,7 +23811,7 @@ spec:
                         type: string
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -23827,11 +23827,11 @@ spec:
                         type: integer
                     type: object
                   replicas:
-                    description: number of nodes, in the ages without node pools
+                    description: number of nodes of a cluster without node pools
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -23843,22 +23843,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -23887,11 +23887,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -23949,7 +23949,7 @@ spec:
                     - type
                     type: object
                   template:
-                    description: what is laid over the objects that are made
+                    description: templates for the generated objects
                     properties:
                       bootstrapService:
                         description: labels, annotations and IP families of the service
@@ -24078,10 +24078,10 @@ spec:
                             type: object
                         type: object
                       initContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -24209,10 +24209,10 @@ spec:
                             type: object
                         type: object
                       kafkaContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -24388,10 +24388,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -25047,7 +25047,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -25107,10 +25107,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -25246,12 +25246,12 @@ spec:
                     - type
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -25278,7 +25278,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -25294,7 +25294,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -25306,11 +25306,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -25348,7 +25348,7 @@ spec:
                   image:
                     type: string
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -25366,7 +25366,7 @@ spec:
                   logging:
                     type: string
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -25382,7 +25382,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -25394,11 +25394,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -25407,10 +25407,10 @@ spec:
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -25543,10 +25543,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -26202,7 +26202,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -26255,7 +26255,7 @@ spec:
                   type: string
                 type: array
               topicOperator:
-                description: the operator of topics, in the oldest age
+                description: the topic operator, as the oldest versions declared it
                 properties:
                   affinity:
                     properties:
@@ -26604,7 +26604,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -26648,7 +26648,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -26667,7 +26667,7 @@ spec:
                     minimum: 0
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -26679,21 +26679,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -26720,7 +26720,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -26736,7 +26736,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -26748,11 +26748,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -27095,7 +27095,7 @@ spec:
                   image:
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -27132,7 +27132,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -27209,7 +27209,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -27228,7 +27228,7 @@ spec:
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -27240,22 +27240,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -27284,11 +27284,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -27426,10 +27426,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -28085,7 +28085,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -28145,10 +28145,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -28263,10 +28263,10 @@ spec:
                             type: array
                         type: object
                       zookeeperContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -28382,12 +28382,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -28414,7 +28414,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -28430,7 +28430,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -28442,11 +28442,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -28474,7 +28474,7 @@ spec:
             - kafka
             type: object
           status:
-            description: the cluster that is
+            description: the observed state of the cluster
             properties:
               autoRebalance:
                 properties:
@@ -28571,10 +28571,10 @@ spec:
               operatorLastSuccessfulVersion:
                 type: string
               phase:
-                description: what the cluster is doing, in words
+                description: short description of the state of the cluster
                 type: string
               readyBrokers:
-                description: number of brokers that are ready, and of all, such as 1/1
+                description: ready and total brokers, such as 1/1
                 type: string
               registeredNodeIds:
                 items:
@@ -28587,7 +28587,7 @@ spec:
     subresources:
       status: {}
   - additionalPrinterColumns:
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -28599,7 +28599,7 @@ spec:
       jsonPath: .status.readyBrokers
       name: Brokers
       type: string
-    - description: Whether something is to be looked at
+    - description: Whether the status has warnings
       jsonPath: .status.conditions[?(@.type=="Warning")].status
       name: Warnings
       type: string
@@ -28626,7 +28626,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the cluster that is wanted
+            description: the desired state of the cluster
             properties:
               clientsCa:
                 description: a certificate authority
@@ -28837,7 +28837,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -28914,7 +28914,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -28930,7 +28930,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -28942,11 +28942,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -28979,10 +28979,10 @@ spec:
                             type: object
                         type: object
                       cruiseControlContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -29115,10 +29115,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -29774,7 +29774,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -29803,10 +29803,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -29922,12 +29922,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -29954,7 +29954,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -29970,7 +29970,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -29982,11 +29982,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -30349,10 +30349,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -31008,7 +31008,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -31037,10 +31037,10 @@ spec:
                             type: object
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -31155,10 +31155,10 @@ spec:
                             type: array
                         type: object
                       topicOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -31286,10 +31286,10 @@ spec:
                             type: object
                         type: object
                       userOperatorContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -31418,12 +31418,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -31450,7 +31450,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -31466,7 +31466,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -31478,11 +31478,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -31532,7 +31532,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -31576,7 +31576,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -31598,7 +31598,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -31610,16 +31610,16 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       startupProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -31673,7 +31673,7 @@ spec:
                             type: array
                         type: object
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -31717,7 +31717,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -31739,7 +31739,7 @@ spec:
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -31751,11 +31751,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -31769,7 +31769,7 @@ spec:
                     type: object
                 type: object
               jmxTrans:
-                description: sent metrics elsewhere, until 0.34
+                description: JmxTrans, which forwarded metrics until 0.34
                 properties:
                   image:
                     type: string
@@ -31817,7 +31817,7 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -31829,21 +31829,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -31976,10 +31976,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -32976,7 +32976,7 @@ spec:
                         type: object
                     type: object
                   authorization:
-                    description: who may do what
+                    description: authorization of clients
                     properties:
                       allowOnError:
                         type: boolean
@@ -33065,7 +33065,7 @@ spec:
                     description: image of the pods; the operator's default when absent
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -33103,14 +33103,14 @@ spec:
                     type: object
                   listeners:
                     description: |
-                      where clients connect: an array, or an object in the oldest ages
+                      where clients connect: an array, or an object in the oldest versions
 
                       Fields of each element of a list:
                         name <string> -required-: 1 to 11 lower-case letters and digits
-                        port <integer> -required-: port inside of Kubernetes; 9404 and 9999 are taken
+                        port <integer> -required-: port inside Kubernetes; 9404 and 9999 are reserved
                         type <internal | cluster-ip | nodeport | loadbalancer | route | ingress | tlsroute> -required-: how clients reach it; internal is for clients in the same Kubernetes
                         tls <boolean> -required-: whether connections are encrypted
-                        authentication <Object>: how clients prove who they are; everybody may connect without it
+                        authentication <Object>: how clients authenticate; without it, everyone may connect
                           type <tls | scram-sha-512 | oauth | custom> -required-: tls: client certificates
                           sasl <boolean>
                           listenerConfig <Object>
@@ -33179,8 +33179,8 @@ spec:
                           useServiceDnsDomain <boolean>
                           ipFamilyPolicy <SingleStack | PreferDualStack | RequireDualStack>
                           ipFamilies <[]IPv4 | IPv6>
-                          maxConnections <integer>: most connections to one broker
-                          maxConnectionCreationRate <integer>: most new connections to one broker in a second
+                          maxConnections <integer>: maximum connections per broker
+                          maxConnectionCreationRate <integer>: maximum new connections per broker and second
                           preferredNodePortAddressType <ExternalDNS | ExternalIP | InternalDNS | InternalIP | Hostname>
                           parentRefs <[]Object>
 
@@ -33203,7 +33203,7 @@ spec:
                           overrides <Object>
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -33284,7 +33284,7 @@ spec:
                     - type
                     type: object
                   quotas:
-                    description: limits of clients
+                    description: default client quotas
                     properties:
                       consumerByteRate:
                         minimum: 0
@@ -33332,7 +33332,7 @@ spec:
                         type: string
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -33348,11 +33348,11 @@ spec:
                         type: integer
                     type: object
                   replicas:
-                    description: number of nodes, in the ages without node pools
+                    description: number of nodes of a cluster without node pools
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -33364,22 +33364,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -33408,11 +33408,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -33470,7 +33470,7 @@ spec:
                     - type
                     type: object
                   template:
-                    description: what is laid over the objects that are made
+                    description: templates for the generated objects
                     properties:
                       bootstrapService:
                         description: labels, annotations and IP families of the service
@@ -33599,10 +33599,10 @@ spec:
                             type: object
                         type: object
                       initContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -33730,10 +33730,10 @@ spec:
                             type: object
                         type: object
                       kafkaContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -33909,10 +33909,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -34568,7 +34568,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -34628,10 +34628,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -34767,12 +34767,12 @@ spec:
                     - type
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -34799,7 +34799,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -34815,7 +34815,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -34827,11 +34827,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -34869,7 +34869,7 @@ spec:
                   image:
                     type: string
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -34887,7 +34887,7 @@ spec:
                   logging:
                     type: string
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -34903,7 +34903,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -34915,11 +34915,11 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -34928,10 +34928,10 @@ spec:
                   template:
                     properties:
                       container:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -35064,10 +35064,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -35723,7 +35723,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -35776,7 +35776,7 @@ spec:
                   type: string
                 type: array
               topicOperator:
-                description: the operator of topics, in the oldest age
+                description: the topic operator, as the oldest versions declared it
                 properties:
                   affinity:
                     properties:
@@ -36125,7 +36125,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -36169,7 +36169,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -36188,7 +36188,7 @@ spec:
                     minimum: 0
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -36200,21 +36200,21 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -36241,7 +36241,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -36257,7 +36257,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -36269,11 +36269,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -36616,7 +36616,7 @@ spec:
                   image:
                     type: string
                   jmxOptions:
-                    description: Java's remote management
+                    description: JMX access
                     properties:
                       authentication:
                         properties:
@@ -36653,7 +36653,7 @@ spec:
                         type: array
                     type: object
                   livenessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -36730,7 +36730,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: when a container counts as alive or ready
+                    description: settings of a liveness or readiness probe
                     properties:
                       failureThreshold:
                         type: integer
@@ -36749,7 +36749,7 @@ spec:
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory that are asked for and that are the most
+                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -36761,22 +36761,22 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'the most, such as `memory: 4Gi`'
+                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'what is reserved, such as `cpu: 500m`'
+                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: where data lies
+                    description: storage of the nodes
                     properties:
                       class:
                         description: storage class of the claim
                         type: string
                       deleteClaim:
-                        description: whether the claim goes with the cluster
+                        description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
                         description: number of the volume among those of jbod
@@ -36805,11 +36805,11 @@ spec:
                         description: size of the claim
                         type: string
                       sizeLimit:
-                        description: largest size of ephemeral storage
+                        description: size limit of ephemeral storage
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       type:
-                        description: ephemeral (gone with the pod), persistent-claim, or jbod (several volumes)
+                        description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                         enum:
                         - ephemeral
                         - persistent-claim
@@ -36947,10 +36947,10 @@ spec:
                             type: object
                         type: object
                       pod:
-                        description: what is laid over the pods
+                        description: template for the pods
                         properties:
                           affinity:
-                            description: which nodes, and which pods beside it
+                            description: node and pod affinity
                             properties:
                               nodeAffinity:
                                 properties:
@@ -37606,7 +37606,7 @@ spec:
                             type: array
                         type: object
                       podDisruptionBudget:
-                        description: labels, annotations and bound of the disruption budget
+                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
                             minimum: 0
@@ -37666,10 +37666,10 @@ spec:
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -37784,10 +37784,10 @@ spec:
                             type: array
                         type: object
                       zookeeperContainer:
-                        description: what is laid over the container
+                        description: template for the container
                         properties:
                           env:
-                            description: further environment variables
+                            description: additional environment variables
                             items:
                               properties:
                                 name:
@@ -37903,12 +37903,12 @@ spec:
                         type: object
                     type: object
                   tlsSidecar:
-                    description: the TLS proxy of ZooKeeper's time
+                    description: the TLS sidecar, which only ZooKeeper needed
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -37935,7 +37935,7 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: when a container counts as alive or ready
+                        description: settings of a liveness or readiness probe
                         properties:
                           failureThreshold:
                             type: integer
@@ -37951,7 +37951,7 @@ spec:
                             type: integer
                         type: object
                       resources:
-                        description: CPU and memory that are asked for and that are the most
+                        description: CPU and memory requests and limits
                         properties:
                           claims:
                             items:
@@ -37963,11 +37963,11 @@ spec:
                               type: object
                             type: array
                           limits:
-                            description: 'the most, such as `memory: 4Gi`'
+                            description: 'limits, such as `memory: 4Gi`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requests:
-                            description: 'what is reserved, such as `cpu: 500m`'
+                            description: 'requests, such as `cpu: 500m`'
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
@@ -37995,7 +37995,7 @@ spec:
             - kafka
             type: object
           status:
-            description: the cluster that is
+            description: the observed state of the cluster
             properties:
               autoRebalance:
                 properties:
@@ -38092,10 +38092,10 @@ spec:
               operatorLastSuccessfulVersion:
                 type: string
               phase:
-                description: what the cluster is doing, in words
+                description: short description of the state of the cluster
                 type: string
               readyBrokers:
-                description: number of brokers that are ready, and of all, such as 1/1
+                description: ready and total brokers, such as 1/1
                 type: string
               registeredNodeIds:
                 items:

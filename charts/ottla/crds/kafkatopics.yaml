@@ -32,11 +32,11 @@ spec:
       jsonPath: .spec.partitions
       name: Partitions
       type: integer
-    - description: Number of copies wanted
+    - description: Desired number of replicas
       jsonPath: .spec.replicas
       name: Replication factor
       type: integer
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -55,7 +55,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the topic that is wanted
+            description: the desired state of the topic
             properties:
               config:
                 description: configuration of the topic
@@ -75,7 +75,7 @@ spec:
                 type: string
             type: object
           status:
-            description: the topic that is
+            description: the observed state of the topic
             properties:
               conditions:
                 items:
@@ -127,11 +127,11 @@ spec:
       jsonPath: .spec.partitions
       name: Partitions
       type: integer
-    - description: Number of copies wanted
+    - description: Desired number of replicas
       jsonPath: .spec.replicas
       name: Replication factor
       type: integer
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -150,7 +150,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the topic that is wanted
+            description: the desired state of the topic
             properties:
               config:
                 description: configuration of the topic
@@ -170,7 +170,7 @@ spec:
                 type: string
             type: object
           status:
-            description: the topic that is
+            description: the observed state of the topic
             properties:
               conditions:
                 items:
@@ -222,11 +222,11 @@ spec:
       jsonPath: .spec.partitions
       name: Partitions
       type: integer
-    - description: Number of copies wanted
+    - description: Desired number of replicas
       jsonPath: .spec.replicas
       name: Replication factor
       type: integer
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -245,7 +245,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the topic that is wanted
+            description: the desired state of the topic
             properties:
               config:
                 description: configuration of the topic
@@ -265,7 +265,7 @@ spec:
                 type: string
             type: object
           status:
-            description: the topic that is
+            description: the observed state of the topic
             properties:
               conditions:
                 items:
@@ -317,11 +317,11 @@ spec:
       jsonPath: .spec.partitions
       name: Partitions
       type: integer
-    - description: Number of copies wanted
+    - description: Desired number of replicas
       jsonPath: .spec.replicas
       name: Replication factor
       type: integer
-    - description: Whether what is wanted is what is
+    - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -340,7 +340,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the topic that is wanted
+            description: the desired state of the topic
             properties:
               config:
                 description: configuration of the topic
@@ -360,7 +360,7 @@ spec:
                 type: string
             type: object
           status:
-            description: the topic that is
+            description: the observed state of the topic
             properties:
               conditions:
                 items:

@@ -85,7 +85,7 @@ fn fixed_difference(object: &Object, observed: &Value) -> Option<String> {
     }
     let made_with = world::annotation(observed, names::FIXED);
     (made_with != world::annotation(&object.body, names::FIXED))
-        .then(|| format!("of spec.{} something is not wanted any more", FIXED.join(", spec.")))
+        .then(|| format!("one of spec.{} has outdated content and cannot be changed", FIXED.join(", spec.")))
 }
 
 /// Returns whether an observed object is up to date, or as close to that as admission control allows.
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_changed_field_is_named_with_the_way_to_it() {
+    fn the_first_changed_field_is_named_by_its_path() {
         let wanted = json!({"metadata": {"name": "a"}, "spec": {"ports": [{"port": 1}, {"port": 2}], "cpu": "1000m"}});
         let mut present = wanted.clone();
         present["spec"]["cpu"] = json!("1");

@@ -184,7 +184,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_nobody_read_is_named_by_its_highest_place() {
+    fn an_unread_section_is_reported_once_by_its_own_path() {
         let spec = json!({
             "kafka": {"replicas": 1, "rack": {"topologyKey": "zone"}, "config": {"a.b": 1, "c": {}}},
             "zookeeper": {"replicas": 3, "storage": {"type": "ephemeral"}},

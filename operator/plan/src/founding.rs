@@ -45,7 +45,7 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let claims: Vec<(Option<&Value>, String)> = claims.map(find).collect();
     let has_disks = pools.iter().any(has_disk);
     if has_disks && claims.len() < controllers.len() {
-        let message = "brokers keep their data on claims, and the metadata that belongs to it would go with the pod of a controller: give \
+        let message = "brokers have persistent storage, but the cluster's metadata would be lost with a controller's pod: give \
                        every controller storage of type persistent-claim";
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message.to_owned());
     }
@@ -182,7 +182,7 @@ fn decide_without_disks(
     if has_been_ready && is_minority && !without.is_empty() {
         let names: Vec<&str> = with_log.iter().map(|(pod, _)| *pod).collect();
         let message = format!(
-            "most controllers have lost their metadata at once, and those that have it cannot decide alone: to begin with an empty cluster, \
+            "most controllers have lost their metadata at once, and the rest cannot form a quorum: to begin with an empty cluster, \
              delete the pods {}",
             names.join(", ")
         );

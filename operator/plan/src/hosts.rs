@@ -47,9 +47,7 @@ pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findin
             }
             Some(Err(why)) => format!("node {machine} cannot be read: {why}"),
         };
-        let message = format!(
-            "clients of node ports are told the address by which Kubernetes knows the machine of pod {name}, and no other: {why}"
-        );
+        let message = format!("node port listeners of pod {name} can only advertise the pod's host IP: {why}");
         findings.warn(&Subject::Kafka, Reason::ListenerIncomplete, message);
     }
     actions

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_never_work_is_found() {
+    fn invalid_objects_are_found() {
         let set = object(
             ObjectKind::StatefulSet,
             &"s".repeat(60),

@@ -237,8 +237,7 @@ fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry
 /// none.
 fn refuse_foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'_>, findings: &mut Findings) {
     for key in ownership::foreign(cluster, objects, inquiry) {
-        let message =
-            format!("{key} exists and is not of this resource's making: nothing is changed while it is there");
+        let message = format!("{key} exists and does not belong to this resource: nothing is changed while it exists");
         findings.refuse_as(&Subject::Kafka, Reason::ForeignObject, message);
     }
 }

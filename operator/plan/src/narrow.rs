@@ -154,7 +154,7 @@ fn relocate(
     let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
     let found = match inquiry.directories(access.clone()) {
         None => return Err(None),
-        Some(Err(why)) => return Err(Some(format!("its broker says what lies there: {why}"))),
+        Some(Err(why)) => return Err(Some(format!("its broker reports the volume's contents: {why}"))),
         Some(Ok(found)) => found,
     };
     let (from, to): (Vec<&ObservedDirectory>, Vec<_>) = found.iter().partition(|one| leaving.contains(&one.path));
@@ -162,7 +162,7 @@ fn relocate(
         return new_disks::check_elsewhere(cluster, node, inquiry);
     }
     if from.iter().any(|directory| !directory.is_cordoned) {
-        return Err(Some("its broker puts nothing new there".to_owned()));
+        return Err(Some("its broker has cordoned it".to_owned()));
     }
     let Moves { left, targets, homeless } = moves::decide(&from, &to);
     if left == 0 {

@@ -378,7 +378,9 @@ impl fmt::Display for Action {
                 let count: usize = partitions.values().map(BTreeSet::len).sum();
                 write!(f, "relocate Pod {pod}: {count} partitions to other volumes")
             }
-            Action::RemoveVoter { pod, node, .. } => write!(f, "retire   Pod {pod}: controller {node} votes no more"),
+            Action::RemoveVoter { pod, node, .. } => {
+                write!(f, "retire   Pod {pod}: controller {node} leaves the quorum")
+            }
             Action::Unregister { pod, node, .. } => write!(f, "forget   Pod {pod}: node {node} has left the cluster"),
             Action::RestartPod { pod, reasons, .. } => {
                 let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_of_the_same_worth_are_the_same() {
+    fn quantities_are_compared_by_value() {
         for (left, right) in [
             ("1", "1000m"),
             ("0.5", "500m"),

@@ -372,19 +372,19 @@ impl fmt::Display for Question {
             Question::Object(key) => write!(f, "is there a {key}?"),
             Question::Settings { broker, access, keys } => {
                 let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-                write!(f, "which values of {} has broker {broker} at {access}?", keys.join(", "))
+                write!(f, "what are the values of {} on broker {broker} at {access}?", keys.join(", "))
             }
             Question::Partitions(access) => {
                 write!(f, "which replicas are in sync, as the brokers at {access} see it?")
             }
             Question::Assignments(access) => write!(f, "which partitions are moving, as {access} sees it?"),
-            Question::Members(access) => write!(f, "which brokers and voters are there, as {access} sees it?"),
-            Question::Directories(access) => write!(f, "what lies in the log directories of {access}?"),
+            Question::Members(access) => write!(f, "which brokers and voters exist, as {access} sees it?"),
+            Question::Directories(access) => write!(f, "which replicas are in the log directories of {access}?"),
             Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),
-            Question::MachineLabel { machine, key } => write!(f, "which {key} has node {machine}?"),
-            Question::MachineAddresses(machine) => write!(f, "which addresses has node {machine}?"),
-            Question::Ports(sockets) => write!(f, "which {} ports have the nodes?", sockets.len()),
-            Question::PrivateKey { holder, .. } => write!(f, "which new private key has {holder}?"),
+            Question::MachineLabel { machine, key } => write!(f, "what is the label {key} of node {machine}?"),
+            Question::MachineAddresses(machine) => write!(f, "what are the addresses of node {machine}?"),
+            Question::Ports(sockets) => write!(f, "which {} ports do the nodes get?", sockets.len()),
+            Question::PrivateKey { holder, .. } => write!(f, "which new private key does {holder} get?"),
         }
     }
 }

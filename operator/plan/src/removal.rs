@@ -211,7 +211,7 @@ impl Departure<'_> {
             return;
         }
         let (pod, access, directory) = (pod.clone(), self.access.clone(), self.members.voters[&node].directory);
-        removal.waits.push(Wait::Removal(pod.clone(), "it votes no more".to_owned()));
+        removal.waits.push(Wait::Removal(pod.clone(), "it has left the quorum".to_owned()));
         removal.actions.push(Action::RemoveVoter { pod, access, node, directory });
     }
 }

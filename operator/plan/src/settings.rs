@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_is_right_or_is_none() {
+    fn patterns_match_whole_keys_and_invalid_ones_are_rejected() {
         let pattern = KeyPattern::read("team/.*|tier").unwrap().unwrap();
         assert!(pattern.matches("team/a") && pattern.matches("tier") && !pattern.matches("my-tier"));
         assert!(OF_STRIMZI.iter().all(|text| matches!(KeyPattern::read(text), Ok(None))));

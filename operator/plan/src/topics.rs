@@ -201,7 +201,8 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<
     }
     let throttled: Vec<&str> = THROTTLES.into_iter().filter(|key| resource.spec["config"].get(key).is_some()).collect();
     if !throttled.is_empty() {
-        let message = format!("spec.config sets {}, which is left to what moves copies", throttled.join(" and "));
+        let message =
+            format!("spec.config sets {}, which is ignored: reassignment tools manage it", throttled.join(" and "));
         warnings.push(warning("InvalidConfig", message));
     }
     let idle = idle_settings(resource);

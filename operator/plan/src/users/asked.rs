@@ -76,7 +76,7 @@ pub(super) fn read(resource: &KafkaUser, controller: &UserController, findings: 
     for path in document.unread() {
         let is_unknown = findings.warnings.iter().any(|finding| finding.message.starts_with(&path.to_string()));
         if !is_unknown {
-            warn(&path, "has no effect beside the other fields here", findings);
+            warn(&path, "has no effect together with the other fields here", findings);
         }
     }
     asked
@@ -143,7 +143,7 @@ fn rules(listed: &Place<'_>, principal: &str, findings: &mut Findings) -> BTreeS
         let host = place.field("host");
         let from = host.text().unwrap_or(host::ALL_HOSTS);
         if !is_host(from) {
-            let why = format!("is {from}, and decides nothing: brokers know clients by their addresses");
+            let why = format!("is {from}, and never matches: brokers identify clients by IP address");
             warn(host.path(), &why, findings);
         }
         let permission = if place.field("type").text() == Some("deny") { Permission::Deny } else { Permission::Allow };
@@ -153,7 +153,7 @@ fn rules(listed: &Place<'_>, principal: &str, findings: &mut Findings) -> BTreeS
                 let known: Vec<String> = known.iter().map(|operation| format!("{operation:?}")).collect();
                 let kind = place.field("resource").field("type");
                 let why = format!(
-                    "is {operation:?}, which nobody needs on a {}: the operations there are {}",
+                    "is {operation:?}, which does not apply to a {}: the valid operations are {}",
                     kind.text().unwrap_or_default(),
                     known.join(", ")
                 );
@@ -175,7 +175,7 @@ fn operations(rule: &Place<'_>, findings: &mut Findings) -> Vec<(Path, Operation
     };
     let (one, several) = (rule.field("operation"), rule.field("operations"));
     if one.is_present() == several.is_present() {
-        let why = "must say what the rule is about by operations: [Read], or others, or by a single operation";
+        let why = "must have either operations, such as [Read], or a single operation";
         findings.refuse(&Subject::User, rule.path(), why);
         return Vec::new();
     }

@@ -276,7 +276,7 @@ fn check_copies(key: &str, text: &str, broker_count: usize, place: &Place<'_>, f
         && broker_count < copies
         && 0 < broker_count
     {
-        let why = format!("is {copies}, and the cluster has {broker_count} broker(s): it must not be more");
+        let why = format!("is {copies}, and the cluster has {broker_count} broker(s): lower it, or add brokers");
         findings.refuse(&Subject::Kafka, place.path(), why);
     }
 }

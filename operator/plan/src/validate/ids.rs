@@ -135,7 +135,7 @@ pub(super) fn next(pool: &KafkaNodePool, subject: &Subject, findings: &mut Findi
         Some(ranges) => ranges.into_iter().flatten().take(IDS_MAX).collect(),
         None => {
             let message = format!(
-                "the annotation {} of KafkaNodePool {} is {text}: a list such as [0, 1, 10-15] of ids up to {last} is right",
+                "the annotation {} of KafkaNodePool {} is {text}: it must be a list of ids up to {last}, such as [0, 1, 10-15]",
                 names::NEXT_NODE_IDS,
                 pool.name()
             );

@@ -241,10 +241,10 @@ fn read_peers(place: &Place<'_>, findings: &mut Findings) -> Option<Option<Vec<N
 fn read_peer(place: &Place<'_>, findings: &mut Findings) -> Option<NetworkPolicyPeer> {
     let peer = place.take().map(|value| serde_json::from_value::<NetworkPolicyPeer>(value.clone()))?;
     let why = match peer {
-        Err(error) => format!("is no peer of a network policy: {error}"),
+        Err(error) => format!("is not a valid NetworkPolicy peer: {error}"),
         Ok(peer) => match (&peer.ip_block, peer.namespace_selector.is_some() || peer.pod_selector.is_some()) {
-            (None, false) => "names nobody: a podSelector, a namespaceSelector or an ipBlock is right".to_owned(),
-            (Some(_), true) => "has an ipBlock beside a selector: one of both is right".to_owned(),
+            (None, false) => "selects nothing: set a podSelector, a namespaceSelector or an ipBlock".to_owned(),
+            (Some(_), true) => "has both an ipBlock and a selector: use only one of them".to_owned(),
             (Some(block), false) if block.cidr.is_empty() => "has an ipBlock without a cidr".to_owned(),
             _ => return Some(peer),
         },

@@ -53,13 +53,15 @@ pub(super) fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mu
         |subject: Subject, why: String| findings.refuse(&subject, &super::field(&["metadata", "name"]), why);
     let mut is_right = true;
     if CLUSTER_LENGTH_MAX < cluster.len() {
-        refuse(Subject::Kafka, format!("is {cluster}, and may have {CLUSTER_LENGTH_MAX} characters"));
+        refuse(Subject::Kafka, format!("must have at most {CLUSTER_LENGTH_MAX} characters (got {cluster})"));
         is_right = false;
     }
     if !cluster.chars().all(is_inner) || !cluster.starts_with(|letter: char| letter.is_ascii_lowercase()) {
         refuse(
             Subject::Kafka,
-            format!("is {cluster}, and services are named after it: a letter, then letters, digits and -"),
+            format!(
+                "must start with a letter and contain only lower-case letters, digits and -, because Service names are derived from it (got {cluster})"
+            ),
         );
         is_right = false;
     }
@@ -67,7 +69,7 @@ pub(super) fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mu
         let name = names::pool(cluster, pool.name());
         if POOL_LENGTH_MAX < name.len() || !name.chars().all(is_inner) {
             let why = format!(
-                "of KafkaNodePool {} makes the name {name}, which may have {POOL_LENGTH_MAX} letters, digits and -",
+                "of KafkaNodePool {} makes the name {name}, which must consist of at most {POOL_LENGTH_MAX} letters, digits and -",
                 pool.name()
             );
             refuse(Subject::Pool(pool.name().to_owned()), why);
@@ -148,7 +150,7 @@ fn read_virtual(
             findings.refuse(
                 &subject,
                 place.path(),
-                "is missing, and the cluster has no KafkaNodePool that would say it",
+                "is missing, and the cluster has no KafkaNodePool: set it, or create a pool",
             );
         }
     }

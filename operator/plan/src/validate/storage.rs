@@ -107,7 +107,7 @@ fn read_wanted(place: &Place<'_>, subject: &Subject, findings: &mut Findings) ->
             return None;
         };
         if volumes.iter().any(|volume: &Volume| volume.id == Some(number)) {
-            findings.refuse(subject, id.path(), format!("is {number}, as that of another volume"));
+            findings.refuse(subject, id.path(), format!("must be unique (got {number} twice)"));
         }
         if element.field("type").peek().is_some_and(|kind| kind == "jbod") {
             findings.refuse(subject, element.field("type").path(), "must be ephemeral or persistent-claim within jbod");
@@ -120,7 +120,11 @@ fn read_wanted(place: &Place<'_>, subject: &Subject, findings: &mut Findings) ->
         volumes.push(Volume { id: Some(number), source: read_source(element, subject, findings)? });
     }
     if 1 < marked.len() {
-        findings.refuse(subject, place.field("volumes").path(), "marks several volumes with kraftMetadata: one may be");
+        findings.refuse(
+            subject,
+            place.field("volumes").path(),
+            "marks several volumes with kraftMetadata: mark at most one",
+        );
     }
     volumes.sort_by_key(|volume| volume.id);
     let metadata = volumes.iter().position(|volume| marked.first().copied() == volume.id).unwrap_or(0);

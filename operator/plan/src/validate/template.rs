@@ -168,12 +168,12 @@ pub(super) fn keys(place: &Place<'_>, are_labels: bool, subject: &Subject, findi
     keys.retain(|key, _| {
         let path = place.path().field(key);
         if key.starts_with(names::STRIMZI) || key.starts_with(names::OTTLA) {
-            findings.refuse(subject, &path, "is the operator's to set");
+            findings.refuse(subject, &path, "is reserved for the operator");
             return false;
         }
         let is_own = are_labels && names::labels("").contains_key(key);
         if is_own {
-            let message = format!("{path} has no effect: by this label the operator knows what is its own");
+            let message = format!("{path} has no effect: the operator identifies its objects by this label");
             findings.warn(subject, Reason::UnsupportedFields, message);
         }
         !is_own
@@ -264,7 +264,7 @@ fn container(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> C
         let path = mount.field("mountPath");
         let inside = path.peek().and_then(Value::as_str).is_some_and(|text| text.starts_with(MOUNTS));
         if !inside {
-            findings.refuse(subject, path.path(), format!("must lie below {MOUNTS}"));
+            findings.refuse(subject, path.path(), format!("must be under {MOUNTS}"));
         }
     }
     ContainerTemplate {
@@ -287,7 +287,7 @@ fn typed<T: DeserializeOwned>(
     match serde_json::from_value(value.clone()) {
         Ok(typed) => Some(typed),
         Err(error) => {
-            findings.refuse(subject, place.path(), format!("is not what Kubernetes takes there: {error}"));
+            findings.refuse(subject, place.path(), format!("is not valid in Kubernetes: {error}"));
             None
         }
     }

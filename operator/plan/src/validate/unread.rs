@@ -3,14 +3,14 @@
 use crate::document::Document;
 use crate::finding::{Findings, Reason, Subject};
 
-const NO_LISTENER: &str = "no listener of the cluster makes use of it";
+const NO_LISTENER: &str = "no listener of the cluster uses it";
 
 /// Reasons why fields that users may rely on have no effect. The longest matching path prefix wins.
 const REASONS: &[(&str, &str)] = &[
     ("spec.kafka.storage.overrides", "storage classes of single brokers are given by node pools"),
-    ("spec.kafka.resources", "the node pools say what nodes may use"),
-    ("spec.kafka.authorization", "the authorization of this type makes no use of it"),
-    ("spec.kafka.listeners", "a listener like this makes no use of it"),
+    ("spec.kafka.resources", "set resources in each KafkaNodePool instead"),
+    ("spec.kafka.authorization", "this type of authorization does not use it"),
+    ("spec.kafka.listeners", "this kind of listener does not use it"),
     ("spec.kafka.template.externalBootstrapService", NO_LISTENER),
     ("spec.kafka.template.perPodService", NO_LISTENER),
     ("spec.template.perPodService", NO_LISTENER),
@@ -43,7 +43,7 @@ const NEEDLESS: &[(&str, &str)] = &[
     ("spec.kafka.replicas", "the node pools say how many nodes there are"),
     ("spec.kafka.storage.id", "only volumes of jbod have ids"),
     ("spec.storage.id", "only volumes of jbod have ids"),
-    ("spec.kafka.storage", "the node pools say where data lies"),
+    ("spec.kafka.storage", "the node pools define the storage"),
     ("spec.kafka.template.statefulset.podManagementPolicy", "pods are always managed in parallel"),
 ];
 

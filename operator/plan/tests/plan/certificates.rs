@@ -157,7 +157,7 @@ fn a_request_to_renew_or_replace_is_fulfilled_once_and_removed() {
 
 /// No node ever loads the new key.
 #[test]
-fn a_stuck_replacement_is_told_and_costs_nobody_a_certificate() {
+fn a_stuck_key_replacement_is_reported_and_no_certificate_expires() {
     let (mut namespace, mut kafka, mut pools) = several();
     ask(&mut namespace, KEY, "strimzi.io/force-replace");
     let plan = namespace.plan(&kafka, &pools);

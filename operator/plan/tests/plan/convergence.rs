@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::support::{Namespace, built, labelled, messages, pool, pooled, shown, smallest, state, with, write};
 
 /// Returns changes of different sizes, each with a name, the initial resource and the changed resource.
-fn roads() -> Vec<(&'static str, Kafka, Kafka)> {
+fn changes() -> Vec<(&'static str, Kafka, Kafka)> {
     let base = smallest();
     let jbod = with(
         &base,
@@ -81,8 +81,8 @@ fn roads() -> Vec<(&'static str, Kafka, Kafka)> {
 }
 
 #[test]
-fn every_road_ends_with_nothing_left_to_do_and_says_so() {
-    for (name, before, after) in roads() {
+fn every_change_converges_and_is_reported() {
+    for (name, before, after) in changes() {
         let (mut namespace, mut kafka) = built(&before);
         assert_eq!(state(&kafka.status), "Ready", "{name}");
         write(&mut kafka, &after);
@@ -99,8 +99,8 @@ fn every_road_ends_with_nothing_left_to_do_and_says_so() {
 }
 
 #[test]
-fn a_crash_after_any_action_changes_nothing_of_where_it_ends() {
-    for (name, before, after) in roads() {
+fn a_crash_after_any_action_leads_to_the_same_end() {
+    for (name, before, after) in changes() {
         let (start, mut kafka) = built(&before);
         write(&mut kafka, &after);
         crate::support::converge_with_crashes(name, &start, &kafka, &[]);
@@ -216,7 +216,7 @@ fn a_paused_resource_is_left_alone() {
 }
 
 #[test]
-fn nothing_is_written_where_somebody_elses_object_stands() {
+fn nothing_is_written_while_a_foreign_object_conflicts() {
     let (built, _) = built(&smallest());
     let mut keys: Vec<_> = built.world.iter().map(|(key, _)| key.clone()).collect();
     keys.push(ObjectKind::StrimziPodSet.named("my-cluster-kafka"));
@@ -246,7 +246,7 @@ fn nothing_is_written_where_somebody_elses_object_stands() {
 }
 
 #[test]
-fn secrets_of_an_authority_that_the_user_brings_stand_in_nobodys_way() {
+fn secrets_of_a_user_provided_ca_are_not_foreign_objects() {
     let mut namespace = Namespace::default();
     let key = ObjectKind::Secret.named("my-cluster-cluster-ca");
     namespace.world.insert(ottla_plan::Object { key, body: json!({"metadata": {"name": "my-cluster-cluster-ca"}}) });
@@ -307,7 +307,7 @@ fn a_cluster_that_is_left_to_pools_waits_for_the_first() {
 }
 
 #[test]
-fn topics_of_other_namespaces_are_served_only_where_the_operator_is_told_to() {
+fn topics_of_other_namespaces_are_served_only_if_the_operator_allows_it() {
     for section in ["/entityOperator", "/topicOperator"] {
         let watched = json!({"watchedNamespace": "b"});
         let asked = if section == "/entityOperator" { json!({"topicOperator": watched}) } else { watched };
@@ -346,7 +346,7 @@ fn a_pool_gives_its_nodes_their_names_and_ids() {
 }
 
 #[test]
-fn nodes_keep_their_ids_whatever_is_lost_of_what_remembers_them() {
+fn nodes_keep_their_ids_if_the_config_map_or_stateful_set_is_lost() {
     let mut pools = [pool("dual", 1, &json!(["controller", "broker"]))];
     pools[0].metadata.annotations = Some([("strimzi.io/next-node-ids".to_owned(), "[7-9]".to_owned())].into());
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());

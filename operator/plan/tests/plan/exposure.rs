@@ -56,7 +56,7 @@ fn bootstrap(kafka: &Kafka) -> Vec<&str> {
 }
 
 #[test]
-fn every_broker_tells_its_address_and_shows_a_certificate_for_it() {
+fn every_broker_advertises_its_address_and_has_a_certificate_for_it() {
     let hosts = json!({
         "hostTemplate": "broker-{nodeId}.example.com",
         "bootstrap": {"host": "kafka.example.com"},
@@ -118,7 +118,7 @@ fn every_broker_tells_its_address_and_shows_a_certificate_for_it() {
 }
 
 #[test]
-fn clients_of_node_ports_are_told_the_machine_of_each_broker() {
+fn node_port_listeners_advertise_the_machine_of_each_broker() {
     let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("nodeport", &json!({})));
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0);
     assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
@@ -144,7 +144,7 @@ fn clients_of_node_ports_are_told_the_machine_of_each_broker() {
 }
 
 #[test]
-fn what_a_kubernetes_cannot_give_closes_one_listener_alone() {
+fn an_unavailable_address_closes_only_its_listener() {
     for (kind, expected) in [
         (
             "loadbalancer",
@@ -172,7 +172,7 @@ fn what_a_kubernetes_cannot_give_closes_one_listener_alone() {
 }
 
 #[test]
-fn the_address_of_one_broker_is_no_matter_of_the_others() {
+fn a_new_address_restarts_only_its_broker() {
     let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("loadbalancer", &json!({})));
     converge(&mut namespace, &mut kafka, &mut pools);
     pools[0].spec["replicas"] = json!(3);
@@ -223,7 +223,7 @@ fn brokers_start_although_their_routes_cannot_be_created() {
 }
 
 #[test]
-fn what_led_to_a_listener_goes_with_it() {
+fn services_and_routes_are_deleted_with_their_listener() {
     for kind in ["route", "ingress", "tlsroute"] {
         let hosts = json!({"hostTemplate": "b{nodeId}.example.com", "bootstrap": {"host": "k.example.com"}});
         let mut hosts = hosts;

@@ -51,7 +51,7 @@ fn seen(kafka: &Kafka) -> (&'static str, String) {
 }
 
 #[test]
-fn flux_and_argo_cd_know_how_a_cluster_is() {
+fn flux_and_argo_cd_read_the_health_of_a_cluster() {
     let (mut namespace, mut kafka) = (Namespace::default(), smallest());
     namespace.is_without_image = true;
     namespace.reconcile(&mut kafka, &mut []);

@@ -170,7 +170,7 @@ fn a_pool_with_claims_is_not_replaced_by_an_ephemeral_one() {
 }
 
 #[test]
-fn a_node_that_gets_company_is_not_restarted_for_it() {
+fn a_scale_up_restarts_no_node() {
     let (mut namespace, kafka) = built(&smallest());
     let mut kafka = with(&kafka, "/kafka/replicas", json!(3));
     let plans = namespace.converge(&mut kafka, &mut []);
@@ -179,7 +179,7 @@ fn a_node_that_gets_company_is_not_restarted_for_it() {
 }
 
 #[test]
-fn metadata_that_goes_with_a_pod_is_refused_beside_data_that_stays() {
+fn ephemeral_controllers_are_refused_with_persistent_brokers() {
     let mut pools = [pool("a", 1, &json!(["controller"])), pool("b", 1, &json!(["broker"]))];
     pools[0].spec["storage"] = json!({"type": "ephemeral"});
     let plan = Namespace::default().plan(&pooled(), &pools);

@@ -133,7 +133,7 @@ fn standing(kafka: &Kafka, pools: &[KafkaNodePool]) -> World {
 }
 
 #[test]
-fn no_field_of_a_kafka_is_ignored_in_silence() {
+fn no_field_of_a_kafka_is_silently_ignored() {
     let base = smallest();
     // Each form of `listeners` has its own base.
     let mut by_kind = base.clone();
@@ -157,7 +157,7 @@ fn no_field_of_a_kafka_is_ignored_in_silence() {
 }
 
 #[test]
-fn no_field_of_a_pool_is_ignored_in_silence() {
+fn no_field_of_a_pool_is_silently_ignored() {
     let mut kafka = smallest();
     let part = kafka.spec["kafka"].as_object_mut().unwrap();
     part.remove("replicas");
@@ -180,7 +180,7 @@ fn no_field_of_a_pool_is_ignored_in_silence() {
 }
 
 #[test]
-fn no_field_of_a_topic_is_ignored_in_silence() {
+fn no_field_of_a_topic_is_silently_ignored() {
     let base = KafkaTopic::new("streams", "my-topic", json!({"partitions": 1}));
     let unchanged = plan_topic(&base, &[], None, NOW);
     let silent = silent(Kind::KafkaTopic, |leaf| {
@@ -196,7 +196,7 @@ fn no_field_of_a_topic_is_ignored_in_silence() {
 
 /// Every topic and broker setting either has an effect in our brokers or is reported by a condition.
 #[test]
-fn no_setting_without_effect_is_taken_in_silence() {
+fn every_setting_without_effect_is_reported() {
     let names = ["7", "0.7", "true", "false", "uncompressed", "compact", "a:1", "x"];
     let other = |key: &Key| {
         let values =
@@ -287,7 +287,7 @@ fn security_fails_closed() {
 /// An unknown field that may have been meant to protect a listener refuses the resource, and a running cluster stays as
 /// it is.
 #[test]
-fn what_is_not_understood_of_a_listener_opens_nothing() {
+fn an_unknown_field_of_a_listener_opens_nothing() {
     let list = |more: &Value| {
         let mut kafka = smallest();
         let listener = kafka.spec["kafka"]["listeners"][0].as_object_mut().unwrap();
@@ -318,16 +318,16 @@ fn what_is_not_understood_of_a_listener_opens_nothing() {
             peers(json!({"podSelector": {"matchLabel": {"app": "x"}}})),
             ".networkPolicyPeers[1].podSelector.matchLabel is not a field of Kafka: did you mean matchLabels?",
         ),
-        (peers(json!({})), ".networkPolicyPeers[1] names nobody"),
-        (peers(json!({"podSelector": null})), ".networkPolicyPeers[1] names nobody"),
+        (peers(json!({})), ".networkPolicyPeers[1] selects nothing"),
+        (peers(json!({"podSelector": null})), ".networkPolicyPeers[1] selects nothing"),
         (peers(json!({"ipBlock": {}})), ".networkPolicyPeers[1] has an ipBlock without a cidr"),
         (
             peers(json!({"ipBlock": {"cidr": "10.0.0.0/8"}, "podSelector": {}})),
-            ".networkPolicyPeers[1] has an ipBlock beside",
+            ".networkPolicyPeers[1] has both an ipBlock and a selector",
         ),
         (
             peers(json!({"podSelector": {"matchLabels": {"app": null}}})),
-            ".networkPolicyPeers[1] is no peer of a network policy",
+            ".networkPolicyPeers[1] is not a valid NetworkPolicy peer",
         ),
     ] {
         for (kafka, place) in

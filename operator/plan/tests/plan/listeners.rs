@@ -202,7 +202,7 @@ fn passwords_and_settings_of_users_become_settings_of_the_listener() {
 }
 
 #[test]
-fn nodes_and_the_operator_have_all_rights_beside_whom_the_user_names() {
+fn nodes_and_the_operator_are_added_to_the_super_users() {
     let rules = json!({"type": "simple", "superUsers": ["CN=admin,O=example", "root"]});
     let (namespace, kafka) = built(&with(&smallest(), "/kafka/authorization", rules));
     assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
@@ -234,7 +234,7 @@ fn a_certificate_names_the_id_of_its_node_and_not_the_ordinal_of_its_pod() {
 }
 
 #[test]
-fn the_certificate_of_a_user_is_copied_and_a_broken_one_costs_nobody_anything() {
+fn a_provided_certificate_is_copied_and_a_broken_one_is_not() {
     let named = json!({"secretName": "my-secret", "certificate": "my.crt", "key": "my.key"});
     let listener = tls(&json!({"configuration": {"brokerCertChainAndKey": named}}));
     let (mut namespace, mut kafka) = built(&beside_plain(&listener));
@@ -366,7 +366,10 @@ fn wrong_and_unserved_listeners_are_named() {
     let keystore = json!({"type": "custom", "sasl": false, "listenerConfig": {"ssl.keystore.location": "/x"}});
     refused(
         &tls(&json!({"authentication": keystore})),
-        &["listenerConfig[\"ssl.keystore.location\"] is the operator's to set", "configuration.brokerCertChainAndKey"],
+        &[
+            "listenerConfig[\"ssl.keystore.location\"] is reserved for the operator",
+            "configuration.brokerCertChainAndKey",
+        ],
     );
     for (host, why) in [("a,PLAIN-9092://b", "a DNS name"), ("*.example.com", "must be one host")] {
         let brokers = json!([{"broker": 0, "advertisedHost": host}]);

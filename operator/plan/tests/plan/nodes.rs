@@ -17,7 +17,7 @@ fn pods(namespace: &Namespace) -> Vec<&str> {
 }
 
 #[test]
-fn a_pool_that_grows_into_taken_ids_gives_its_pod_another_and_writes_it_down_first() {
+fn a_pool_that_grows_into_taken_ids_records_other_ids_first() {
     let mut pools = [pool("a", 3, &json!(["controller", "broker"])), pool("b", 3, &json!(["broker"]))];
     let (mut namespace, mut kafka) = built_of(&mut pools);
     assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
@@ -94,7 +94,7 @@ fn a_cluster_is_founded_once_and_by_one_controller() {
 }
 
 #[test]
-fn the_only_controller_that_lost_its_disk_waits_for_a_word_of_the_user() {
+fn the_only_controller_that_lost_its_disk_waits_for_an_annotation() {
     let (mut namespace, mut kafka) = built(&smallest());
     let quorum = |namespace: &Namespace| entry(namespace, "my-cluster-kafka-config", "quorum");
     let lose_disk = |namespace: &mut Namespace| {
@@ -327,7 +327,7 @@ fn groups_depend_on_no_single_broker_once_a_cluster_has_grown() {
 }
 
 #[test]
-fn what_a_stateful_set_scaled_by_hand_left_behind_gives_nobody_the_id_of_another() {
+fn a_claim_left_by_manual_scaling_causes_no_duplicate_id() {
     let roles = json!(["controller", "broker"]);
     let mut pools = [pool("a", 3, &roles), pool("b", 3, &roles)];
     let (mut namespace, mut kafka) = built_of(&mut pools);

@@ -117,7 +117,7 @@ fn no_value_in_a_topic_stops_the_operator() {
 
 /// Anyone with write access to a namespace can put any value into its objects.
 #[test]
-fn no_value_in_what_stands_stops_the_operator() {
+fn no_value_in_an_observed_object_stops_the_operator() {
     fn pointers(value: &Value, pointer: &str, all: &mut Vec<String>) {
         let below: Vec<(String, &Value)> = match value {
             Value::Object(fields) => fields.iter().map(|(key, value)| (key.replace('/', "~1"), value)).collect(),
@@ -177,7 +177,7 @@ fn no_value_of_replicas_set_by_hand_outlasts_a_lost_config_map() {
 }
 
 #[test]
-fn a_port_that_is_none_is_refused_with_its_bounds() {
+fn an_invalid_port_is_refused_with_its_bounds() {
     for (port, why) in [
         (json!(2_147_483_648_i64), "must be a whole number from 9092 to 65535, and is 2147483648"),
         (json!(65_536), "must be a whole number from 9092 to 65535, and is 65536"),

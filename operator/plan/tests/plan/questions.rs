@@ -48,7 +48,7 @@ fn answers_lead_to_the_plan_of_a_world_that_is_known_whole() {
 
 /// An object without our label would be overwritten unless it is looked up by name.
 #[test]
-fn everything_that_can_stand_in_the_way_is_asked_for_before_anything_is_created() {
+fn every_possible_conflict_is_looked_up_before_anything_is_created() {
     let (built, _) = built(&smallest());
     let asked = plan(&World::partial()).questions;
     let is_asked = |kind: ObjectKind, name: &str| asked.contains(&Question::Object(kind.named(name)));

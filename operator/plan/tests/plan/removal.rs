@@ -87,7 +87,7 @@ fn leave_alone(namespace: &mut Namespace, set: &str) {
 }
 
 #[test]
-fn a_pool_leaves_although_nobody_looks_after_its_pods() {
+fn a_pool_leaves_even_without_its_stateful_set() {
     let mut both = [pool("new", 3, &json!(["controller", "broker"])), pool("old", 2, &json!(["controller", "broker"]))];
     let (mut namespace, mut kafka) = built_of(&mut both);
     namespace.partitions.push(partition("orders-0", &[3]));
@@ -126,7 +126,7 @@ fn nodes_keep_the_roles_that_others_rely_on() {
 }
 
 #[test]
-fn whoever_asks_for_other_nodes_to_leave_is_told_which_do() {
+fn remove_node_ids_gets_a_warning_that_names_the_leaving_nodes() {
     let (namespace, kafka, mut pools) = mixed(3);
     pools[0].metadata.annotations = Some([("strimzi.io/remove-node-ids".to_owned(), "[0]".to_owned())].into());
     assert!(namespace.plan(&kafka, &pools).is_settled());
@@ -136,7 +136,7 @@ fn whoever_asks_for_other_nodes_to_leave_is_told_which_do() {
 }
 
 #[test]
-fn brokers_that_do_not_answer_are_not_taken_apart() {
+fn no_node_is_removed_while_brokers_do_not_answer() {
     let (mut namespace, mut kafka, mut pools) = mixed(3);
     pools[0].spec["replicas"] = json!(1);
     namespace.silence = Some("they sleep".to_owned());
@@ -193,7 +193,7 @@ fn the_nodes_of_a_deleted_pool_hand_everything_on() {
 
 /// The replica count changes again after any number of passes.
 #[test]
-fn whoever_changes_his_mind_loses_nothing() {
+fn scaling_again_at_any_point_loses_nothing() {
     for [before, then, last] in [[3, 1, 3], [3, 1, 2], [3, 2, 1], [1, 3, 1], [2, 1, 2], [2, 3, 2]] {
         let (mut namespace, mut kafka, mut pools) = mixed(before);
         let mut sweep = Sweep::default();
@@ -211,7 +211,7 @@ fn whoever_changes_his_mind_loses_nothing() {
 }
 
 #[test]
-fn a_crash_after_any_action_changes_nothing_for_those_who_leave() {
+fn a_crash_after_any_action_changes_nothing_for_leaving_nodes() {
     let (shrinking, kafka, pools) = mixed(3);
     let mut fewer = pools.to_vec();
     fewer[0].spec["replicas"] = json!(1);
@@ -227,7 +227,7 @@ fn a_crash_after_any_action_changes_nothing_for_those_who_leave() {
 }
 
 #[test]
-fn whoever_gives_up_replicas_keeps_the_votes() {
+fn a_forced_scale_down_keeps_the_quorum() {
     let (mut namespace, mut kafka, mut pools) = mixed(5);
     pools[0].spec["replicas"] = json!(2);
     let forced = [("strimzi.io/skip-broker-scaledown-check".to_owned(), "true".to_owned())];

@@ -143,7 +143,7 @@ fn condition<'a>(status: &'a Value, kind: &str) -> Option<&'a Value> {
 }
 
 #[test]
-fn a_planned_restart_is_told_by_a_condition_of_its_own_and_is_no_outage_unless_it_takes_too_long() {
+fn a_planned_restart_has_its_own_condition_and_is_no_outage_unless_it_takes_too_long() {
     let (mut namespace, mut kafka) = built(&smallest());
     configure(&mut kafka, json!({"num.partitions": 3}));
     let pod = ObjectKind::Pod.named("my-cluster-kafka-0");
@@ -207,7 +207,7 @@ fn the_upgrade_from_an_operator_that_remembered_less_is_spread_as_well() {
 }
 
 #[test]
-fn another_operator_restarts_each_cluster_at_a_time_of_its_own_and_a_user_is_served_at_once() {
+fn an_operator_upgrade_spreads_restarts_but_a_user_s_change_applies_at_once() {
     are_restarted_one_by_one(|settings| settings.image = "localhost/ottla/broker:next".to_owned());
 }
 

@@ -158,7 +158,7 @@ fn an_existing_topic_is_adopted_grown_and_its_settings_made_to_match() {
 }
 
 #[test]
-fn what_cannot_be_done_is_said_and_the_rest_is_done() {
+fn impossible_changes_are_reported_and_the_others_are_made() {
     let mut topic = resource("my-topic", json!({"partitions": 2, "replicas": 3, "config": {"retention.ms": 5}}));
     let mut brokers = Brokers::with("my-topic", 3, 1, &[]);
     let (said, _) = run(&mut topic, &[], &mut brokers);
@@ -183,7 +183,7 @@ fn a_changed_name_is_refused_and_touches_neither_topic() {
 }
 
 #[test]
-fn the_oldest_of_two_resources_has_the_say() {
+fn the_older_of_two_resources_controls_the_topic() {
     let old = resource("old", json!({"topicName": "shared", "partitions": 2}));
     let mut young = resource("young", json!({"topicName": "shared", "partitions": 9}));
     young.metadata.creation_timestamp = Some(Time(jiff::Timestamp::from_second(60).unwrap()));

@@ -249,14 +249,14 @@ fn a_wrong_resource_names_the_field_and_changes_nothing() {
             json!({"authentication": {"type": "scram-sha-512", "password": {"valueFrom": {"secretKeyRef": {"name": "x"}}}}}),
             "spec.authentication.password.valueFrom.secretKeyRef.key is missing",
         ),
-        ("a", rule(&json!({"operations": ["Read"]})), "spec.authorization.acls[0] must say what the rule is about"),
+        ("a", rule(&json!({"operations": ["Read"]})), "spec.authorization.acls[0] must have either operations"),
         ("a", rule(&json!({"typ": "deny"})), "spec.authorization.acls[0].typ is not a field of KafkaUser"),
-        ("a", rule(&json!({"operation": null})), "spec.authorization.acls[0] must say what the rule is about"),
+        ("a", rule(&json!({"operation": null})), "spec.authorization.acls[0] must have either operations"),
         ("a", rule(&json!({"resource": {"type": "group"}})), "spec.authorization.acls[0].resource.name is missing"),
         (
             "a",
             json!({"template": {"secret": {"metadata": {"annotations": {FORCE_RENEW: "true"}}}}}),
-            "spec.template.secret.metadata.annotations[\"strimzi.io/force-renew\"] is the operator's to set",
+            "spec.template.secret.metadata.annotations[\"strimzi.io/force-renew\"] is reserved for the operator",
         ),
     ] {
         let (mut cluster, mut wrong) = (Cluster::default(), user(name, spec));
@@ -273,9 +273,9 @@ fn what_has_no_effect_is_warned_of() {
         (json!({"quota": {}}), "spec.quota is not a field of KafkaUser: did you mean quotas?"),
         (
             rule(&json!({"resource": {"type": "group", "name": "g"}, "operation": "Write"})),
-            "spec.authorization.acls[0].operation is Write, which nobody needs on a group: the operations there are Read, Describe,",
+            "spec.authorization.acls[0].operation is Write, which does not apply to a group: the valid operations are Read, Describe,",
         ),
-        (rule(&json!({"host": "example.com"})), "spec.authorization.acls[0].host is example.com, and decides nothing"),
+        (rule(&json!({"host": "example.com"})), "spec.authorization.acls[0].host is example.com, and never matches"),
         (
             rule(&json!({"resource": {"type": "cluster", "name": "mine"}, "operation": "Create"})),
             "spec.authorization.acls[0].resource.name has no effect",

@@ -79,7 +79,7 @@ fn a_crash_after_any_action_loses_nothing_of_a_volume() {
 }
 
 #[test]
-fn whoever_wants_the_volume_back_gets_it_at_any_time() {
+fn the_removal_of_a_volume_can_be_reverted_at_any_point() {
     let (mut namespace, mut kafka, mut pools) = built();
     let mut sweep = Sweep::default();
     for passes in 0..14 {
@@ -119,7 +119,7 @@ fn a_volume_stays_while_brokers_are_silent_or_others_lack_what_a_broken_pod_has(
     namespace.silence = Some("they sleep".to_owned());
     for _ in 0..4 {
         let plan = namespace.reconcile(&mut kafka, &mut pools);
-        assert!(plan.to_string().contains("its broker says what lies there: they sleep"), "{plan}");
+        assert!(plan.to_string().contains("its broker reports the volume's contents: they sleep"), "{plan}");
     }
     let scaling = kafka.status["conditions"].as_array().unwrap().iter().find(|one| one["type"] == "Scaling").unwrap();
     assert_eq!(scaling["reason"], "VolumesLeaving");

@@ -61,7 +61,7 @@ fn read_custom(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) ->
         let path = value.path().clone();
         if key.starts_with(KEYSTORE) {
             let remedy = asked.place.field("configuration").field("brokerCertChainAndKey");
-            let why = format!("is the operator's to set: name a certificate of your own in {}", remedy.path());
+            let why = format!("is reserved for the operator: name a certificate of your own in {}", remedy.path());
             findings.refuse(&Subject::Kafka, &path, why);
             continue;
         }

@@ -73,6 +73,6 @@ fn a_secret_of_somebody_else_is_named_and_not_overwritten() {
         let (mut namespace, mut kafka) = (Namespace::default(), smallest());
         store(&mut namespace, name, [("token".to_owned(), b"theirs".to_vec())].into());
         assert!(namespace.reconcile(&mut kafka, &mut []).actions.is_empty(), "{name}");
-        check_said(&kafka, &format!("Secret {name} exists and is not of this resource's making"));
+        check_said(&kafka, &format!("Secret {name} exists and does not belong to this resource"));
     }
 }
