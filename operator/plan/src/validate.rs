@@ -145,10 +145,7 @@ fn read(
         return None;
     }
     let name = kafka.name().to_owned();
-    if !nodes::check_names(&name, pools, findings)
-        || !nodes::check_pools(kafka, pools, findings)
-        || !nodes::check_count(&part, pools, findings)
-    {
+    if !nodes::check(kafka, pools, &part, findings) {
         return None;
     }
     let broker_count = nodes::broker_count(&part, pools);

@@ -42,8 +42,15 @@ pub(super) fn broker_count(part: &Place<'_>, pools: &[&KafkaNodePool]) -> usize 
     usize::try_from(count).unwrap_or(0)
 }
 
+/// Checks the rules without which the nodes cannot be read. Returns whether they all hold.
+pub(super) fn check(kafka: &Kafka, pools: &[&KafkaNodePool], part: &Place<'_>, findings: &mut Findings) -> bool {
+    check_names(kafka.name(), pools, findings)
+        && check_pools(kafka, pools, findings)
+        && check_count(part, pools, findings)
+}
+
 /// Checks that the names of a cluster and its pools yield valid object names and label values.
-pub(super) fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
+fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
     /// A Service name has at most 63 characters, and the longest suffix is `-kafka-bootstrap`.
     const CLUSTER_LENGTH_MAX: usize = 63 - "-kafka-bootstrap".len();
     /// A StatefulSet's name plus an 11-character hash must fit into a label value.
@@ -81,7 +88,7 @@ pub(super) fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mu
 
 /// Checks that a cluster with node pools enabled has at least one. Manifests are applied one by one, and older ones
 /// also have `spec.kafka.replicas` and `storage`, which would otherwise create nodes with other names.
-pub(super) fn check_pools(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
+fn check_pools(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
     let is_right = !pools.is_empty() || kafka.annotation(names::NODE_POOLS) != Some("enabled");
     if !is_right {
         let message =
@@ -93,7 +100,7 @@ pub(super) fn check_pools(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mu
 
 /// Checks that the number of nodes is within [`NODES_MAX`]. Validation must stop otherwise: even a refused cluster is
 /// rendered, at a cost that grows with the square of its controllers.
-pub(super) fn check_count(part: &Place<'_>, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
+fn check_count(part: &Place<'_>, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
     let of_kafka = part.field("replicas");
     let total = match pools {
         [] => of_kafka.peek().and_then(Value::as_i64).unwrap_or(0),
@@ -117,7 +124,7 @@ pub(super) fn check_count(part: &Place<'_>, pools: &[&KafkaNodePool], findings: 
     false
 }
 
-/// Reads the nodes of a cluster that has passed [`check_count`].
+/// Reads the nodes of a cluster that has passed [`check`].
 pub(super) fn read(
     kafka: &Kafka,
     pools: &[&KafkaNodePool],
