@@ -4,7 +4,7 @@ use ottla_test_kubernetes::operator::{eventually, service_account};
 use ottla_test_kubernetes::{Kubectl, api_server, use_ecdsa};
 use serde_json::{Value, json};
 
-use crate::{ALONE, names, shared, start, status};
+use crate::{ALONE, names, shared, start};
 
 #[test]
 fn an_unserved_user_and_an_overlong_cluster_name_are_reported() {
