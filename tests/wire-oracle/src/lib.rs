@@ -4,7 +4,8 @@
 //! The tests are in `tests/`. They compare with Kafka's Java classes and with the `kafka-protocol` crate, decode
 //! mutated bytes, and check the memory limit of decoding. The fuzz targets use the table too.
 //!
-//! Reading order: [`codec`], [`random`], [`value`], [`draw`], [`render`], [`encode`](mod@encode), [`decode`](mod@decode), [`schema`].
+//! Reading order: [`codec`], [`random`], [`value`], [`draw`], [`render`], [`encode`](mod@encode),
+//! [`decode`](mod@decode), [`schema`].
 
 pub mod codec;
 pub mod decode;

@@ -27,8 +27,8 @@ pub trait Reports: Send + Sync {
 /// Checks the parts of a new configuration that only the shell can verify: whether its certificates and addresses are
 /// usable.
 pub trait Preflight: Send + Sync {
-    /// Checks the settings that differ from those in force, without blocking the calling thread. Changes nothing. The error
-    /// says why the configuration could not take effect.
+    /// Checks the settings that differ from those in force, without blocking the calling thread. Changes nothing. The
+    /// error says why the configuration could not take effect.
     fn check(&self, current: Arc<BrokerConfig>, changed: BrokerConfig) -> BoxFuture<Result<(), String>>;
 }
 

@@ -1,8 +1,8 @@
 //! CreateDelegationToken, RenewDelegationToken, ExpireDelegationToken and DescribeDelegationToken (KIP-48, KIP-373).
 //!
-//! All four need a client that has authenticated, and not with a token. A client needs no right for its own tokens. Creating a token
-//! for another owner needs CreateTokens on that user. Seeing the tokens of others needs Describe on the token or DescribeTokens on its
-//! owner. Logins with a token are in [`login`].
+//! All four need a client that has authenticated, and not with a token. A client needs no right for its own tokens.
+//! Creating a token for another owner needs CreateTokens on that user. Seeing the tokens of others needs Describe on
+//! the token or DescribeTokens on its owner. Logins with a token are in [`login`].
 
 pub(crate) mod login;
 

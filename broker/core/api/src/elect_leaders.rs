@@ -1,5 +1,5 @@
-//! ElectLeaders: elects the preferred leaders of partitions, or any live replica of partitions without a leader. Needs Alter
-//! on the cluster.
+//! ElectLeaders: elects the preferred leaders of partitions, or any live replica of partitions without a leader. Needs
+//! Alter on the cluster.
 
 use ottla_commit_log::Files;
 use ottla_metadata::decide::Refusal;

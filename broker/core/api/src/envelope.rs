@@ -1,7 +1,7 @@
 //! Envelope: a broker forwards a client's request to the active controller, together with the client's principal.
 //!
-//! [`forward`] is the broker's side, [`handle`] the controller's. The broker needs ClusterAction on the cluster; the client needs
-//! the rights for its own request.
+//! [`forward`] is the broker's side, [`handle`] the controller's. The broker needs ClusterAction on the cluster; the
+//! client needs the rights for its own request.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -106,7 +106,7 @@ pub(crate) fn forward<F: Files>(
 }
 
 /// Wraps a client's request.
-fn encoded<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
+fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
     let principal = DefaultPrincipalData {
         r#type: client.principal.kind().into(),
         name: client.principal.name().into(),
@@ -130,7 +130,7 @@ fn encoded<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
 }
 
 /// Unwraps the response. Returns `None` if the other node is no longer the active controller.
-fn opened<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
+fn unwrap_response<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
     match (ErrorCode::from_code(response.error_code), &response.response_data) {
         (ErrorCode::NotController, _) => None,
         (ErrorCode::None, Some(data)) => {
@@ -146,8 +146,8 @@ fn opened<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
     }
 }
 
-/// Puts the larger of the controller's and this broker's throttle times into a response, and returns it. The controller cannot
-/// mute the client, so the broker does.
+/// Puts the larger of the controller's and this broker's throttle times into a response, and returns it. The controller
+/// cannot mute the client, so the broker does.
 fn merge_throttle(head: Head, response: &mut [u8]) -> u32 {
     let field = throttle_position(head, response).and_then(|at| response.get_mut(at..)?.first_chunk_mut());
     let Some(field) = field else { return head.throttle_ms };

@@ -338,8 +338,8 @@ fn refuse(context: &Context<'_>, code: ErrorCode) -> Result<Encoded, Failure> {
     context.head.encode(&FetchResponse { throttle_time_ms, error_code: code.code(), ..FetchResponse::default() })
 }
 
-/// Builds the response, with consecutive partitions of a topic grouped. `controller` is the leader of the metadata log, for
-/// fetches of that log.
+/// Builds the response, with consecutive partitions of a topic grouped. `controller` is the leader of the metadata log,
+/// for fetches of that log.
 fn answer<F: Files>(
     context: &Context<'_>,
     session_id: i32,

@@ -1,5 +1,5 @@
-//! The seam between logins and Kerberos. The shell implements it, because keytabs are files and a program can be built without
-//! Kerberos.
+//! The seam between logins and Kerberos. The shell implements it, because keytabs are files and a program can be built
+//! without Kerberos.
 
 use std::fmt::Debug;
 

@@ -36,7 +36,8 @@ pub(crate) struct Inquiry {
 struct Questions {
     ruled: BTreeMap<Action, Ruling>,
     open: BTreeSet<Action>,
-    /// The ruling on all further questions once the service has failed, so that a request waits for one timeout at most.
+    /// The ruling on all further questions once the service has failed, so that a request waits for one timeout at
+    /// most.
     fallback: Option<Ruling>,
 }
 

@@ -40,7 +40,8 @@ const RECORD_ERRORS_MAX: usize = 1000;
 /// The result of appending a batch.
 type Outcome = Result<Written, NotWritten>;
 
-/// Returns whether a frame is a produce with acks 0. Its client may disconnect at once, which does not cancel the request.
+/// Returns whether a frame is a produce with acks 0. Its client may disconnect at once, which does not cancel the
+/// request.
 pub fn expects_no_answer(frame: &[u8]) -> bool {
     let mut reader = Reader::new(frame);
     let Ok((ApiKey::Produce, header)) = RequestHeader::read_frame(&mut reader) else { return false };

@@ -1,5 +1,5 @@
-//! DescribeClientQuotas and AlterClientQuotas (KIP-546). They need DescribeConfigs and AlterConfigs on the cluster. Quotas are
-//! enforced in `throttle`.
+//! DescribeClientQuotas and AlterClientQuotas (KIP-546). They need DescribeConfigs and AlterConfigs on the cluster.
+//! Quotas are enforced in `throttle`.
 
 use ottla_commit_log::Files;
 use ottla_metadata::decide::quotas::{Alteration, Results, decide_alter_quotas};

@@ -1,5 +1,5 @@
-//! DescribeUserScramCredentials and AlterUserScramCredentials: which users have SCRAM credentials, and changes to them. They need
-//! Describe and Alter on the cluster.
+//! DescribeUserScramCredentials and AlterUserScramCredentials: which users have SCRAM credentials, and changes to them.
+//! They need Describe and Alter on the cluster.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

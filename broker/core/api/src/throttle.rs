@@ -1,8 +1,8 @@
-//! Charges requests to their clients' quotas. The throttle time is sent in the response, and the shell mutes the connection for that
-//! long afterwards (KIP-219).
+//! Charges requests to their clients' quotas. The throttle time is sent in the response, and the shell mutes the
+//! connection for that long afterwards (KIP-219).
 //!
-//! Request time and produced bytes are charged here, around every API. `fetch` and the APIs that change topics charge their own
-//! quotas, because these decide what the response contains. See decision 0048.
+//! Request time and produced bytes are charged here, around every API. `fetch` and the APIs that change topics charge
+//! their own quotas, because these decide what the response contains. See decision 0048.
 
 use std::future::poll_fn;
 use std::sync::Arc;

@@ -41,7 +41,8 @@ pub(crate) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, b
     })))
 }
 
-/// Returns the configuration that a request would give this node; `None` if it sets nothing for it, or will be refused anyway.
+/// Returns the configuration that a request would give this node; `None` if it sets nothing for it, or will be refused
+/// anyway.
 fn proposed(context: &Context<'_>, mut body: Body<'_>) -> Result<Option<BrokerConfig>, Failure> {
     let (own, mut budget) = (Resource::broker(context.view.node_id), Budget::for_frame(body.frame.len()));
     let is_own = |kind: i8, name: &str| kind == own.kind.0 && name == own.name;

@@ -25,7 +25,8 @@ impl<'a> ValidTokens<'a> {
         Some((token, Duration::from_millis(token.expires.0.abs_diff(self.now.0))))
     }
 
-    /// Returns the credential to check a login against. An unknown or expired token fails in the same way as a wrong HMAC.
+    /// Returns the credential to check a login against. An unknown or expired token fails in the same way as a wrong
+    /// HMAC.
     pub(crate) fn credential(&self, mechanism: ScramMechanism, id: &String) -> Result<Credential, SaslError> {
         let disabled = SaslError::Malformed("delegation tokens are disabled; set delegation.token.secret.key");
         let key = TokenKey::new(&self.config.ok_or(disabled)?.secret_key);

@@ -1,5 +1,5 @@
-//! ConsumerGroupDescribe: the members and assignments of consumer groups. Needs Describe on each group, and on all topics in its
-//! assignments.
+//! ConsumerGroupDescribe: the members and assignments of consumer groups. Needs Describe on each group, and on all
+//! topics in its assignments.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! ConsumerGroupHeartbeat: a member of a consumer group joins, stays or leaves. Needs Read on the group, and Describe on each topic that
-//! it subscribes to by name. A regular expression matches only topics that the member may describe.
+//! ConsumerGroupHeartbeat: a member of a consumer group joins, stays or leaves. Needs Read on the group, and Describe
+//! on each topic that it subscribes to by name. A regular expression matches only topics that the member may describe.
 
 use std::borrow::Cow;
 use std::sync::Arc;

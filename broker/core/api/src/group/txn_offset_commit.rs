@@ -1,5 +1,5 @@
-//! TxnOffsetCommit: offsets that take effect when a transaction commits. Needs Write on the transactional id, Read on the group, and
-//! Read on each topic.
+//! TxnOffsetCommit: offsets that take effect when a transaction commits. Needs Write on the transactional id, Read on
+//! the group, and Read on each topic.
 
 use std::sync::Arc;
 

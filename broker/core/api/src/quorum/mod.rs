@@ -1,5 +1,5 @@
-//! The APIs of the metadata quorum (KIP-595, 853). Controllers ask each other for votes and snapshots, and need ClusterAction on
-//! the cluster; administrators change the voters, and need Alter.
+//! The APIs of the metadata quorum (KIP-595, 853). Controllers ask each other for votes and snapshots, and need
+//! ClusterAction on the cluster; administrators change the voters, and need Alter.
 
 pub(crate) mod begin_epoch;
 pub(crate) mod change_voters;

@@ -1,7 +1,8 @@
 //! Logins with an OAuth access token, by OAUTHBEARER or PLAIN.
 //!
-//! Validating a token can need the identity provider, so the shell does it: the login yields [`Step::Validate`](super::Step), the
-//! shell stores the result with [`PendingLogin::on_validated`], and passes the same frame again.
+//! Validating a token can need the identity provider, so the shell does it: the login yields
+//! [`Step::Validate`](super::Step), the shell stores the result with [`PendingLogin::on_validated`], and passes the
+//! same frame again.
 
 use std::sync::Arc;
 

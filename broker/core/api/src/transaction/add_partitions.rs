@@ -1,7 +1,8 @@
 //! AddPartitionsToTxn: adds partitions to a transaction, or verifies that they are part of it.
 //!
-//! Up to version 3 it comes from a producer, which needs Write on the transactional id and on each topic. Later versions come from
-//! brokers, for many transactions at once, and need ClusterAction. A transaction gets all of its partitions or none.
+//! Up to version 3 it comes from a producer, which needs Write on the transactional id and on each topic. Later
+//! versions come from brokers, for many transactions at once, and need ClusterAction. A transaction gets all of its
+//! partitions or none.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Consumer groups through their APIs: what enables them, invalid heartbeats, and regular expressions under access rules.
+//! Consumer groups through their APIs: what enables them, invalid heartbeats, and regular expressions under access
+//! rules.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Delegation tokens in virtual time: lifetimes, logins, sessions and forwarded requests. `tests/clients/tests/sasl` compares the
-//! rights and error codes with Apache Kafka.
+//! Delegation tokens in virtual time: lifetimes, logins, sessions and forwarded requests. `tests/clients/tests/sasl`
+//! compares the rights and error codes with Apache Kafka.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Client quotas: how they are set and described, and what throttled clients get. The tests' client is `ANONYMOUS` with the client id
-//! `test`.
+//! Client quotas: how they are set and described, and what throttled clients get. The tests' client is `ANONYMOUS` with
+//! the client id `test`.
 
 use std::sync::Arc;
 
@@ -17,8 +17,8 @@ use ottla_wire::*;
 
 use crate::world::{Came, HELD_MS, World, batch, read, reply, values};
 
-/// Builds a request from lines such as `user=alice,client-id key=5 other`. A type without a name is the default, and a key without a
-/// value is removed.
+/// Builds a request from lines such as `user=alice,client-id key=5 other`. A type without a name is the default, and a
+/// key without a value is removed.
 pub(crate) fn alteration(lines: &[&'static str]) -> AlterClientQuotasRequest<'static> {
     let pair = |word: &'static str| word.split_once('=').map_or((word, None), |(left, right)| (left, Some(right)));
     let entries = lines.iter().map(|line| {

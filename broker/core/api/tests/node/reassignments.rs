@@ -137,8 +137,8 @@ fn a_cancelled_reassignment_leaves_everything_where_it_was() {
     assert_eq!((stayed.leader, stayed.replicas, stayed.isr), (Some(NodeId(1)), vec![NodeId(1)], vec![NodeId(1)]));
 }
 
-/// Elects the leaders of a topic's first partition, or of all partitions. Returns the error of the request, and those of
-/// partitions.
+/// Elects the leaders of a topic's first partition, or of all partitions. Returns the error of the request, and those
+/// of partitions.
 fn elect(world: &mut World, election_type: i8, topic: Option<&'static str>) -> (ErrorCode, Vec<ErrorCode>) {
     let named = topic.map(|topic| vec![TopicPartitions { topic: topic.into(), partitions: vec![0].into() }].into());
     let bytes = world.ask(&ElectLeadersRequest { election_type, topic_partitions: named, timeout_ms: 1000 }, 2);
