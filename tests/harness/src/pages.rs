@@ -1,0 +1,154 @@
+//! Extracts the examples from the project's Markdown pages, so that each program can check those that concern it.
+//!
+//! Pages are read at run time: editing one does not recompile any test.
+
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+
+/// A fenced code block.
+#[derive(Debug)]
+pub struct Block {
+    /// The page and the line of the opening fence, such as `docs/users.md:12`.
+    pub place: String,
+    /// The word after the opening fence.
+    pub language: String,
+    /// The lines between the fences.
+    pub text: String,
+}
+
+fn checkout() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+fn read(page: &str) -> Result<String> {
+    std::fs::read_to_string(checkout().join(page)).with_context(|| format!("read {page}"))
+}
+
+/// Returns the code blocks of all pages.
+///
+/// # Errors
+/// Fails if git cannot list the pages, or if one cannot be read.
+pub fn blocks() -> Result<Vec<Block>> {
+    let mut git = Command::new("git");
+    git.args(["ls-files", "--cached", "--others", "--exclude-standard", "--", "*.md"]).current_dir(checkout());
+    let listed = git.output().context("start git")?;
+    ensure!(listed.status.success(), "git cannot list the pages: {}", String::from_utf8_lossy(&listed.stderr));
+    let mut blocks = Vec::new();
+    for page in String::from_utf8_lossy(&listed.stdout).lines().filter(|page| checkout().join(page).is_file()) {
+        blocks.extend(blocks_of(page, &read(page)?));
+    }
+    Ok(blocks)
+}
+
+/// Passes every documented command line of `program` to `parse`, with the program as its first word.
+///
+/// # Errors
+/// Fails if `parse` rejects a command line, or if no page has one.
+pub fn check_commands<E: Display>(program: &str, parse: impl Fn(Vec<String>) -> Result<(), E>) -> Result<()> {
+    let (mut count, mut rejected) = (0, Vec::new());
+    for block in blocks()? {
+        for words in block.commands(program) {
+            count += 1;
+            let line = words.join(" ");
+            // clap reports these two as errors.
+            if !words.iter().any(|word| word == "--help" || word == "--version")
+                && let Err(error) = parse(words)
+            {
+                rejected.push(format!("{}: {line}\n{error}", block.place));
+            }
+        }
+    }
+    ensure!(0 < count, "no page has a command line of {program}");
+    ensure!(rejected.is_empty(), "{}", rejected.join("\n"));
+    Ok(())
+}
+
+/// Returns the metrics that the section `## {heading}` of docs/monitoring.md names.
+///
+/// # Errors
+/// Fails if the section does not exist or names no metric.
+pub fn metric_names(heading: &str) -> Result<Vec<String>> {
+    let page = read("docs/monitoring.md")?;
+    let section = page.split("\n## ").find(|section| section.lines().next() == Some(heading));
+    let section = section.with_context(|| format!("docs/monitoring.md has no section {heading:?}"))?;
+    let words = section.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+    let is_metric = |word: &&str| ["kafka_", "ottla_", "process_", "strimzi_"].iter().any(|one| word.starts_with(one));
+    let names: Vec<String> = words.filter(is_metric).map(str::to_owned).collect();
+    ensure!(!names.is_empty(), "the section {heading:?} of docs/monitoring.md names no metric");
+    Ok(names)
+}
+
+fn blocks_of(page: &str, text: &str) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    let mut lines = text.lines().enumerate();
+    while let Some((index, line)) = lines.next() {
+        if let Some(language) = line.trim_start().strip_prefix("```") {
+            let body = lines.by_ref().map(|(_, line)| line).take_while(|line| line.trim() != "```");
+            let text = body.collect::<Vec<_>>().join("\n");
+            blocks.push(Block { place: format!("{page}:{}", index + 1), language: language.to_owned(), text });
+        }
+    }
+    blocks
+}
+
+impl Block {
+    /// Returns the words of each call of `program`. Outside of `sh` blocks, only lines after a `$ ` prompt are commands.
+    fn commands(&self, program: &str) -> Vec<Vec<String>> {
+        let (text, call) = (self.text.replace("\\\n", " "), format!("{program} "));
+        let prompt = if self.language == "sh" { "" } else { "$ " };
+        let mut commands = Vec::new();
+        for line in text.lines().filter_map(|line| line.strip_prefix(prompt)) {
+            for (start, _) in line.match_indices(&call) {
+                let before = line[..start].trim_end();
+                if before.is_empty() || before.ends_with(['|', '(', '&', ';']) || before.ends_with("./") {
+                    let mut words = vec![program.to_owned()];
+                    words.extend(arguments(&line[start + call.len()..]));
+                    commands.push(words);
+                }
+            }
+        }
+        commands
+    }
+}
+
+/// Splits arguments as a shell does, up to the end of the command. Every variable has the value `1`.
+fn arguments(line: &str) -> Vec<String> {
+    let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
+    let mut letters = line.chars().peekable();
+    while let Some(letter) = letters.next() {
+        match (quote, letter) {
+            (Some(open), _) if open == letter => quote = None,
+            (None | Some('"'), '$') => {
+                while letters.next_if(|next| next.is_ascii_alphanumeric() || "_{".contains(*next)).is_some() {}
+                letters.next_if_eq(&'}');
+                word.push('1');
+            }
+            (None, '"' | '\'') => quote = Some(letter),
+            (None, '|' | '&' | ';' | ')' | '<' | '>' | '#') => break,
+            (None, ' ') => words.push(std::mem::take(&mut word)),
+            _ => word.push(letter),
+        }
+    }
+    words.push(word);
+    words.retain(|word| !word.is_empty());
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_are_found_where_a_shell_would_run_them() {
+        let page = "ottla prose\n```sh\nhelm install ottla chart\nottla a 'b c' \\\n  --port 1${n}4 | ./ottla d > file\n\
+                    x=$(ottla e) # note\n```\n```text\n$ ottla f\nottla output\n```\n";
+        let blocks = blocks_of("page.md", page);
+        let found: Vec<String> =
+            blocks.iter().flat_map(|block| block.commands("ottla")).map(|words| words.join(",")).collect();
+        assert_eq!(found, ["ottla,a,b c,--port,114", "ottla,d", "ottla,e", "ottla,f"]);
+        assert_eq!(blocks[1].place, "page.md:8");
+    }
+}
