@@ -1,6 +1,5 @@
-//! A partition behind a lock beside a partition behind a mailbox: what decision 0001 rests on. Eight tasks append to a real
-//! log, each waiting for its answer before it sends again; one round takes the lock in the task, the other sends to an
-//! actor and awaits its reply.
+//! The measurement behind decision 0001: a partition behind a lock, against one behind a mailbox. Eight tasks append to
+//! a real log, each waiting for its result. One round takes the lock in the task; the other sends to an actor.
 //!
 //! `cargo run --release --package ottla-performance --example lock_or_mailbox`
 
@@ -22,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 const TASKS: usize = 8;
 const ROUNDS: usize = 5;
 const LASTING: Duration = Duration::from_secs(2);
-/// What a frame is read into: the actor must own what it appends.
+/// A request's buffer. The actor must own what it appends.
 type Frame = Arc<Vec<u8>>;
 
 fn log(folder: &Path) -> Result<Log<Disk>> {
@@ -37,7 +36,7 @@ fn frame(bytes: usize) -> Result<Frame> {
     Ok(Arc::new(builder.finish().context("build a batch")?))
 }
 
-/// The part of a produce that either way does before it asks the partition.
+/// The validation that both designs do before they reach the partition.
 fn check(frame: &[u8]) -> BatchView<'_> {
     let batch = BatchView::parse(frame).expect("we built it");
     batch.check_crc().expect("we built it");
@@ -49,7 +48,7 @@ fn append(log: &mut Log<Disk>, batch: &BatchView<'_>) -> Offset {
     log.append(new, LeaderEpoch(0), Origin::Client, Now::default()).expect("the disk takes it").base_offset
 }
 
-/// Appends a second, summed over the tasks, each of which repeats `once` as long as time lasts.
+/// Returns the appends per second of all tasks, each of which repeats `once` for a fixed time.
 fn rate<Once, Answer>(runtime: &Runtime, once: Once) -> f64
 where
     Once: Fn() -> Answer + Clone + Send + Sync + 'static,
@@ -90,7 +89,7 @@ fn by_mailbox(runtime: &Runtime, mut log: Log<Disk>, frame: Frame) -> f64 {
     runtime.spawn(async move {
         while let Some((frame, answer)) = letters.recv().await {
             let batch = BatchView::parse(&frame).expect("it was checked");
-            // Nobody waits any more when a round is over.
+            // The receiver is gone once a round is over.
             let _ = answer.send(append(&mut log, &batch));
         }
     });

@@ -1,4 +1,4 @@
-//! The batches that are produced: records that look like lines of JSON, as long as asked for, not compressed.
+//! Builds uncompressed batches of JSON-like records.
 
 use std::time::SystemTime;
 
@@ -9,7 +9,7 @@ use ottla_vocabulary::Timestamp;
 /// A batch of about `kibibytes`, of records of `record_bytes` each.
 ///
 /// # Errors
-/// When the clock stands before 1970.
+/// When the clock is before 1970.
 pub fn of(kibibytes: usize, record_bytes: usize) -> Result<Vec<u8>> {
     let now = now()?;
     let mut builder = BatchBuilder::new(BatchOptions::default());
@@ -30,7 +30,7 @@ pub fn of(kibibytes: usize, record_bytes: usize) -> Result<Vec<u8>> {
 /// Returns the timestamp for a record that is written now.
 ///
 /// # Errors
-/// When the clock stands before 1970.
+/// When the clock is before 1970.
 pub fn now() -> Result<Timestamp> {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).context("read the clock")?;
     Ok(Timestamp(i64::try_from(now.as_millis()).context("the clock fits")?))

@@ -1,5 +1,4 @@
-//! The load generator's connection: whole frames made before the clock runs, sent as they are, one answer read for each.
-//! Both servers get the same bytes, so what differs is the server.
+//! The load generator's connection. Frames are built before the clock starts, and every server gets the same bytes.
 
 use std::io::{self, BufReader, IoSlice, Read, Write};
 use std::net::TcpStream;
@@ -18,7 +17,20 @@ pub struct Connection {
 }
 
 /// A socket whose reads are buffered.
-struct Socket(BufReader<TcpStream>);
+pub struct Socket(BufReader<TcpStream>);
+
+/// The client id in every request.
+const CLIENT_ID: &str = "bench";
+
+/// The bytes before the body in a [`frame`]: length, key, version, correlation id, client id and tagged fields.
+pub const REQUEST_HEADER_BYTES: usize = 4 + 2 + 2 + 4 + 2 + CLIENT_ID.len() + 1;
+
+impl Socket {
+    /// Wraps a stream for rustls, whose own reads of 4 KiB would be the bottleneck.
+    pub fn for_tls(stream: TcpStream) -> Socket {
+        Socket(BufReader::with_capacity(128 << 10, stream))
+    }
+}
 
 impl Connection {
     /// Connects, without Nagle's delay.
@@ -37,12 +49,11 @@ impl Connection {
     /// When nobody listens.
     pub fn open_tls(bootstrap: &str, config: Arc<ClientConfig>) -> Result<Connection> {
         let tls = Some(Box::new(ClientConnection::new(config, "localhost".try_into()?)?));
-        // rustls reads 4 KiB at a time, which would make the load generator the bottleneck.
-        let socket = Socket(BufReader::with_capacity(128 << 10, Connection::open(bootstrap)?.socket.0.into_inner()));
+        let socket = Socket::for_tls(Connection::open(bootstrap)?.socket.0.into_inner());
         Ok(Connection { socket, tls, answer: Vec::new() })
     }
 
-    /// Waits for no answer longer than this.
+    /// Sets the timeout for responses.
     ///
     /// # Errors
     /// When the system refuses.
@@ -62,7 +73,7 @@ impl Connection {
         sent.context("send a request")
     }
 
-    /// Reads the next answer and gives its body, behind the response header of a flexible version.
+    /// Reads the next response of a flexible version, and returns its body.
     ///
     /// # Errors
     /// When the connection breaks.
@@ -111,8 +122,8 @@ pub fn frame<'a, Request: Message<'a>>(request: &Request, version: i16) -> Resul
     writer.int16(Request::KEY);
     writer.int16(version);
     writer.int32(1); // correlation id: answers come in order
-    writer.int16(5);
-    writer.raw(b"bench");
+    writer.int16(CLIENT_ID.len() as i16);
+    writer.raw(CLIENT_ID.as_bytes());
     writer.unsigned_varint(0); // no tagged fields
     request.write(&mut writer, version).with_context(|| format!("write a {} of version {version}", Request::NAME))?;
     let mut frame = writer.into_bytes();

@@ -1,4 +1,4 @@
-//! What clients cost that do nothing: connections without requests, and consumers that wait for records.
+//! The cost of idle clients: connections without requests, and consumers that wait for records.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,7 +27,7 @@ const CONSUMERS: usize = 2000;
 const WATCHED_PARTITIONS: i32 = 100;
 const PRODUCES_A_SECOND: u32 = 20_000;
 
-/// Opens connections, each of which asks one thing, and measures the server's memory once they are silent.
+/// Opens connections that each send one request, and measures the server's memory once they are idle.
 ///
 /// # Errors
 /// When the server fails or refuses something.
@@ -56,7 +56,7 @@ pub fn idle(whose: Whose, folder: &Path, report: &mut Report) -> Result<()> {
     Ok(())
 }
 
-/// Lets this process and the servers that it starts open so many files.
+/// Raises the limit on open files for this process and the servers that it starts.
 fn allow_open_files(count: u64) -> Result<()> {
     let limit = getrlimit(Resource::Nofile);
     if limit.current.is_none_or(|current| count <= current) {
@@ -67,13 +67,13 @@ fn allow_open_files(count: u64) -> Result<()> {
         .with_context(|| format!("{count} open files are needed; allow them with ulimit -Hn {count}"))
 }
 
-/// Lets consumers wait in their fetch sessions for records that do not come, while others produce elsewhere at a fixed rate.
-/// The time is that of so many produces, so that a server which falls behind is not taken for a frugal one.
+/// Measures consumers that wait in fetch sessions while others produce elsewhere at a fixed rate. CPU time is counted
+/// for a fixed number of produces, so that a server that falls behind does not look cheap.
 ///
 /// # Errors
 /// When the server fails or refuses something.
 pub fn waiting(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
-    // Apache Kafka shares them out among eight caches by chance.
+    // Apache Kafka assigns sessions to eight caches at random.
     let slots = format!("max.incremental.fetch.session.cache.slots={}", 2 * CONSUMERS);
     let (server, _) = Server::start(whose, folder, &[slots])?;
     let mut connection = Connection::open(server.bootstrap())?;
@@ -97,7 +97,7 @@ pub fn waiting(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     })
 }
 
-/// Keeps all consumers waiting. They began one after the other within the time that a fetch waits, and go on so.
+/// Keeps all consumers waiting, staggered over the time that a fetch waits.
 fn wait_in_sessions(server: &Server, over: &AtomicBool) -> Result<()> {
     let mut consumers = Vec::with_capacity(CONSUMERS);
     for _ in 0..CONSUMERS {
@@ -118,7 +118,7 @@ fn wait_in_sessions(server: &Server, over: &AtomicBool) -> Result<()> {
 
 const CLIENTS: usize = 8;
 
-/// One record a request, at a rate that is kept as long as the server keeps up; gives the number of requests.
+/// Produces one record per request at a fixed rate, and returns the number of requests.
 fn produce_steadily(server: &Server, time: Duration) -> Result<usize> {
     let batch = batch::of(0, 100)?;
     let mut clients = (0..CLIENTS)

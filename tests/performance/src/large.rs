@@ -1,5 +1,5 @@
-//! What takes minutes, and so is measured only when it is asked for: very many partitions, a node that is killed with large logs, and how
-//! long nobody can write after each of many deaths and restarts of a leader.
+//! Slow scenarios that run only on request: very many partitions, recovery of large logs, and the write pause after
+//! each of many leader kills and restarts.
 
 use std::time::{Duration, Instant};
 
@@ -45,7 +45,7 @@ pub fn partitions(whose: Whose, extent: Extent, report: &mut Report) -> Result<(
     };
     let before = resident(&cluster)?;
     let began = Instant::now();
-    // Kafka refuses to make so many at once.
+    // Kafka refuses to create this many at once.
     for topic in 0..TOPICS {
         cluster.create(&format!("many-{topic}"), extent.partitions, 3, 2)?;
     }
@@ -61,10 +61,10 @@ pub fn partitions(whose: Whose, extent: Extent, report: &mut Report) -> Result<(
 /// When a server fails.
 pub fn recovery(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> {
     const TOPIC: &str = "large";
-    /// Whose logs are written.
+    /// The node whose logs are written.
     const KILLED: i32 = 2;
     let mut cluster = Cluster::start(Shape::Measured { is_apache: whose == Whose::Kafka })?;
-    // Once all brokers are there.
+    // Waits for all brokers to register.
     cluster.create("first", 1, 3, 2)?;
     cluster.create(TOPIC, 3 * extent.partitions, 1, 1)?;
     let partitions = cluster.partitions(TOPIC)?;
@@ -94,7 +94,7 @@ pub fn recovery(whose: Whose, extent: Extent, report: &mut Report) -> Result<()>
         }
     }
     cluster.kill_node(KILLED)?;
-    // What the kernel still writes for the dead one is not the next one's work.
+    // Writeback for the killed process must not count against the next one.
     settle()?;
     let began = Instant::now();
     cluster.start_node(KILLED)?;

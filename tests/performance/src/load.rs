@@ -1,4 +1,4 @@
-//! The requests that the scenarios send: topics, batches of records that look like JSON lines, fetches from the start.
+//! The requests that the scenarios send.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use ottla_wire::{CreateTopicsResponse, FetchResponse, ListOffsetsResponse, Messa
 
 use crate::connection::{Connection, frame};
 
-// Newest versions that name topics by their names, so that a frame is made without asking for ids first.
-const PRODUCE: i16 = 12;
+// The newest versions that identify topics by name, so that a frame can be built without looking up ids.
+pub const PRODUCE: i16 = 12;
 const FETCH: i16 = 12;
 const CREATE_TOPICS: i16 = 7;
 const LIST_OFFSETS: i16 = 7;
@@ -33,7 +33,7 @@ pub fn create_topic(connection: &mut Connection, name: &str, partitions: i32) ->
     let response = CreateTopicsResponse::from_bytes(connection.receive()?, CREATE_TOPICS)?;
     let created = response.topics.iter().next().context("an answer for the topic")?;
     ensure!(created.error_code == 0, "create {name}: error {} {:?}", created.error_code, created.error_message);
-    // Metadata names a leader before its log exists; a leader that can tell its end serves.
+    // Metadata names a leader before its log exists, so this waits until ListOffsets succeeds.
     while end_offsets(connection, name, 0..partitions)?.iter().any(|(error, _)| *error != 0) {}
     Ok(())
 }
@@ -63,6 +63,23 @@ pub fn produced(connection: &mut Connection) -> Result<()> {
     Ok(())
 }
 
+/// Sends a produce frame `count` times, with five requests in flight like an idempotent Java producer.
+///
+/// # Errors
+/// When the records are refused.
+pub fn pipeline(connection: &mut Connection, frame: &[u8], count: usize) -> Result<()> {
+    const IN_FLIGHT: usize = 5;
+    for sent in 0..count + IN_FLIGHT {
+        if sent < count {
+            connection.send(frame)?;
+        }
+        if IN_FLIGHT <= sent {
+            produced(connection)?;
+        }
+    }
+    Ok(())
+}
+
 /// A fetch request frame for one partition.
 ///
 /// # Errors
@@ -74,7 +91,7 @@ pub fn fetch(topic: &str, partition: i32, offset: i64) -> Result<Vec<u8>> {
     frame(&FetchRequest { topics: vec![topic].into(), ..fetch_request() }, FETCH)
 }
 
-/// A fetch of nothing yet, with the limits of a consumer.
+/// Returns a fetch without partitions, with a consumer's default limits.
 fn fetch_request() -> FetchRequest<'static> {
     let max_wait_ms = FETCH_WAIT.as_millis() as i32;
     FetchRequest { max_wait_ms, min_bytes: 1, max_bytes: 50 << 20, ..Default::default() }
@@ -88,7 +105,7 @@ pub struct Session {
 }
 
 impl Session {
-    /// The next fetch, from the start of so many partitions of a topic.
+    /// Returns the next fetch for this many partitions of a topic, from offset 0.
     ///
     /// # Errors
     /// When it cannot be encoded.
@@ -116,7 +133,7 @@ impl Session {
     }
 }
 
-/// Reads a fetch's answer: the bytes of records, and the offset to go on from.
+/// Reads a fetch response. Returns the bytes of its records and the next offset.
 ///
 /// # Errors
 /// When the fetch was refused or gave nothing.
@@ -141,7 +158,7 @@ pub fn fetched(connection: &mut Connection) -> Result<(usize, i64)> {
     Ok((at, next))
 }
 
-/// The offset behind a partition's last record.
+/// Returns a partition's end offset.
 ///
 /// # Errors
 /// When the broker refuses.
@@ -151,7 +168,7 @@ pub fn end_offset(connection: &mut Connection, topic: &str, partition: i32) -> R
     Ok(offset)
 }
 
-/// For each of the partitions the error code and the offset behind its last record.
+/// Returns the error code and the end offset of each partition.
 fn end_offsets(connection: &mut Connection, topic: &str, partitions: Range<i32>) -> Result<Vec<(i16, i64)>> {
     let count = partitions.len();
     let of = |partition_index| ListOffsetsPartition { partition_index, timestamp: -1, ..Default::default() };

@@ -1,9 +1,9 @@
 //! `cargo xtask bench`: Apache Kafka and Ottla side by side on this machine, alternating, several rounds, and their figures
 //! as the table of `docs/performance.md`.
 //!
-//! Reading order: [`scenario`], [`crowd`], [`coordinators`], [`stalled`], [`replicated`], [`large`], [`compaction`], [`tls`] and
-//! [`acls`] what is measured, [`server`] against whom, [`load`] and
-//! [`mod@batch`] with which requests, [`connection`] over what, [`statistics`] and [`report`] how it is told.
+//! Reading order: [`scenario`] and the modules that it calls are the measurements; [`server`] and [`floor`] are their
+//! subjects; [`load`], [`mod@batch`] and [`connection`] generate the load; [`statistics`] and [`report`] present the
+//! results.
 
 // A command: printing is its output.
 #![allow(clippy::print_stdout)]
@@ -15,6 +15,7 @@ mod compaction;
 mod connection;
 mod coordinators;
 mod crowd;
+mod floor;
 mod large;
 mod load;
 mod operator;
@@ -40,16 +41,16 @@ const BROKER_IMAGE: Figure = Figure { name: "image of the broker, as it is pulle
 const OPERATOR_IMAGE: Figure =
     Figure { name: "image of the operator, as it is pulled", unit: "MiB", goal: "≤ 15 MiB" };
 
-/// What a rerun must not erase: why a figure falls short of its goal, and what it means.
+/// The hand-written part of the page, which a rerun keeps.
 const NOTES: &str = include_str!("../notes.md");
 
 /// Measures Apache Kafka and Ottla side by side.
 #[derive(Parser)]
 struct Arguments {
-    /// Rounds of each server; medians are of these.
+    /// The number of rounds for each server.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// A tenth of the load: proves that everything runs, and its figures mean little.
+    /// Use a tenth of the load. This only checks that everything runs.
     #[arg(long)]
     brief: bool,
     /// Only this server.
@@ -67,16 +68,29 @@ struct Arguments {
     /// The size of an image, as NAME=BYTES.
     #[arg(long = "image", value_parser = image)]
     images: Vec<(String, u64)>,
-    /// The operator's memory too, which needs an API server.
+    /// Also measure the operator's memory, which needs an API server.
     #[arg(long)]
     operator: bool,
-    /// Where the page is written; printed only, when it is not given.
+    /// Write the page to this file. Without it, the table is only printed.
     #[arg(long)]
     page: Option<PathBuf>,
+    #[command(subcommand)]
+    role: Option<Role>,
+}
+
+/// What this program does when the bench starts it as a child.
+#[derive(clap::Subcommand)]
+enum Role {
+    /// Serves as the floor.
+    #[command(hide = true)]
+    Floor(floor::Arguments),
 }
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
+    if let Some(Role::Floor(arguments)) = &arguments.role {
+        return floor::serve(arguments);
+    }
     let extent = if arguments.brief {
         Extent { produced_bytes: 20 << 20, seconds: 1, partitions: 1000, kills: 3, compacted_bytes: 100 << 20 }
     } else {
@@ -94,7 +108,7 @@ fn main() -> Result<()> {
     };
     let mut report = Report::default();
     for round in 1..=arguments.rounds {
-        for whose in [Whose::Kafka, Whose::Ottla] {
+        for whose in [Whose::Kafka, Whose::Ottla, Whose::Floor] {
             let wanted = arguments.only.as_deref().is_none_or(|only| (only == "kafka") == (whose == Whose::Kafka));
             if wanted {
                 println!("round {round} of {}: {whose}", arguments.rounds);
@@ -133,7 +147,8 @@ fn render(table: &str, rounds: usize) -> String {
          generator), the same request bytes over loopback, alternating, {rounds} rounds each; Kafka with its default\n\
          configuration, the JVM settings of its start script and a warm-up before each measurement. Both with one combined node,\n\
          the same acks (all) and the same flushing (left to the operating system). A value is the median with the smallest and\n\
-         largest round in brackets; the ratio is Ottla's median divided by Kafka's.\n\n{table}\n{NOTES}"
+         largest round in brackets; the ratio is Ottla's median divided by Kafka's. The floor is a minimal program that\n\
+         receives the same produces, checks their CRCs and writes them to a file; beside it is Ottla's median divided by its own.\n\n{table}\n{NOTES}"
     )
 }
 

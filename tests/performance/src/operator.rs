@@ -1,5 +1,5 @@
-//! What the operator takes: its memory while it serves a namespace with clusters of its users beside an API server without
-//! nodes, through two full passes over all of them.
+//! Measures the operator's memory during two full passes over a namespace of clusters, against an API server without
+//! nodes.
 
 use std::time::Duration;
 
@@ -15,10 +15,10 @@ use crate::server::Whose;
 const RESIDENT: Figure =
     Figure { name: "operator, resident at most with 20 clusters", unit: "MiB", goal: "≤ 32 MiB" };
 
-/// Of the same manifest, each under a name of its own.
+/// The number of copies of the manifest, each under its own name.
 const CLUSTERS: usize = 20;
 
-/// Starts the operator that `OTTLA_OPERATOR` names, gives it clusters, and takes its measure.
+/// Starts the operator that `OTTLA_OPERATOR` names, creates the clusters, and reports its memory.
 ///
 /// # Errors
 /// When the process has ended.
@@ -34,14 +34,14 @@ pub fn measure(report: &mut Report) -> Result<()> {
             let text = document.to_string().replace("my-cluster", &format!("cluster-{number}"));
             document = serde_json::from_str(&text).context("read the example again")?;
             document["metadata"]["namespace"] = namespace.as_str().into();
-            // The pool's own name is in no other place.
+            // The pool's name occurs nowhere else.
             if document["kind"] == "KafkaNodePool" {
                 document["metadata"]["name"] = format!("pool-{number}").into();
             }
             server.apply(&document);
         }
     }
-    // The keys of each cluster's authorities take seconds.
+    // Generating each cluster's CA keys takes seconds.
     for count in 1..=CLUSTERS {
         eventually("another cluster has a StatefulSet", || {
             count <= server.run(&["--namespace", &namespace, "get", "statefulsets", "--output", "name"]).lines().count()

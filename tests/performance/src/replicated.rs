@@ -1,6 +1,7 @@
-//! Three nodes with three replicas of everything: what a write costs all of them together, and how long nobody can write after a
-//! leader was killed. Both servers have the timeouts that are their own defaults.
+//! Three nodes with three replicas: the total cost of a write, and the write pause after a leader is killed. Both
+//! servers use their default timeouts.
 
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -13,6 +14,7 @@ use ottla_wire::ErrorCode;
 
 use crate::batch;
 use crate::connection::Connection;
+use crate::floor::Floor;
 use crate::load;
 use crate::report::{Figure, Report};
 use crate::scenario::{Extent, MIB, settle, tail};
@@ -26,7 +28,7 @@ const PARTITIONS: Figure = Figure { name: "1,000 partitions with 3 replicas crea
 const MEMORY: Figure = Figure { name: "resident at most, three servers together", unit: "MiB", goal: "≤ 150 MiB" };
 const FAILOVER: Figure = Figure { name: "leader killed to next acknowledged write", unit: "ms", goal: "≤ 1500 ms" };
 
-/// The topic that is written to while its leader goes.
+/// The topic that is written to during a failover.
 pub const FAILING: &str = "failover";
 /// How often a leader is killed in a round.
 const KILLS: usize = 3;
@@ -40,16 +42,10 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
     for topic in ["warm-up", "small", "tail", FAILING] {
         cluster.create(topic, 1, 3, 2)?;
     }
-    let batch = batch::of(16, 1024)?;
-    produce_through(&mut cluster, "warm-up", &batch, extent.produced_bytes / 4)?;
-    settle()?;
-    let cpu = processor_times(&cluster)?;
-    let began = Instant::now();
-    let bytes = produce_through(&mut cluster, "small", &batch, extent.produced_bytes / 4)? as f64 / 1e6;
-    report.push(RATE, whose, bytes / began.elapsed().as_secs_f64());
-    report.push(COST, whose, (processor_times(&cluster)? - cpu).as_secs_f64() * 1e3 / bytes);
-    settle()?;
+    let leaders = [leader_address(&mut cluster, "warm-up")?, leader_address(&mut cluster, "small")?];
+    produced(whose, leaders.each_ref().map(String::as_str), &cluster.process_ids(), extent, report)?;
     report.push(TAIL, whose, tail(&leader_address(&mut cluster, "tail")?, "tail", 0, extent.seconds)?);
+
     let began = Instant::now();
     cluster.create("many", extent.partitions, 3, 2)?;
     report.push(PARTITIONS, whose, began.elapsed().as_secs_f64());
@@ -58,6 +54,19 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
     for _ in 0..KILLS {
         report.push(FAILOVER, whose, failover(&mut cluster)?.as_secs_f64() * 1e3);
     }
+    Ok(())
+}
+
+/// Gives the produces of [`measure`] to a floor with two followers.
+///
+/// # Errors
+/// When a floor fails.
+pub fn floor(folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
+    let followers = [Floor::start(folder, None, &[])?, Floor::start(folder, None, &[])?];
+    let leader = Floor::start(folder, None, &followers)?;
+    let processes = [&leader, &followers[0], &followers[1]].map(|floor| floor.process.id());
+    produced(Whose::Floor, [&leader.address; 2].map(String::as_str), &processes, extent, report)?;
+    report.push(TAIL, Whose::Floor, tail(&leader.address, "tail", 0, extent.seconds)?);
     Ok(())
 }
 
@@ -123,7 +132,7 @@ pub fn controller_failover(cluster: &mut Cluster, turn: usize) -> Result<Duratio
     Ok(took)
 }
 
-/// Writes a record as soon as somebody takes it.
+/// Writes a record, retrying until a leader accepts it.
 fn write(leader: &mut Leader) -> Result<()> {
     let batch = batch::of(0, 1024)?;
     until("a record is acknowledged", || {
@@ -140,24 +149,19 @@ fn leader_address(cluster: &mut Cluster, topic: &str) -> Result<String> {
     cluster.brokers().remove(&leader).context("the leader is a broker of the cluster")
 }
 
-fn processor_times(cluster: &Cluster) -> Result<Duration> {
-    cluster.process_ids().into_iter().map(processor_time).sum()
-}
-
-/// Writes at least `bytes` to the one partition of a topic, five requests under way as an idempotent Java producer keeps them. Gives
-/// the bytes written.
-fn produce_through(cluster: &mut Cluster, topic: &str, batch: &[u8], bytes: usize) -> Result<usize> {
-    const UNDER_WAY: usize = 5;
-    let count = bytes.div_ceil(batch.len());
-    let frame = load::produce(topic, 0, -1, batch)?;
-    let mut connection = Connection::open(&leader_address(cluster, topic)?)?;
-    for sent in 0..count + UNDER_WAY {
-        if sent < count {
-            connection.send(&frame)?;
-        }
-        if sent >= UNDER_WAY {
-            load::produced(&mut connection)?;
-        }
-    }
-    Ok(count * batch.len())
+/// Warms up and then produces, each to the leader of its topic. Reports the rate and the CPU time of all processes.
+fn produced(whose: Whose, leaders: [&str; 2], processes: &[u32], extent: Extent, report: &mut Report) -> Result<()> {
+    let batch = batch::of(16, 1024)?;
+    let count = (extent.produced_bytes / 4).div_ceil(batch.len());
+    let produce =
+        |leader, topic| load::pipeline(&mut Connection::open(leader)?, &load::produce(topic, 0, -1, &batch)?, count);
+    let processor_times = || processes.iter().copied().map(processor_time).sum::<Result<Duration>>();
+    produce(leaders[0], "warm-up")?;
+    settle()?;
+    let (cpu, began) = (processor_times()?, Instant::now());
+    produce(leaders[1], "small")?;
+    let megabytes = (count * batch.len()) as f64 / 1e6;
+    report.push(RATE, whose, megabytes / began.elapsed().as_secs_f64());
+    report.push(COST, whose, (processor_times()? - cpu).as_secs_f64() * 1e3 / megabytes);
+    settle()
 }

@@ -6,14 +6,14 @@ use std::fmt::Write;
 use crate::server::Whose;
 use crate::statistics::Samples;
 
-/// What a measurement is called, how it is counted, and what we aim at.
+/// A measurement's name, unit and goal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Figure {
-    /// In words, as the table shows it.
+    /// The name in the table.
     pub name: &'static str,
-    /// Of one value.
+    /// The unit of a value.
     pub unit: &'static str,
-    /// In words.
+    /// The goal, as text.
     pub goal: &'static str,
 }
 
@@ -23,12 +23,12 @@ pub struct Report {
     /// In the order in which they were first measured.
     order: Vec<Figure>,
     samples: BTreeMap<(Figure, Whose), Samples>,
-    /// What could not be measured on this machine, and why.
+    /// The figures that could not be measured on this machine, with the reasons.
     skipped: BTreeMap<Figure, String>,
 }
 
 impl Report {
-    /// Takes one round's value.
+    /// Adds one round's value.
     pub fn push(&mut self, figure: Figure, whose: Whose, value: f64) {
         if !self.order.contains(&figure) {
             self.order.push(figure);
@@ -44,7 +44,7 @@ impl Report {
 
     /// The table in Markdown, with what is missing below it. The ratio is ours divided by Kafka's.
     pub fn table(&self) -> String {
-        let mut text = String::from("| | Apache Kafka | Ottla | ratio | goal |\n|---|---|---|---|---|\n");
+        let mut text = String::from("| | Apache Kafka | Ottla | ratio | floor | goal |\n|---|---|---|---|---|---|\n");
         for figure in &self.order {
             let of = |whose| self.samples.get(&(*figure, whose));
             let shown = |whose| of(whose).map_or("–".to_owned(), |samples| show(samples, figure.unit));
@@ -52,8 +52,14 @@ impl Report {
                 (Some(kafka), Some(ottla)) => format!("{:.2}", ottla.median() / kafka.median()),
                 _ => "–".to_owned(),
             };
+            let floor = match (of(Whose::Floor), of(Whose::Ottla)) {
+                (Some(floor), Some(ottla)) => {
+                    format!("{}: {:.2} ×", shown(Whose::Floor), ottla.median() / floor.median())
+                }
+                _ => String::new(),
+            };
             let row = format!(
-                "| {} | {} | {} | {ratio} | {} |",
+                "| {} | {} | {} | {ratio} | {floor} | {} |",
                 figure.name,
                 shown(Whose::Kafka),
                 shown(Whose::Ottla),
@@ -73,7 +79,7 @@ fn show(samples: &Samples, unit: &str) -> String {
     format!("{} {unit} ({}–{})", short(samples.median()), short(least), short(most))
 }
 
-/// Three digits that mean something.
+/// Formats a value with three significant digits.
 fn short(value: f64) -> String {
     let decimals = if value.abs() >= 100.0 {
         0
@@ -90,12 +96,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_shows_both_medians_and_their_ratio() {
+    fn a_row_shows_the_medians_and_their_ratios() {
         let figure = Figure { name: "start", unit: "ms", goal: "≤ 100 ms" };
         let mut report = Report::default();
         report.push(figure, Whose::Kafka, 2000.0);
         report.push(figure, Whose::Ottla, 20.0);
-        let row = "| start | 2000 ms (2000–2000) | 20.0 ms (20.0–20.0) | 0.01 | ≤ 100 ms |\n";
+        report.push(figure, Whose::Floor, 16.0);
+        let row =
+            "| start | 2000 ms (2000–2000) | 20.0 ms (20.0–20.0) | 0.01 | 16.0 ms (16.0–16.0): 1.25 × | ≤ 100 ms |\n";
         assert!(report.table().ends_with(row), "{}", report.table());
         report.skip(Figure { name: "stall", unit: "ms", goal: "" }, "it needs root".to_owned());
         let note = "\nNot measured on this machine: stall (it needs root).\n";

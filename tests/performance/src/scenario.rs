@@ -1,6 +1,5 @@
-//! What is measured in a round: each scenario starts a server in an empty folder, drives it and pushes its figures. Here are
-//! the list of scenarios and the longest of them: what one server does under the usual load, in the order of the
-//! table.
+//! The list of scenarios, and the main one: a single server under load. Each scenario starts a server in an empty
+//! folder, drives it and reports its figures.
 
 use std::path::Path;
 use std::process::Command;
@@ -33,11 +32,11 @@ const REQUESTS: (Figure, Figure) = (
 );
 const TAIL: Figure = Figure { name: "p99 of a 1 KiB produce at 500/s", unit: "ms", goal: "≤ 0.33 ×" };
 const SMALL: (Figure, Figure) = (
-    Figure { name: "server CPU a MB produced, 16 KiB batches", unit: "ms", goal: "≤ 0.33 ×" },
+    Figure { name: "server CPU a MB produced, 16 KiB batches", unit: "ms", goal: "≤ 0.33 ×; ≤ 2 × the floor" },
     Figure { name: "produced, 16 KiB batches, 2 connections", unit: "MB/s", goal: "" },
 );
 const LARGE: (Figure, Figure) = (
-    Figure { name: "server CPU a MB produced, 256 KiB batches", unit: "ms", goal: "≤ 0.50 ×" },
+    Figure { name: "server CPU a MB produced, 256 KiB batches", unit: "ms", goal: "≤ 0.50 ×; ≤ 1.5 × the floor" },
     Figure { name: "produced, 256 KiB batches, 2 connections", unit: "MB/s", goal: "" },
 );
 const CONSUME: (Figure, Figure) = (
@@ -45,7 +44,7 @@ const CONSUME: (Figure, Figure) = (
     Figure { name: "consumed, warm, 1 connection", unit: "MB/s", goal: "" },
 );
 
-/// How much one round does. The short one proves the harness; figures come from the long one.
+/// The size of one round.
 #[derive(Clone, Copy, Debug)]
 pub struct Extent {
     /// Bytes that each producing scenario writes.
@@ -63,7 +62,7 @@ pub struct Extent {
 pub const MIB: f64 = 1024.0 * 1024.0;
 const MB: f64 = 1e6;
 
-/// What can be measured by itself.
+/// A measurement that can run separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Scenario {
     /// Start, memory, throughput, requests, many partitions.
@@ -97,7 +96,7 @@ pub enum Scenario {
 }
 
 impl Scenario {
-    /// Those that run where none is named. The others take minutes each.
+    /// The default scenarios. The others take minutes each.
     pub const USUAL: &[Scenario] = &[
         Scenario::Load,
         Scenario::Idle,
@@ -116,6 +115,10 @@ impl Scenario {
     /// When the server fails or refuses something.
     pub fn run(self, whose: Whose, folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
         match self {
+            Scenario::Load if whose == Whose::Floor => floor(folder, extent, report),
+            Scenario::Tls if whose == Whose::Floor => tls::floor(folder, extent, report),
+            Scenario::Replicated if whose == Whose::Floor => replicated::floor(folder, extent, report),
+            _ if whose == Whose::Floor => Ok(()),
             Scenario::Load => under_load(whose, folder, extent, report),
             Scenario::Idle => crowd::idle(whose, folder, report),
             Scenario::Waiting => crowd::waiting(whose, folder, extent, report),
@@ -144,7 +147,7 @@ fn under_load(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) 
     for topic in ["warm-up", "small", "large", "requests", "tail"] {
         load::create_topic(&mut connection, topic, 2)?;
     }
-    // The same work before the clock runs: a JVM compiles what is hot, a page cache and a topic come to be.
+    // A warm-up, so that the JVM compiles its hot paths and the page cache is in use.
     produce_through(&server, "warm-up", &batch::of(16, 1000)?, extent.produced_bytes / 2)?;
     consume_through(&server, "warm-up")?;
 
@@ -167,7 +170,23 @@ fn under_load(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) 
     Ok(())
 }
 
-/// Has everything written to the disk that lies in memory: what one scenario left is not to be written during the next.
+/// Gives the floor the produces of [`under_load`].
+fn floor(folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
+    let server = Server::floor(folder, None)?;
+    produce_through(&server, "warm-up", &batch::of(16, 1000)?, extent.produced_bytes / 2)?;
+    for (topic, kibibytes, figures) in [("small", 16, SMALL), ("large", 256, LARGE)] {
+        settle()?;
+        produced(Whose::Floor, &server, topic, &batch::of(kibibytes, 1000)?, extent, figures, report)?;
+    }
+    settle()?;
+    let (rate, cpu) = requests_a_second(&server, extent)?;
+    report.push(REQUESTS.1, Whose::Floor, rate);
+    report.push(REQUESTS.0, Whose::Floor, cpu);
+    report.push(TAIL, Whose::Floor, tail(server.bootstrap(), "tail", 0, extent.seconds)?);
+    Ok(())
+}
+
+/// Flushes all dirty pages, so that one scenario's writes do not slow down the next.
 pub fn settle() -> Result<()> {
     let status = Command::new("sync").status().context("start sync")?;
     ensure!(status.success(), "sync ended with {status}");
@@ -208,24 +227,10 @@ pub fn produced(
     Ok(())
 }
 
-/// Writes at least `bytes` over two connections, one for each partition, five requests under way on each as an idempotent
-/// Java producer keeps them; acks all. Gives the bytes written.
+/// Writes at least `bytes` with acks=all over two connections, one per partition. Returns the bytes written.
 pub fn produce_through(server: &Server, topic: &str, batch: &[u8], bytes: usize) -> Result<usize> {
-    const UNDER_WAY: usize = 5;
     let count = (bytes / 2).div_ceil(batch.len());
-    let write = |partition| -> Result<()> {
-        let frame = load::produce(topic, partition, -1, batch)?;
-        let mut connection = server.connect()?;
-        for sent in 0..count + UNDER_WAY {
-            if sent < count {
-                connection.send(&frame)?;
-            }
-            if sent >= UNDER_WAY {
-                load::produced(&mut connection)?;
-            }
-        }
-        Ok(())
-    };
+    let write = |partition| load::pipeline(&mut server.connect()?, &load::produce(topic, partition, -1, batch)?, count);
     std::thread::scope(|scope| {
         let other = scope.spawn(|| write(1));
         write(0).and(other.join().expect("the writer does not panic"))
@@ -233,7 +238,7 @@ pub fn produce_through(server: &Server, topic: &str, batch: &[u8], bytes: usize)
     Ok(count * 2 * batch.len())
 }
 
-/// Reads both partitions from their start to their end, one after the other; gives the bytes read.
+/// Reads both partitions from start to end, one after the other. Returns the bytes read.
 pub fn consume_through(server: &Server, topic: &str) -> Result<usize> {
     let mut connection = server.connect()?;
     let mut total = 0;
@@ -250,8 +255,8 @@ pub fn consume_through(server: &Server, topic: &str) -> Result<usize> {
     Ok(total)
 }
 
-/// Eight clients, each sending one record and waiting for its acknowledgement. One thread is all of them, in turn, so that on
-/// a machine of few processors it is the servers that are measured and not threads that wait for one another.
+/// Runs eight clients that each send one record and wait for its acknowledgement. One thread drives all of them, so
+/// that the load generator takes only one core.
 pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, f64)> {
     const CLIENTS: usize = 8;
     let batch = batch::of(0, 100)?;
@@ -278,9 +283,8 @@ pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, f64)> 
     Ok((rate, cpu.as_secs_f64() * 1e6 / count as f64))
 }
 
-/// The 99th percentile of a produce, in milliseconds, at a rate that neither server has trouble with. A request that is sent
-/// late because the one before it took long counts from when it was due. Who is not answered within [`PATIENCE`] asks no more,
-/// and has that for a result.
+/// Returns the p99 latency of a produce in milliseconds, at a low fixed rate. A request that is delayed by the previous
+/// one counts from when it was due. A request that takes longer than [`PATIENCE`] ends the measurement with that value.
 pub fn tail(address: &str, topic: &str, partition: i32, seconds: u64) -> Result<f64> {
     const INTERVAL: Duration = Duration::from_millis(2);
     let frame = load::produce(topic, partition, -1, &batch::of(0, 1024)?)?;
@@ -305,5 +309,5 @@ pub fn tail(address: &str, topic: &str, partition: i32, seconds: u64) -> Result<
     Ok(quantile(&took, 0.99))
 }
 
-/// How long a produce at a fixed rate is waited for.
+/// The timeout of a produce at a fixed rate.
 const PATIENCE: Duration = Duration::from_secs(3);

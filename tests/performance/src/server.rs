@@ -1,25 +1,28 @@
-//! The two servers under measurement, started the same way: one combined node on loopback, its data in the same file system,
-//! Kafka with its own defaults and the JVM settings of its start script.
+//! The servers under measurement. Each is one combined node on loopback with its data in the same file system. Kafka
+//! runs with its defaults and the JVM options of its start script.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use ottla_harness::apache_kafka::Setup;
 use ottla_harness::ottla_broker::{peak_resident_bytes, processor_time, resident_bytes};
 use ottla_harness::{ApacheKafka, OttlaBroker};
 use rustls::ClientConfig;
 
 use crate::connection::Connection;
+use crate::floor::Floor;
 
-/// Who is measured.
+/// The server that is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Whose {
     /// Apache Kafka 4.4.0.
     Kafka,
     /// Ours.
     Ottla,
+    /// The minimal program of [`crate::floor`].
+    Floor,
 }
 
 impl std::fmt::Display for Whose {
@@ -27,6 +30,7 @@ impl std::fmt::Display for Whose {
         f.write_str(match self {
             Whose::Kafka => "Apache Kafka",
             Whose::Ottla => "Ottla",
+            Whose::Floor => "the floor",
         })
     }
 }
@@ -42,11 +46,13 @@ enum Program {
     Kafka(ApacheKafka),
     /// Ours.
     Ottla(OttlaBroker),
+    /// The floor.
+    Floor(Floor),
 }
 
 impl Server {
-    /// Starts it in an empty folder (Kafka's is formatted before the clock runs; ours formats itself) with further lines of
-    /// `server.properties`, and says how long it took until its port was open.
+    /// Starts a broker in an empty folder with additional properties, and returns the time until its port was open.
+    /// Kafka's folder is formatted before the clock starts; ours formats itself.
     ///
     /// # Errors
     /// When it does not come up.
@@ -54,7 +60,7 @@ impl Server {
         let (program, took) = match whose {
             Whose::Kafka => {
                 let setup = Setup { heap: None, measured: true, properties: properties.to_vec(), ..Setup::default() };
-                // The first start formats; a stop and a second start leave only what a restart takes.
+                // Formatting is not part of Kafka's start time.
                 let formatted = ApacheKafka::format(folder, &setup)?;
                 let began = Instant::now();
                 let server = ApacheKafka::start_formatted(folder, &setup, formatted)?;
@@ -65,8 +71,17 @@ impl Server {
                 let server = OttlaBroker::start_configured(folder, properties)?;
                 (Program::Ottla(server), began.elapsed())
             }
+            Whose::Floor => bail!("the floor is not a broker; it only takes produce requests"),
         };
         Ok((Server { program, tls: None }, took))
+    }
+
+    /// Starts the floor, with TLS if it is given a PEM file with a key and its certificate.
+    ///
+    /// # Errors
+    /// When it does not come up.
+    pub fn floor(folder: &Path, identity: Option<&Path>) -> Result<Server> {
+        Ok(Server { program: Program::Floor(Floor::start(folder, identity, &[])?), tls: None })
     }
 
     /// Makes [`Server::connect`] use TLS.
@@ -90,6 +105,7 @@ impl Server {
         match &self.program {
             Program::Kafka(server) => &server.bootstrap,
             Program::Ottla(server) => &server.bootstrap,
+            Program::Floor(floor) => &floor.address,
         }
     }
 
@@ -97,6 +113,7 @@ impl Server {
         match &self.program {
             Program::Kafka(server) => server.process.id(),
             Program::Ottla(server) => server.process.id(),
+            Program::Floor(floor) => floor.process.id(),
         }
     }
 
@@ -108,7 +125,7 @@ impl Server {
         resident_bytes(self.process_id())
     }
 
-    /// The most that was ever resident, in bytes.
+    /// Returns the peak resident memory in bytes.
     ///
     /// # Errors
     /// When the process has ended.

@@ -1,5 +1,5 @@
-//! What a log directory that does not answer costs the others: a broker with two, one of them on a volume that is frozen
-//! while clients write to it.
+//! Measures how a stalled log directory affects a healthy one. One of a broker's two volumes is frozen while clients
+//! write to it.
 
 use std::path::Path;
 use std::time::Duration;
@@ -23,7 +23,7 @@ const STALLED: Figure = Figure {
 const CLIENTS: usize = 16;
 const PARTITIONS: i32 = 8;
 
-/// Measures the produce to the healthy directory twice: calm, and with the other one stalled.
+/// Measures produces to the healthy directory twice: without and with the stall.
 ///
 /// # Errors
 /// When the server fails or refuses something.
@@ -35,7 +35,7 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
             return Ok(());
         }
     };
-    // Below the mount point, where no lost+found is in Kafka's way.
+    // A subdirectory, because Kafka rejects lost+found in a log directory.
     let (healthy, stalled) = (folder.join("data"), volume.path().join("data"));
     let (server, _) = Server::start(whose, folder, &[format!("log.dirs={},{}", healthy.display(), stalled.display())])?;
     let mut connection = Connection::open(server.bootstrap())?;

@@ -1,11 +1,11 @@
-//! From samples to what a table shows.
+//! Medians, spreads and quantiles of samples.
 
 /// Rounds of one measurement.
 #[derive(Clone, Debug, Default)]
 pub struct Samples(Vec<f64>);
 
 impl Samples {
-    /// Takes one round's value.
+    /// Adds one round's value.
     pub fn push(&mut self, value: f64) {
         self.0.push(value);
     }

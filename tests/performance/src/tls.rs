@@ -66,6 +66,19 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     Ok(())
 }
 
+/// Gives the floor the produces of [`measure`].
+///
+/// # Errors
+/// When the floor fails.
+pub fn floor(folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
+    let certificates = Certificates::create(folder)?;
+    let server = Server::floor(folder, Some(&certificates.broker))?.with_tls(client(&certificates)?);
+    let batch = batch::of(16, 1000)?;
+    produce_through(&server, "warm-up", &batch, extent.produced_bytes)?;
+    settle()?;
+    produced(Whose::Floor, &server, "measured", &batch, extent, PRODUCE, report)
+}
+
 fn client(certificates: &Certificates) -> Result<ClientConfig> {
     let provider = CryptoProvider {
         cipher_suites: vec![aws_lc_rs::cipher_suite::TLS13_AES_256_GCM_SHA384],

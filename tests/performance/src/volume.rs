@@ -1,5 +1,4 @@
-//! A file system of its own that can be stalled: a file behind a loop device. While it is frozen, every write to it waits,
-//! as on a disk that has stopped answering. Needs root.
+//! A file system on a loop device that can be frozen, so that writes to it hang as on a failed disk. Needs root.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -7,8 +6,8 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-/// Mounts `$1` at `$2`, then freezes and thaws it as it is told, line by line. It does not end by the signals that end the
-/// bench, but with its input: however the bench ends, the volume is thawed, unmounted and its device detached.
+/// Mounts `$1` at `$2`, then freezes and thaws it on command. It ignores signals and exits when its input closes, so
+/// that the volume is always thawed, unmounted and detached.
 const KEEPER: &str = r#"
 trap '' INT TERM HUP
 truncate --size 512M "$1" && mkfs.ext4 -q "$1" && mount -o loop "$1" "$2" || exit 1
@@ -56,7 +55,7 @@ impl Volume {
     /// Does something while every write to the volume waits.
     ///
     /// # Errors
-    /// When the volume cannot be frozen or thawed, or `act` fails; it is thawed in any case.
+    /// When the volume cannot be frozen or thawed, or `act` fails. It is always thawed.
     pub fn while_stalled<T>(&mut self, act: impl FnOnce() -> Result<T>) -> Result<T> {
         self.tell("freeze")?;
         let done = act();
@@ -81,7 +80,7 @@ impl Volume {
 impl Drop for Volume {
     fn drop(&mut self) {
         self.told = None;
-        // It has nothing more to say, and a failure to unmount shows on its standard error.
+        // A failure to unmount shows on its standard error.
         let _ = self.keeper.wait();
     }
 }
