@@ -1,4 +1,4 @@
-//! The broker that the clients are tried against: ours, or, to prove the tests themselves, Apache Kafka.
+//! The broker that clients are tested against: ours, or Apache Kafka to validate the tests themselves.
 
 use std::path::Path;
 
@@ -46,7 +46,7 @@ impl Broker {
         }
     }
 
-    /// What it printed so far.
+    /// Returns its log so far.
     pub fn log(&self) -> String {
         match self {
             Broker::Ottla(broker) => broker.process.output(),
@@ -55,7 +55,7 @@ impl Broker {
     }
 }
 
-/// Apache Kafka with the features that ours serves: what they change must not make the two differ.
+/// Limits Apache Kafka to the features that ours serves, so that the others cause no differences.
 fn features() -> Vec<String> {
     let not_served = ["share", "streams"];
     not_served.iter().flat_map(|feature| ["--feature".to_owned(), format!("{feature}.version=0")]).collect()

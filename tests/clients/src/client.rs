@@ -1,4 +1,4 @@
-//! The client programs, each by its library.
+//! The client programs, one per library.
 
 use std::io::Write;
 use std::process::{Child, Command, Stdio};
@@ -39,7 +39,7 @@ pub const ALL: [Client; 7] = [
 ];
 
 impl Client {
-    /// The codecs that the library brings along.
+    /// Returns the codecs that the library includes.
     pub fn codecs(self) -> &'static [&'static str] {
         match self {
             Client::Kafkajs => &["none", "gzip", "snappy"],
@@ -50,7 +50,7 @@ impl Client {
     /// The program, ready for the arguments that README.md lists; installed on first use.
     ///
     /// # Errors
-    /// When its language or library cannot be had.
+    /// When its runtime or library cannot be installed.
     pub fn command(self) -> Result<Command> {
         let script = |interpreter, file: &str| {
             let mut command = Command::new(interpreter);
@@ -76,7 +76,7 @@ impl Client {
     /// The program that follows topics, ready for the arguments that README.md lists; installed on first use.
     ///
     /// # Errors
-    /// When its language or library cannot be had, or the library has no such program.
+    /// When its runtime or library cannot be installed, or the library has no such program.
     pub fn follower(self) -> Result<Command> {
         match self {
             Client::KafkaPython => {
@@ -92,7 +92,7 @@ impl Client {
     /// Produces these records and waits for every acknowledgement.
     ///
     /// # Errors
-    /// When a record is refused or not all are acknowledged; with what the program said.
+    /// When a record is rejected or not acknowledged. The error includes the program's output.
     pub fn produce(self, bootstrap: &str, topic: &str, codec: &str, records: &[Record]) -> Result<()> {
         produce(self.command()?, bootstrap, topic, codec, records)
     }
@@ -100,16 +100,16 @@ impl Client {
     /// Reads `count` records as a member of `group` (0: until two seconds pass without one), commits, and leaves.
     ///
     /// # Errors
-    /// When the program fails or gives up; with what it said.
+    /// When the program fails or gives up. The error includes its output.
     pub fn consume(self, bootstrap: &str, topic: &str, group: &str, count: usize) -> Result<Vec<Record>> {
         consume(self.command()?, bootstrap, topic, group, count)
     }
 }
 
-/// As [`Client::produce`], with a program that may have been told more.
+/// Like [`Client::produce`], with a command that the caller has configured.
 ///
 /// # Errors
-/// As there.
+/// See [`Client::produce`].
 pub fn produce(mut command: Command, bootstrap: &str, topic: &str, codec: &str, records: &[Record]) -> Result<()> {
     command.args(["produce", bootstrap, topic, codec]).stdin(Stdio::piped());
     let mut child = start(&mut command)?;
@@ -119,7 +119,7 @@ pub fn produce(mut command: Command, bootstrap: &str, topic: &str, codec: &str, 
         serde_json::to_writer(&mut lines, record)?;
         lines.push(b'\n');
     }
-    // A program that ends early closes its input: what it said about that is the error to show.
+    // A program that exits early closes its input. Its own message is then the better error.
     let written = input.write_all(&lines);
     drop(input);
     let said = finish(child, &command)?;
@@ -129,10 +129,10 @@ pub fn produce(mut command: Command, bootstrap: &str, topic: &str, codec: &str, 
     Ok(())
 }
 
-/// As [`Client::consume`], with a program that may have been told more.
+/// Like [`Client::consume`], with a command that the caller has configured.
 ///
 /// # Errors
-/// As there.
+/// See [`Client::consume`].
 pub fn consume(mut command: Command, bootstrap: &str, topic: &str, group: &str, count: usize) -> Result<Vec<Record>> {
     command.args(["consume", bootstrap, topic, group, &count.to_string()]).stdin(Stdio::null());
     let said = finish(start(&mut command)?, &command)?;

@@ -28,7 +28,7 @@ impl Copier {
     /// Returns the program, ready for its arguments; installs it on first use.
     ///
     /// # Errors
-    /// When its language or library cannot be had.
+    /// When its runtime or library cannot be installed.
     pub fn command(self) -> Result<Command> {
         let java =
             |jars, main: &str| java::compiled(jars, &[install::sources().join(format!("java/{main}.java"))], main);

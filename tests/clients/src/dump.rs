@@ -1,4 +1,4 @@
-//! What Kafka's own dump tool finds wrong with a log directory: it reads every file of every log in it, records and all.
+//! Checks a log directory with Kafka's dump tool, which reads every file and record in it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -7,11 +7,11 @@ use anyhow::{Context, Result, ensure};
 
 use crate::tool::Tools;
 
-/// Words that the tool complains with.
+/// Words that mark an error in the tool's output.
 const FAULTS: [&str; 8] =
     ["mismatch", "isvalid: false", "out of order", "error", "exception", "could not", "corrupt", "unexpected"];
 
-/// What a log is to the tool.
+/// How the tool decodes a log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Records,
@@ -20,11 +20,11 @@ enum Kind {
     Metadata,
 }
 
-/// Every line with which the tool complains of a log in this directory, in any of its ways of reading. Only logs of
-/// `compacted` topics may have gaps.
+/// Returns every error that the tool reports for this directory, in any of its modes. Only `compacted` topics may have
+/// gaps.
 ///
 /// # Errors
-/// When there is nothing to be read, or the tool does not read it to its end.
+/// When there is nothing to read, or the tool does not finish.
 pub fn faults(tools: &mut Tools, data: &Path, compacted: &[&str]) -> Result<Vec<String>> {
     let mut logs: BTreeMap<Kind, Vec<PathBuf>> = BTreeMap::new();
     let mut indexes = Vec::new();
@@ -40,8 +40,8 @@ pub fn faults(tools: &mut Tools, data: &Path, compacted: &[&str]) -> Result<Vec<
             match file.extension().and_then(|extension| extension.to_str()) {
                 Some("log" | "checkpoint" | "txnindex" | "snapshot") => logs.entry(kind).or_default().push(file),
                 Some("index" | "timeindex") => {
-                    // That of an index of the metadata log complains of Apache Kafka's own too: of every entry for a
-                    // batch of more than one record.
+                    // The index check also fails on Apache Kafka's own metadata log, for every batch of more than one
+                    // record.
                     if kind != Kind::Metadata {
                         logs.entry(kind).or_default().push(file.clone());
                     }
@@ -78,14 +78,14 @@ fn dump(tools: &mut Tools, files: &[PathBuf], options: &[&str], compacted: &[&st
     ensure!(text.status == 0 && passed == files.len(), "{passed} of {} files were read: {}", files.len(), text.errors);
     let mut found = Vec::new();
     let mut gaps_in = String::new();
-    // Clients that other tools have left behind in the machine go on warning that their broker is gone.
+    // Clients that earlier tools left in the JVM keep warning that their broker is gone.
     let errors = text.errors.lines().filter(|line| !line.contains(" WARN org.apache.kafka.clients"));
     for line in text.output.lines().chain(errors) {
         let lower = line.to_lowercase();
         if let Some((_, file)) = line.split_once("Non-consecutive offsets in ") {
             gaps_in = file.to_owned();
         } else if line.contains(" is followed by ") {
-            // It takes the first record of every file for the successor of −1.
+            // The tool treats the first record of every file as the successor of −1.
             let is_gap = !line.trim_start().starts_with("-1 ");
             let may_be = compacted.iter().any(|topic| gaps_in.contains(&format!("/{topic}-")));
             if is_gap && !may_be {

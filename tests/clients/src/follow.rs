@@ -1,5 +1,4 @@
-//! A member of a consumer group that goes on reading until it is ended, watched as it reads: which partitions it was last
-//! given, and every record so far.
+//! A group member that consumes until it is stopped, while the test observes its assignment and its records.
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};
@@ -12,7 +11,7 @@ use serde::Deserialize;
 
 use crate::Record;
 
-/// After the end of its input a program commits, leaves its group and ends; one that does not is killed.
+/// When its input closes, a program commits, leaves its group and exits. After this time it is killed.
 const FAREWELL: Duration = Duration::from_secs(15);
 
 /// A running program of the command `follow`. Dropping it kills it.
@@ -29,11 +28,11 @@ pub struct Follower {
 pub struct Seen {
     /// The partitions of its latest assignment.
     pub assigned: Vec<(String, i32)>,
-    /// How often it was given partitions.
+    /// The number of assignments so far.
     pub assignments: usize,
     /// Every record with its topic, in the order in which it was read; one that was read twice is there twice.
     pub records: Vec<(String, Record)>,
-    /// What it complained of, and lines that were no record.
+    /// Its error output, and lines that were not records.
     pub complaints: Vec<String>,
 }
 
@@ -71,7 +70,7 @@ impl Follower {
         Ok(Follower { name: name.to_owned(), child, seen, readers })
     }
 
-    /// What it is called.
+    /// Returns its name.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -81,12 +80,12 @@ impl Follower {
         self.seen.lock().expect("no reader panics").clone()
     }
 
-    /// The same for one question, without copying all.
+    /// Inspects what it has printed, without copying it.
     pub fn ask<T>(&self, question: impl FnOnce(&Seen) -> T) -> T {
         question(&self.seen.lock().expect("no reader panics"))
     }
 
-    /// An error with its complaints if it has ended, which only a failure makes it do.
+    /// Fails with its error output if it has exited, which it only does on failure.
     ///
     /// # Errors
     /// When it has ended.
@@ -97,7 +96,7 @@ impl Follower {
         Ok(())
     }
 
-    /// Lets it commit, leave its group and end, and gives all that it has read.
+    /// Lets it commit, leave its group and exit. Returns everything that it has read.
     ///
     /// # Errors
     /// When it does not end, or fails.
@@ -123,7 +122,7 @@ impl Follower {
 
 impl Drop for Follower {
     fn drop(&mut self) {
-        // Both fail when it has ended, which is what is wanted.
+        // Both calls fail if it has already exited, which is fine.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,5 +1,5 @@
-//! Installing the client libraries with their languages' own package managers, into the cache, once for each state of the
-//! files that pin their versions.
+//! Installs the client libraries into the cache with their own package managers. They are reinstalled when the files
+//! that pin their versions change.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,7 +15,7 @@ pub fn sources() -> &'static Path {
 /// The Python interpreter of an environment that holds the libraries of `python/requirements.txt`.
 ///
 /// # Errors
-/// When Python, its venv module or a package cannot be had.
+/// When Python, its venv module or a package cannot be installed.
 pub fn python() -> Result<PathBuf> {
     python_with("python", "python/requirements.txt")
 }
@@ -23,7 +23,7 @@ pub fn python() -> Result<PathBuf> {
 /// The Python interpreter of an environment that holds Spark, which is too large to share the other one.
 ///
 /// # Errors
-/// When Python, its venv module or the package cannot be had.
+/// When Python, its venv module or the package cannot be installed.
 pub fn spark() -> Result<PathBuf> {
     python_with("spark", "python/spark-requirements.txt")
 }
@@ -46,7 +46,7 @@ fn python_with(name: &str, requirements: &str) -> Result<PathBuf> {
 /// A folder whose `node_modules` holds the libraries of `javascript/package.json`.
 ///
 /// # Errors
-/// When npm or a package cannot be had.
+/// When npm or a package cannot be installed.
 pub fn javascript() -> Result<PathBuf> {
     let pins = sources().join("javascript/package.json");
     installed("javascript", std::slice::from_ref(&pins), |folder| {
@@ -61,7 +61,7 @@ pub fn javascript() -> Result<PathBuf> {
 /// The folder of the Go clients' binaries: `franz`, `sarama`, and `follow`, which is sarama too.
 ///
 /// # Errors
-/// When Go or a module cannot be had.
+/// When Go or a module cannot be installed.
 pub fn go() -> Result<PathBuf> {
     let module = sources().join("go");
     let files =
@@ -78,7 +78,7 @@ pub fn go() -> Result<PathBuf> {
 /// The program that uses rust-rdkafka. Building it compiles librdkafka, which takes minutes.
 ///
 /// # Errors
-/// When a crate cannot be had, or make or a C compiler is missing.
+/// When a crate cannot be downloaded, or make or a C compiler is missing.
 pub fn rust() -> Result<PathBuf> {
     let package = sources().join("rust");
     let files = ["Cargo.lock", "src/main.rs"].map(|file| package.join(file));
@@ -90,7 +90,7 @@ pub fn rust() -> Result<PathBuf> {
     Ok(folder.join("debug/rdkafka-client"))
 }
 
-/// The cache's folder `clients/<name>`, made anew by `make` unless it was made from the same files.
+/// Returns the cache folder `clients/<name>`. `make` rebuilds it unless it was built from the same files.
 fn installed(name: &str, made_from: &[PathBuf], make: impl Fn(&Path) -> Result<()>) -> Result<PathBuf> {
     let folder = cache::folder("clients")?.join(name);
     let _filling = cache::fill(&folder)?;

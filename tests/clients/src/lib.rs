@@ -1,5 +1,5 @@
-//! Client libraries of five families behind one small interface: [`Client::produce`] and [`Client::consume`]. The programs
-//! themselves, one for each library, lie beside this crate; README.md says how they are called.
+//! Client libraries of five families behind one small interface: [`Client::produce`] and [`Client::consume`]. Each
+//! library has a program beside this crate; README.md describes their arguments.
 //!
 //! Reading order: [`client`], [`follow`], [`copier`], [`install`], [`record`], [`broker`], [`place`], [`tool`], [`dump`], [`peer`].
 

@@ -1,4 +1,4 @@
-//! A client without a library: one connection, requests as messages, answers as bytes.
+//! A raw client: one connection that sends typed requests and returns the responses as bytes.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -10,16 +10,16 @@ use ottla_wire::exchange::{Asked, Exchange};
 /// How long an answer to [`Peer::connect`]'s connection may take.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A connection that has introduced itself.
+/// A connection that has completed ApiVersions.
 #[derive(Debug)]
 pub struct Peer {
-    /// The connection, for bytes that are no request.
+    /// The connection, for sending raw bytes.
     pub stream: TcpStream,
-    /// Its state, for frames that are sent otherwise than one after the other.
+    /// Its protocol state, for pipelining frames.
     pub exchange: Exchange,
 }
 
-/// An answer with what it answers.
+/// A response, with the request that it belongs to.
 #[derive(Debug)]
 pub struct Answer {
     bytes: Vec<u8>,
@@ -35,7 +35,7 @@ impl Peer {
         Peer::connect_within(address, PATIENCE)
     }
 
-    /// Connects to a broker of which each answer may take so long.
+    /// Connects to a broker, with a timeout for each response.
     ///
     /// # Errors
     /// When nobody listens there, or does not answer in time.
@@ -50,7 +50,7 @@ impl Peer {
         Ok(Peer { stream, exchange })
     }
 
-    /// Asks in this version and waits for the answer.
+    /// Sends a request in this version and waits for the response.
     ///
     /// # Errors
     /// When the connection breaks or the answer takes too long.
@@ -65,7 +65,7 @@ impl Peer {
     /// Reads an answer.
     ///
     /// # Panics
-    /// When it is none to what was asked.
+    /// When it does not match the request.
     pub fn read<'a, Response: Message<'a>>(&self, answer: &'a Answer) -> Response {
         answer.asked.read(&answer.bytes).expect("the answer can be read")
     }

@@ -1,5 +1,5 @@
-//! A node's place: one directory, one `server.properties` and one set of ports, on which ours and Apache Kafka are started
-//! in turn, stopped and killed. (`ottla_harness` draws other ports at every start, which a client would not find again.)
+//! A node's fixed directory, `server.properties` and ports, on which Ottla and Apache Kafka are started in turn.
+//! `ottla_harness` picks new ports at every start, so a client could not reconnect.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -28,12 +28,12 @@ pub struct Place {
 pub enum Quorum {
     /// `controller.quorum.bootstrap.servers`; the voters are in the log, as Kafka formats by default now.
     InTheLog,
-    /// `controller.quorum.voters`, as before KIP-853; the log says nothing of voters, and kraft.version is 0.
+    /// `controller.quorum.voters`, as before KIP-853. The log has no voters, and kraft.version is 0.
     Static,
 }
 
 impl Place {
-    /// Writes the configuration of a combined node whose data lie in `folder/data`.
+    /// Writes the configuration of a combined node with its data in `folder/data`.
     ///
     /// # Errors
     /// When the folder cannot be written or no ports are free.
@@ -41,7 +41,7 @@ impl Place {
         Place::over(folder, &folder.join("data"), properties)
     }
 
-    /// The same with a static quorum.
+    /// Like [`Place::new`], with a static quorum.
     ///
     /// # Errors
     /// When the folder cannot be written or no ports are free.
@@ -58,7 +58,7 @@ impl Place {
         Ok(place)
     }
 
-    /// The same with the data of another place: what must not run beside it.
+    /// Like [`Place::new`], on another node's data directory, to test that both cannot run at once.
     ///
     /// # Errors
     /// When the folder cannot be written or no ports are free.
@@ -79,7 +79,7 @@ impl Place {
         format!("127.0.0.1:{}", self.broker)
     }
 
-    /// The address of ours for health and metrics.
+    /// Returns Ottla's address for health and metrics.
     pub fn http(&self) -> String {
         format!("127.0.0.1:{}", self.http)
     }
@@ -114,7 +114,7 @@ impl Place {
         Ok(process)
     }
 
-    /// Runs ours where it must refuse to start, and gives what it said.
+    /// Runs Ottla where it must refuse to start, and returns its output.
     ///
     /// # Errors
     /// When it cannot be started, or starts.
@@ -122,7 +122,7 @@ impl Place {
         refused(&mut self.ottla()?)
     }
 
-    /// The same with Apache Kafka.
+    /// Runs Apache Kafka where it must refuse to start, and returns its output.
     ///
     /// # Errors
     /// When it cannot be started, or starts.
@@ -133,7 +133,7 @@ impl Place {
     /// Formats the directory by Kafka's storage tool, with further arguments.
     ///
     /// # Errors
-    /// When it refuses; with its words.
+    /// When the tool fails. The error includes its output.
     pub fn format_by_kafka(&self, arguments: &[&str]) -> Result<()> {
         let mut tool = java::java(Jars::Kafka)?;
         tool.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID]);
@@ -157,10 +157,10 @@ impl Place {
     }
 }
 
-/// Runs a program to its end and gives its standard output.
+/// Runs a program to completion and returns its standard output.
 ///
 /// # Errors
-/// When it fails; with all that it said.
+/// When it fails. The error includes all its output.
 pub fn said(command: &mut Command) -> Result<String> {
     let output = command.stdin(Stdio::null()).output().with_context(|| format!("run {command:?}"))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -171,7 +171,7 @@ pub fn said(command: &mut Command) -> Result<String> {
 }
 
 fn refused(command: &mut Command) -> Result<Output> {
-    // One that starts after all must not hold the test for ever: `timeout` ends it, with status 124.
+    // If it starts after all, `timeout` stops it with status 124, so that the test does not hang.
     let mut limited = Command::new("timeout");
     limited.arg(START_MAX.as_secs().to_string()).arg(command.get_program()).args(command.get_args());
     let output = limited.stdin(Stdio::null()).output().with_context(|| format!("run {limited:?}"))?;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What is produced, and what comes back with its place.
+/// A record to produce, or a consumed one with its position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Record {
     /// The key, none for a record without one.
@@ -12,10 +12,10 @@ pub struct Record {
     /// Headers in their order.
     #[serde(default)]
     pub headers: Vec<(String, String)>,
-    /// Where it was found.
+    /// The partition that it was read from.
     #[serde(default, skip_serializing)]
     pub partition: i32,
-    /// Where it was found.
+    /// The offset that it was read at.
     #[serde(default, skip_serializing)]
     pub offset: i64,
     /// Its time, in milliseconds since 1970.
@@ -24,7 +24,7 @@ pub struct Record {
 }
 
 impl Record {
-    /// The record without its place: what the producer knew.
+    /// Returns the key, value and headers.
     pub fn content(&self) -> (Option<&str>, Option<&str>, &[(String, String)]) {
         (self.key.as_deref(), self.value.as_deref(), &self.headers)
     }

@@ -1,5 +1,5 @@
-//! Kafka's own command-line tools, 4.3.1 (newer ones are not published), run one after the other in one Java machine:
-//! its start is most of a tool's time. `java/Tools.java` is the other side.
+//! Runs Kafka's command-line tools (4.3.1; newer ones are not published) one after the other in one JVM, because
+//! start-up is most of a tool's time. `java/Tools.java` is the other side.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -41,10 +41,10 @@ const TOOLS: [(&str, &str); 27] = [
     ("dump-log", "org.apache.kafka.tools.DumpLogSegments"),
 ];
 
-/// Tools that do their last work when the Java machine ends, so that each needs one of its own.
+/// Tools that finish their work in a shutdown hook, so each needs its own JVM.
 const ALONE: [&str; 2] = ["verifiable-producer", "verifiable-consumer"];
 
-/// A Java machine that runs one tool after the other. Dropping it ends it.
+/// A JVM that runs one tool after the other. Dropping it kills it.
 #[derive(Debug)]
 pub struct Tools {
     machine: Child,
@@ -52,14 +52,14 @@ pub struct Tools {
     answers: BufReader<ChildStdout>,
 }
 
-/// What a tool did.
+/// The result of a tool.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Ran {
     /// Its exit status.
     pub status: i32,
-    /// What it printed.
+    /// Its standard output.
     pub output: String,
-    /// What it complained of.
+    /// Its standard error.
     pub errors: String,
 }
 
@@ -70,10 +70,10 @@ struct Question<'a> {
     input: Option<&'a str>,
 }
 
-/// A tool in a Java machine of its own, for one that goes on while others run.
+/// Returns a tool's command for a separate JVM, so that it can run beside others.
 ///
 /// # Errors
-/// When there is no such tool, or the jars cannot be had.
+/// When there is no such tool, or the jars cannot be downloaded.
 pub fn alone(tool: &str, arguments: &[&str]) -> Result<Command> {
     let mut command = java::java(Jars::Tools)?;
     command.arg(main_of(tool)?).args(arguments);
@@ -86,18 +86,18 @@ fn main_of(tool: &str) -> Result<&'static str> {
 }
 
 impl Tools {
-    /// Starts the machine.
+    /// Starts the JVM.
     ///
     /// # Errors
-    /// When the jars or a compiler cannot be had.
+    /// When the jars or a compiler are unavailable.
     pub fn start() -> Result<Tools> {
         Tools::start_by(|machine| machine)
     }
 
-    /// The same by another command, where brokers are reached in a way of their own.
+    /// Starts the JVM through a wrapper, such as one that resolves a cluster's names.
     ///
     /// # Errors
-    /// When the jars or a compiler cannot be had.
+    /// When the jars or a compiler are unavailable.
     pub fn start_by(reach: impl FnOnce(Command) -> Command) -> Result<Tools> {
         let mut command = reach(java::compiled(Jars::Tools, &[install::sources().join("java/Tools.java")], "Tools")?);
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -107,10 +107,10 @@ impl Tools {
         Ok(Tools { machine, questions, answers })
     }
 
-    /// Runs a tool with this input to its end, however it ends.
+    /// Runs a tool with this input, whatever its exit status.
     ///
     /// # Errors
-    /// When there is no such tool, or the machine has ended.
+    /// When there is no such tool, or the JVM has exited.
     pub fn run(&mut self, tool: &str, arguments: &[&str], input: Option<&str>) -> Result<Ran> {
         if ALONE.contains(&tool) {
             let output = alone(tool, arguments)?.stdin(Stdio::null()).output();
@@ -127,10 +127,10 @@ impl Tools {
         serde_json::from_str(&answer).with_context(|| format!("read what {tool} {arguments:?} did: `{answer}`"))
     }
 
-    /// Runs a tool that is to succeed, and gives what it printed.
+    /// Runs a tool that must succeed, and returns its output.
     ///
     /// # Errors
-    /// When it fails; with all that it said.
+    /// When it fails. The error includes all its output.
     pub fn said(&mut self, tool: &str, arguments: &[&str]) -> Result<String> {
         let ran = self.run(tool, arguments, None)?;
         ensure!(ran.status == 0, "{tool} {arguments:?} ended with {}:\n{}{}", ran.status, ran.output, ran.errors);
@@ -140,7 +140,7 @@ impl Tools {
 
 impl Drop for Tools {
     fn drop(&mut self) {
-        // Both fail when it has ended, which is what is wanted.
+        // Both calls fail if it has already exited, which is fine.
         let _ = self.machine.kill();
         let _ = self.machine.wait();
     }

@@ -1,5 +1,5 @@
-//! Bytes that no client should send, against the running program: it answers with an error or closes the connection, says
-//! so in its log, keeps its memory, and serves everybody else as if nothing were.
+//! Malformed input against a running broker. It returns an error or closes the connection, logs that, stays within its
+//! memory, and keeps serving other clients.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -18,11 +18,11 @@ use ottla_vocabulary::Timestamp;
 use ottla_wire::frame::request_frame;
 use ottla_wire::*;
 
-/// How long a connection may live after bytes that end it.
+/// How long a connection may stay open after fatal input.
 const END_MAX: Duration = Duration::from_secs(10);
-/// How long the bystander may wait for one write and one read while all this goes on; the machine is busy.
+/// How long the bystander may wait for one write and one read during an attack on a busy machine.
 const ROUND_MAX: Duration = Duration::from_secs(3);
-/// What memory may grow by, at its peak, over all attacks of a test: buffers of a few connections, pages of the heap.
+/// The allowed growth of peak memory over all attacks of a test: a few connections' buffers and heap pages.
 const GROWTH_MAX: u64 = 48 << 20;
 const MEBIBYTE: usize = 1 << 20;
 
@@ -33,7 +33,7 @@ struct Stage {
 }
 
 impl Stage {
-    /// Runs the attack beside a client that goes on as ever, and sees that log and memory are as they should be.
+    /// Runs the attack beside an ordinary client, and checks the broker's log and memory.
     fn survives(attack: impl FnOnce(&OttlaBroker)) {
         let folder = tempfile::tempdir().unwrap();
         let broker = OttlaBroker::start(folder.path(), &[]).unwrap();
@@ -67,7 +67,7 @@ fn lines_with(log: &str, word: &str) -> String {
     log.lines().filter(|line| line.contains(word)).take(50).collect::<Vec<_>>().join("\n")
 }
 
-/// The most that was ever resident.
+/// Returns the peak resident memory.
 fn peak_bytes(process_id: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{process_id}/status")).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
@@ -82,7 +82,7 @@ fn wait_until(mut reached: impl FnMut() -> bool) {
     }
 }
 
-/// Writes a record and reads it back, over and over, on one connection that must never break; gives how often.
+/// Repeatedly writes a record and reads it back on one connection, which must never break. Returns the count.
 fn go_on(broker: &OttlaBroker, over: &AtomicBool) -> i64 {
     let mut peer = Peer::connect(&broker.bootstrap).unwrap();
     let mut rounds = 0;
@@ -170,7 +170,7 @@ fn offset(peer: &mut Peer, topic: &str) -> i64 {
     answer.topics.iter().next().unwrap().partitions.iter().next().unwrap().offset
 }
 
-/// Sends bytes, then the end of the stream, and gives what comes back until the broker closes, as it must.
+/// Sends bytes and closes the write side. Returns what arrives until the broker closes.
 fn send(address: &str, bytes: &[u8]) -> Vec<u8> {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(END_MAX)).unwrap();
@@ -180,7 +180,7 @@ fn send(address: &str, bytes: &[u8]) -> Vec<u8> {
     read_to_end(&mut stream)
 }
 
-/// Sends bytes and nothing more: the broker closes by itself.
+/// Sends bytes and waits for the broker to close the connection.
 fn is_closed_after(address: &str, bytes: &[u8]) -> Vec<u8> {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(END_MAX)).unwrap();
@@ -192,7 +192,7 @@ fn read_to_end(stream: &mut TcpStream) -> Vec<u8> {
     let mut received = Vec::new();
     match stream.read_to_end(&mut received) {
         Ok(_) => {}
-        // Closed with bytes of ours unread: a reset.
+        // Closing with unread input causes a reset.
         Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "{error}"),
     }
     received
@@ -206,7 +206,7 @@ fn header(key: i16, version: i16) -> Vec<u8> {
     [&key.to_be_bytes()[..], &version.to_be_bytes(), &[0, 0, 0, 9, 0xff, 0xff]].concat()
 }
 
-/// A stream of bytes that is the same at every run.
+/// A deterministic stream of bytes.
 struct Random(u64);
 
 impl Random {
@@ -251,7 +251,7 @@ fn what_is_not_kafkas_protocol_ends_its_connection_with_a_line_in_the_log() {
                 wait_until(|| broker.process.output().lines().count() > lines);
             }
         }
-        // What is told of a foreign client does not let it write into the log what it likes.
+        // A client must not be able to inject text into the log.
         is_closed_after(&broker.bootstrap, b"\x1b[2J\n2026-01-01 FATAL all is lost\n");
         assert!(!broker.process.output().contains("all is lost"));
     });
@@ -270,7 +270,7 @@ fn a_short_request_that_claims_many_elements_takes_no_memory() {
             for key in 0..=94 {
                 for version in [0, 1, 2, 4, 6, 9, 12, 13] {
                     for (claim, depth) in [(&plain, 0), (&plain, 2), (&compact, 1), (&compact, 3), (&compact, 8)] {
-                        // A tag section, if there is one, then fields of zeros in front of the claim.
+                        // An optional tag section and zeroed fields precede the claimed length.
                         let body = [&header(key, version)[..], &vec![0; depth], claim].concat();
                         send(address, &framed(&body));
                     }
@@ -288,11 +288,11 @@ fn requests_that_are_cut_off_or_changed_harm_nobody() {
     let requests = honest_requests(&batch);
     Stage::survives(|broker| {
         for request in &requests {
-            // The frame says less than is there: every field in turn is the one that is missing.
+            // Truncated frames, so that each field in turn is missing.
             for cut in 1..request.len() - 4 {
                 send(&broker.bootstrap, &framed(&request[4..request.len() - cut]));
             }
-            // The frame says more than comes.
+            // The length prefix promises more bytes than are sent.
             for part in [4, 5, 12, request.len() - 1] {
                 assert_eq!(send(&broker.bootstrap, &request[..part]), b"");
             }
@@ -301,7 +301,7 @@ fn requests_that_are_cut_off_or_changed_harm_nobody() {
         for round in 0..1500 {
             let mut changed = requests[round % requests.len()].clone();
             for _ in 0..=random.next() % 3 {
-                // The header stays, so that the change is read as what it is meant to be.
+                // The header stays intact, so that the mutated body is decoded as this request.
                 let place = 16 + random.next() as usize % (changed.len() - 16);
                 changed[place] = random.next() as u8;
             }
@@ -394,7 +394,7 @@ fn connections_that_promise_large_frames_hold_no_memory() {
     });
 }
 
-/// A batch of one record whose value is so many zeros.
+/// Builds a batch of one record whose value is this many zeros.
 fn zeros(codec: Codec, value_bytes: usize) -> Vec<u8> {
     let compression = Compression::new(codec);
     let mut builder = BatchBuilder::new(BatchOptions { compression, ..BatchOptions::default() });
@@ -402,7 +402,7 @@ fn zeros(codec: Codec, value_bytes: usize) -> Vec<u8> {
     builder.finish().unwrap()
 }
 
-/// A batch that says of these bytes that they are one record, compressed.
+/// Builds a batch that claims these bytes to be one compressed record.
 fn claiming(codec: Codec, records: &[u8]) -> Vec<u8> {
     let honest = zeros(Codec::None, 1);
     let mut header = BatchHeader::parse(&honest).unwrap();
@@ -429,7 +429,7 @@ fn a_bomb_of_each_codec_is_refused_in_bounded_memory() {
         ),
         ("gzip, cut off", claiming(Codec::Gzip, &[0x1f, 0x8b, 8, 4, 0, 0, 0, 0, 0, 0, 0xff, 0xff])),
     ];
-    // What a topic honestly may hold decompresses within the bound; a topic of another codec has it written anew.
+    // Legitimate batches decompress within the limit. A topic with another codec recompresses them.
     let honest = [("snappy", zeros(Codec::Snappy, 12 * MEBIBYTE)), ("zstd", zeros(Codec::Zstd, 12 * MEBIBYTE))];
     Stage::survives(|broker| {
         let mut peer = Peer::connect(&broker.bootstrap).unwrap();

@@ -1,4 +1,4 @@
-//! A replica moves to another disk of its broker, by Apache Kafka's own tool and within a limit.
+//! Kafka's own tool moves a replica to another disk of its broker, with a throttle.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -29,7 +29,7 @@ fn a_replica_moves_to_another_disk() {
     );
     std::fs::write(&orders, text).unwrap();
     let orders = ["--reassignment-json-file", orders.to_str().unwrap()];
-    // Three megabytes and a limit of ten a second: the limit is set and taken back again, and nobody waits for it.
+    // With 3 MB at 10 MB/s, the throttle is set and removed without slowing the test.
     let limits = ["--throttle", "10000000", "--replica-alter-log-dirs-throttle", "10000000", "--execute"];
     let said = run("reassign-partitions", &[&orders[..], &limits].concat());
     assert!(

@@ -1,7 +1,7 @@
-//! A disk that is full: what must be written is refused with the right error, what is there can be read, and nothing that
-//! was acknowledged is lost, neither then nor after a restart; once there is room everything goes on.
+//! On a full disk, writes fail with the right error, reads still work, and no acknowledged record is lost, even after a
+//! restart. Writes resume when there is space.
 //!
-//! The disk is a file system in memory of a few mebibytes, which needs root.
+//! The disk is a tmpfs of a few mebibytes, which needs root.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -15,12 +15,12 @@ use ottla_vocabulary::Timestamp;
 use ottla_wire::*;
 
 const STOP_MAX: Duration = Duration::from_secs(20);
-/// How long after there is room again writes may still be refused.
+/// How long writes may still fail after space is freed.
 const RETURN_MAX: Duration = Duration::from_secs(20);
 /// Large ones fill the disk, small ones its last pages.
 const VALUE_BYTES: [usize; 2] = [50_000, 500];
 
-/// A file system in memory. Dropping it takes it away.
+/// A tmpfs. Dropping it unmounts it.
 struct SmallDisk(PathBuf);
 
 impl SmallDisk {
@@ -43,7 +43,7 @@ fn mount(arguments: &[&str], place: &Path) {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // Lazily: the broker of a failed test may still be there.
+        // Unmounts lazily, because the broker of a failed test may still be running.
         let _ = Command::new("umount").arg("-l").arg(&self.0).status();
     }
 }
@@ -56,7 +56,7 @@ struct Acknowledged {
 }
 
 impl Acknowledged {
-    /// Writes one record; gives the error.
+    /// Writes one record and returns the error code.
     fn write(&mut self, peer: &mut Peer, topic: &str, acks: i16, value_bytes: usize) -> ErrorCode {
         let value = format!("{}/{}", self.next, "x".repeat(value_bytes));
         self.next += 1;
@@ -100,7 +100,7 @@ fn create(peer: &mut Peer, name: &str) -> ErrorCode {
 fn commit(peer: &mut Peer, offset: i64) -> ErrorCode {
     let partition = offset_commit_request::OffsetCommitRequestPartition {
         committed_offset: offset,
-        // As much as may be: a small commit might still find room.
+        // The maximum size, because a small commit might still fit.
         committed_metadata: Some("x".repeat(4000).into()),
         ..Default::default()
     };
@@ -132,7 +132,7 @@ fn committed(peer: &mut Peer) -> Result<i64, ErrorCode> {
     }
 }
 
-/// Does something until it is not refused.
+/// Repeats an action until it gives the wanted result.
 fn in_time<T: PartialEq + std::fmt::Debug>(what: &str, wanted: &T, mut act: impl FnMut() -> T) {
     let deadline = Instant::now() + RETURN_MAX;
     loop {
@@ -145,7 +145,7 @@ fn in_time<T: PartialEq + std::fmt::Debug>(what: &str, wanted: &T, mut act: impl
     }
 }
 
-/// Reads the whole topic with a library, as a member of no group: a group's offsets could not be committed now.
+/// Reads the whole topic without a group, because offsets cannot be committed now.
 fn all_is_there(place: &Place, acknowledged: &Acknowledged, when: &str) {
     let mut peer = Peer::connect(&place.bootstrap()).unwrap();
     let mut found = Vec::new();
@@ -172,7 +172,7 @@ fn fetch(peer: &mut Peer, offset: i64) -> Option<Vec<String>> {
     let Some(Records::Bytes(bytes)) = partition.records else { return None };
     let (mut values, mut decompressor) = (Vec::new(), Decompressor::new());
     for batch in ottla_records::batches(bytes) {
-        // The last one may be cut off, as Kafka's are.
+        // The last batch may be truncated, as in Kafka.
         let Ok(batch) = batch else { break };
         assert!(batch.header().base_offset.0 == offset + values.len() as i64, "no hole in the log");
         for record in batch.records(&mut decompressor, 1 << 20).unwrap() {
@@ -191,7 +191,7 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     let mut process = place.start_ottla().unwrap();
     let mut peer = Peer::connect(&place.bootstrap()).unwrap();
     assert_eq!(create(&mut peer, "log"), ErrorCode::None);
-    // The topic of offsets is made when somebody first looks for a coordinator.
+    // The first FindCoordinator creates the offsets topic.
     peer.ask(&FindCoordinatorRequest { key: "by-hand".into(), ..Default::default() }, 3).unwrap();
     in_time("commit an offset", &ErrorCode::None, || commit(&mut peer, 1));
 
@@ -209,7 +209,7 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     }
     assert!(acknowledged.values.len() > 100, "{} records fill the disk", acknowledged.values.len());
     all_is_there(&place, &acknowledged, "while the disk is full");
-    // What else must be written is refused too, or found its room; nobody waits for ever and the broker lives.
+    // Other writes either fail or fit. No request hangs, and the broker survives.
     let refused = |code: ErrorCode| code != ErrorCode::None;
     assert!((0..20).any(|number| refused(create(&mut peer, &format!("more-{number}")))), "topics need room");
     assert!((2..40).any(|offset| refused(commit(&mut peer, offset))), "offsets need room");
@@ -223,7 +223,7 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     in_time("commit again", &ErrorCode::None, || commit(&mut peer, 77));
     all_is_there(&place, &acknowledged, "with room again");
 
-    // Full once more, and both ends of a process: killed, then stopped.
+    // Fills the disk again, then kills the broker, and then stops it cleanly.
     while acknowledged.write(&mut peer, "log", 1, VALUE_BYTES[0]) == ErrorCode::None {}
     process.kill().unwrap();
     disk.resize("48m");

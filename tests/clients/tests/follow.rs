@@ -1,4 +1,4 @@
-//! Two libraries in one group: they share the partitions, nobody reads a record twice, and who stays takes over.
+//! Two libraries in one group share the partitions, read no record twice, and take over when the other leaves.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 

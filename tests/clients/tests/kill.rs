@@ -1,7 +1,7 @@
-//! What was acknowledged outlives `kill -9`, and a data directory has one owner.
+//! Acknowledged writes survive `kill -9`, and a data directory has only one owner.
 //!
-//! Producers know what they were told: each notes what was acknowledged to it, and repeats what was not, as its kind does.
-//! The kernel lives on here, so its page cache does too; what a power failure leaves is the simulator's matter.
+//! Each producer records its acknowledgements and retries according to its kind. The page cache survives here, so power
+//! failures are left to the simulator.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -18,11 +18,11 @@ use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::*;
 
 const ROUNDS: usize = 6;
-/// How long everybody together may wait for a broker that was killed.
+/// How long clients may wait for a killed broker to return.
 const RETURN_MAX: Duration = Duration::from_secs(60);
 const BATCH_RECORDS: i32 = 20;
 
-/// Who writes where. Two share a partition, so that their batches lie between each other's.
+/// The producers and their partitions. Two share a partition, so that their batches interleave.
 const PRODUCERS: [(Kind, i32); 5] =
     [(Kind::Idempotent, 0), (Kind::Idempotent, 0), (Kind::Idempotent, 1), (Kind::Plain, 1), (Kind::Plain, 2)];
 
@@ -30,11 +30,11 @@ const PRODUCERS: [(Kind, i32); 5] =
 enum Kind {
     /// Repeats a batch until it is acknowledged: every record is there once.
     Idempotent,
-    /// Asks for the leader's word only, and never repeats: what was acknowledged is there, and nothing twice.
+    /// Uses acks=1 and never retries: acknowledged records are present, and none is duplicated.
     Plain,
 }
 
-/// What all know of the test's course.
+/// The state that all threads of the test share.
 struct Course {
     address: String,
     over: AtomicBool,
@@ -46,7 +46,7 @@ impl Course {
         self.over.load(Ordering::Relaxed)
     }
 
-    /// Does this on a connection, opening another when that breaks; none when the broker is gone in the middle.
+    /// Runs `act` on a connection, reconnecting if needed. Returns `None` if the broker dies during it.
     fn attempt<T>(&self, held: &mut Option<Peer>, act: impl FnOnce(&mut Peer) -> io::Result<T>) -> Option<T> {
         if held.is_none() {
             *held = Some(self.connect());
@@ -70,7 +70,7 @@ impl Course {
     }
 }
 
-/// Whether a client tries again after this code.
+/// Returns whether this error is retriable.
 fn is_passing(code: i16) -> bool {
     ErrorCode::from_code(code).is_retriable()
 }
@@ -79,7 +79,7 @@ fn value(producer: usize, number: i32) -> String {
     format!("{producer}/{number}/{}", "x".repeat(400))
 }
 
-/// Writes until the course is over; gives the numbers that were acknowledged, and how many were sent.
+/// Produces until the test ends. Returns the acknowledged numbers, and how many were sent.
 fn produce(course: &Course, me: usize, kind: Kind, partition: i32) -> (Vec<i32>, i32) {
     let mut peer = None;
     let id = (kind == Kind::Idempotent).then(|| producer_id(course, &mut peer));
@@ -145,7 +145,7 @@ fn send(peer: &mut Peer, partition: i32, acks: i16, batch: &[u8]) -> io::Result<
     Ok(answer.responses.iter().next().unwrap().partition_responses.iter().next().unwrap().error_code)
 }
 
-/// Commits ever higher offsets of one partition, and asks after each return what is there.
+/// Commits increasing offsets of one partition, and checks the committed offset after each restart.
 fn commit(course: &Course) -> (i64, i64) {
     let mut peer = None;
     let (mut sent, mut acknowledged) = (0, -1);
@@ -203,7 +203,7 @@ fn committed(peer: &mut Peer) -> io::Result<Option<i64>> {
     Ok(Some(answer.topics.iter().next().unwrap().partitions.iter().next().unwrap().committed_offset))
 }
 
-/// Makes topics, one after the other; gives those that were acknowledged.
+/// Creates topics one after the other, and returns the acknowledged ones.
 fn make_topics(course: &Course) -> Vec<String> {
     let mut peer = None;
     let mut acknowledged = Vec::new();
@@ -235,7 +235,7 @@ fn create(peer: &mut Peer, name: &str, partitions: i32) -> io::Result<i16> {
     Ok(answer.topics.iter().next().unwrap().error_code)
 }
 
-/// A real library's idempotent producer through all rounds: gives how many records it sent, all acknowledged.
+/// Runs librdkafka's idempotent producer through all rounds. Returns the number of records, all acknowledged.
 fn produce_by_librdkafka(course: &Course) -> usize {
     let mut command = Client::Librdkafka.command().unwrap();
     command.args(["produce", &course.address, "library", "lz4"]);
@@ -262,7 +262,7 @@ fn what_was_acknowledged_outlives_kills_under_load() {
     let course = Course { address: place.bootstrap(), over: AtomicBool::new(false), acknowledged: AtomicUsize::new(0) };
     let mut peer = course.connect();
     assert_eq!((create(&mut peer, "load", 3).unwrap(), create(&mut peer, "library", 1).unwrap()), (0, 0));
-    // The topic of offsets is made when somebody first looks for a coordinator.
+    // The first FindCoordinator creates the offsets topic.
     let find = FindCoordinatorRequest { key: "by-hand".into(), ..Default::default() };
     peer.ask(&find, 3).unwrap();
 
@@ -286,7 +286,7 @@ fn what_was_acknowledged_outlives_kills_under_load() {
         let written: Vec<(Vec<i32>, i32)> = producers.into_iter().map(|producer| producer.join().unwrap()).collect();
         (written, library.join().unwrap(), committer.join().unwrap(), maker.join().unwrap())
     });
-    // Once more, with nobody about: what is there now was on its way to disk at the kill.
+    // A last kill without clients checks the data that had not been synced yet.
     process.kill().unwrap();
     let _process = place.start_ottla().unwrap();
 

@@ -3,8 +3,6 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
@@ -89,13 +87,6 @@ fn what_java_wrote_every_library_reads() {
     }
 }
 
-fn metrics_page(broker: &OttlaBroker) -> String {
-    let (mut stream, mut page) = (TcpStream::connect(&broker.http).unwrap(), String::new());
-    stream.write_all(b"GET /metrics HTTP/1.1\r\nhost: broker\r\nconnection: close\r\n\r\n").unwrap();
-    stream.read_to_string(&mut page).unwrap();
-    page
-}
-
 #[test]
 fn metrics_that_java_pushes_appear_on_the_metrics_page() {
     const CLIENT_METRICS: i8 = 16;
@@ -122,7 +113,7 @@ fn metrics_that_java_pushes_appear_on_the_metrics_page() {
     let (deadline, mut page) = (Instant::now() + Duration::from_secs(120), String::new());
     while !names.iter().all(|name| has_series(&page, name)) && Instant::now() < deadline {
         std::thread::sleep(Duration::from_millis(100));
-        page = metrics_page(&broker);
+        page = ottla_harness::http::get(&broker.http, "/metrics").unwrap();
     }
     producer.kill().unwrap();
     producer.wait().unwrap();

@@ -29,7 +29,7 @@ username=\"admin\" password=\"admin-secret\" user_admin=\"admin-secret\" user_al
 listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
 listener.name.plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;";
 
-/// Writes an authority's certificate and a broker's key store, and gives the properties that name them.
+/// Writes a CA certificate and a broker's key store, and returns the properties that name them.
 fn stores(folder: &Path) -> Vec<String> {
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, "authority");
@@ -105,7 +105,7 @@ impl Stage {
         assert_eq!(read[0].content(), records[0].content(), "{who:?} by {mechanism}");
     }
 
-    /// Whoever tries with a wrong password is refused; what the library makes of that is its own matter.
+    /// Checks that a wrong password is rejected, however the library reports that.
     fn refuses(&self, who: Client, mechanism: &str) {
         let mut command = self.command(who, mechanism, "guess");
         command.args(["consume", self.broker.bootstrap(), "secrets", "guests", "1"]);
@@ -127,7 +127,7 @@ fn every_library_logs_in_by_every_mechanism_and_not_with_a_wrong_password() {
     let stages = [false, true].map(|has_tls| Stage::start(&mut tools, has_tls));
     drop(tools);
     for (place, who) in client::ALL.into_iter().enumerate() {
-        // Each library meets both protocols, and so does each mechanism.
+        // Each library and each mechanism is tested with both protocols.
         for (number, mechanism) in MECHANISMS.into_iter().enumerate() {
             stages[(place + number) % 2].writes_and_reads(who, mechanism);
         }

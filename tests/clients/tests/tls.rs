@@ -52,7 +52,7 @@ fn every_library_writes_and_reads_over_tls_and_only_with_a_certificate() {
         );
 
         if matches!(broker, Broker::Ottla(_)) {
-            // Some libraries retry forever, so the broker's log is the witness.
+            // Some libraries retry forever, so the test checks the broker's log.
             let (mut command, before) = (command(), broker.log().len());
             command.env_remove("CLIENT_IDENTITY").args(["consume", broker.bootstrap(), &topic, "guests", "1"]);
             let guest = Process::start("a guest", &mut command, &folder.path().join("guest.log")).unwrap();

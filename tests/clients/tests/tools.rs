@@ -1,15 +1,16 @@
-//! Kafka's own command-line tools against our broker: the transcripts in `tools/` are what they print against Apache Kafka,
-//! and they print the same against ours.
+//! Runs Kafka's command-line tools against our broker. They must print what they print against Apache Kafka, which is
+//! recorded in the transcripts in `tools/`.
 //!
-//! A transcript is text: a line `$ tool arguments` is run, and what it prints must be the lines that follow, up to an empty
-//! line; `< text` lines before it are its standard input; `= status` after it is the exit status when it is not zero.
-//! Blanks within an argument are written `\_`, `--bootstrap-server` is added where neither it nor a controller is named.
-//! What differs at every run is masked: `BOOTSTRAP`, `CONTROLLER`, `DATA`, `UUID`; after `$~` all numbers are `N` too.
-//! `$%` sorts the lines. `$&` starts a tool that goes on beside the others, `$^ number` ends the one of this number (from 0).
-//! After `$!` comes what ours has otherwise than Apache Kafka, with the reason in a `#` line above it.
+//! In a transcript, a line `$ tool arguments` is run, and its output must equal the following lines up to an empty one.
+//! `< text` lines before it are its standard input, and `= status` after it is a non-zero exit status. A space within
+//! an argument is written `\_`. `--bootstrap-server` is added unless it or a controller is given.
 //!
-//! `OTTLA_TEST_AGAINST=apache-kafka OTTLA_TRANSCRIBE=1` writes the transcripts anew, but for `$!`, which the same without
-//! `apache-kafka` writes. Read every changed line.
+//! Values that change between runs are masked as `BOOTSTRAP`, `CONTROLLER`, `DATA` and `UUID`. `$~` also masks all
+//! numbers as `N`, and `$%` sorts the lines. `$&` starts a tool in the background, and `$^ number` stops it (counted
+//! from 0). `$!` marks output in which Ottla differs from Apache Kafka, with the reason in a `#` line above it.
+//!
+//! `OTTLA_TEST_AGAINST=apache-kafka OTTLA_TRANSCRIBE=1` rewrites the transcripts. `OTTLA_TRANSCRIBE=1` alone rewrites
+//! the `$!` cases. Review every changed line.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -20,7 +21,7 @@ use ottla_harness::process::Process;
 use ottla_test_clients::tool::{self, Ran, Tools};
 use ottla_test_clients::{Broker, install};
 
-/// A question about state that the broker has yet to reach (Apache Kafka answers before its own metadata is up to date).
+/// How long a query is retried. Apache Kafka responds before its own metadata is up to date.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Debug, Default)]
@@ -37,7 +38,7 @@ impl Case {
         self.mark.contains('!')
     }
 
-    /// What may be asked twice.
+    /// Returns whether the command only reads, and may be retried.
     fn is_question(&self) -> bool {
         ["describe", "list", "get-offsets", "cluster-id"].iter().any(|word| self.command.contains(word))
     }
@@ -72,11 +73,11 @@ fn parse(text: &str) -> Vec<Case> {
     cases
 }
 
-/// A broker and the words that stand for its places in a transcript.
+/// A broker, and the placeholders for its addresses and paths in a transcript.
 struct Stage {
     broker: Broker,
     tools: Tools,
-    /// Tools that go on.
+    /// Tools that run in the background.
     beside: Vec<Process>,
     folder: PathBuf,
     /// The file that says which records to delete: the first two of `orders`.
@@ -155,7 +156,7 @@ impl Stage {
     }
 }
 
-/// Of an error the words, not the places in Kafka's source; of what was logged the errors.
+/// Reduces error output to messages: no stack traces, and no log lines other than errors.
 fn complaint(errors: &str) -> String {
     let is_place = |line: &str| {
         let line = line.trim_start();
@@ -168,9 +169,8 @@ fn complaint(errors: &str) -> String {
     words.map(|line| line.to_owned() + "\n").collect()
 }
 
-/// Ids of topics, directories and clusters, 22 letters of URL-safe base64 that stand alone, of which Kafka makes new ones
-/// at every run (a word of the same length in small letters is none), and of members, which end in 36 letters of their
-/// own form.
+/// Masks random ids. Topic, directory and cluster ids are 22 characters of URL-safe base64 (not all lower case). Member
+/// ids end in a UUID of 36 characters.
 fn without_uuids(line: &str) -> String {
     let is_letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '-' || letter == '_';
     let mut masked = String::new();

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 
-/// An authority whose certificates are in a folder.
+/// A CA whose certificates are in a folder.
 pub struct Authority {
     folder: PathBuf,
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
 
 impl Authority {
-    /// Makes one, with its trust store.
+    /// Creates a CA and its trust store.
     ///
     /// # Errors
     /// When the folder cannot be written.
@@ -26,7 +26,7 @@ impl Authority {
         Ok(authority)
     }
 
-    /// Signs a certificate for a node and its address, and gives the properties of a node that shows it and demands one of others.
+    /// Issues a certificate for a node and its address, and returns the node's properties for mutual TLS.
     ///
     /// # Errors
     /// When the folder cannot be written.

@@ -1,37 +1,37 @@
-//! The processes of one cluster: each with a `server.properties` of its own, formatted as an administrator does it, started,
-//! signalled and started again on the same addresses.
+//! The processes of one cluster. Each has its own `server.properties`, is formatted like a real installation, and can
+//! be signalled and restarted on the same addresses.
 //!
-//! Every node has an address of the loopback interface to itself.
+//! Every node has its own loopback address.
+
+mod node;
 
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_harness::apache_kafka::{CLUSTER_ID, as_its_script_does};
-use ottla_harness::java::{self, Jars};
+use ottla_harness::apache_kafka::CLUSTER_ID;
 use ottla_harness::process::Process;
-use ottla_harness::{OttlaBroker, ports};
+use ottla_harness::{OttlaBroker, http};
 use ottla_test_clients::Peer;
 use ottla_test_clients::place::said;
 use tempfile::TempDir;
 
+use self::node::{Addresses, Node, Program, Roles, host};
 use crate::certificates::Authority;
-use crate::leader::{ANSWER_MAX, connect};
+use crate::leader::connect;
 use crate::questions::{self, Partition};
 use crate::{PATIENCE, until};
 
-/// Short sessions, so that a test does not spend its time waiting for the death of a broker to be noticed. What is measured has its own.
+/// Short sessions, so that tests do not wait long for a dead broker to be fenced. Benchmarks use the defaults.
 const SESSIONS: [&str; 2] = ["broker.heartbeat.interval.ms=300", "broker.session.timeout.ms=3000"];
 
-/// Which nodes there are, and how they speak to each other. Clients always connect in plaintext.
+/// The nodes of a cluster and the protocol between them. Clients always connect in plaintext.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
-    /// So many nodes that are controllers and brokers, in plaintext.
+    /// This many combined nodes, in plaintext.
     Combined(i32),
-    /// So many controllers and so many brokers, all of which show each other certificates.
+    /// Separate controllers and brokers, with mutual TLS.
     Separate {
         /// Their ids begin at 1.
         controllers: i32,
@@ -40,51 +40,11 @@ pub enum Shape {
     },
     /// Three nodes that are controllers and brokers, in plaintext; the second is Apache Kafka.
     Mixed,
-    /// Three nodes that are controllers and brokers, in plaintext, with the settings that either program has by default: to be
-    /// measured.
+    /// Three combined nodes in plaintext with default settings, for benchmarks.
     Measured {
         /// Apache Kafka instead of ours.
         is_apache: bool,
     },
-}
-
-/// What runs on a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Program {
-    Ottla,
-    ApacheKafka,
-    /// With the JVM's settings of its start script.
-    MeasuredApacheKafka,
-}
-
-/// What a node does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Roles {
-    broker: bool,
-    controller: bool,
-}
-
-/// Where a node listens.
-#[derive(Clone, Debug)]
-struct Addresses {
-    /// For clients, if it is a broker.
-    clients: String,
-    /// For other brokers, if it is one.
-    brokers: String,
-    /// For other nodes, if it is a controller.
-    controllers: String,
-    /// For probes.
-    http: String,
-}
-
-#[derive(Debug)]
-struct Node {
-    program: Program,
-    roles: Roles,
-    addresses: Addresses,
-    folder: PathBuf,
-    process: Option<Process>,
-    is_paused: bool,
 }
 
 /// A cluster. Dropping it kills its processes; after a failed test its folder stays, with the logs of all of them.
@@ -121,7 +81,7 @@ impl Shape {
         }
     }
 
-    /// What both programs are told beside their own defaults.
+    /// Returns the settings that override either program's defaults.
     fn settings(self) -> Vec<String> {
         match self {
             Shape::Measured { .. } => Vec::new(),
@@ -139,7 +99,7 @@ impl Cluster {
         Cluster::start_with(shape, |_| Vec::new())
     }
 
-    /// The same with further properties, which may differ by the node's id.
+    /// Like [`Cluster::start`], with additional properties for each node id.
     ///
     /// # Errors
     /// As [`Cluster::start`].
@@ -220,7 +180,7 @@ impl Cluster {
         self.nodes.values().filter_map(|node| Some(node.process.as_ref()?.id())).collect()
     }
 
-    /// Starts a node that does not run. It may take a while until it serves.
+    /// Starts a stopped node, without waiting until it serves.
     ///
     /// # Errors
     /// When the binary is missing.
@@ -246,7 +206,7 @@ impl Cluster {
         self.take(id)?.kill()
     }
 
-    /// Ends a node (SIGTERM), which has to end as it should.
+    /// Stops a node with SIGTERM, and expects a clean exit.
     ///
     /// # Errors
     /// When it does not, or takes too long; with the end of its log.
@@ -256,7 +216,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Stops a node where it is (SIGSTOP): it keeps its connections and says nothing.
+    /// Pauses a node with SIGSTOP. It keeps its connections but does not respond.
     ///
     /// # Errors
     /// When it does not run.
@@ -266,7 +226,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Lets it go on (SIGCONT), as if no time had passed.
+    /// Resumes a paused node with SIGCONT.
     ///
     /// # Errors
     /// When it does not run.
@@ -276,10 +236,10 @@ impl Cluster {
         Ok(())
     }
 
-    /// Makes a topic whose records are acknowledged once so many replicas have them.
+    /// Creates a topic with this `min.insync.replicas`.
     ///
     /// # Errors
-    /// When the cluster does not get so far in time.
+    /// When the topic is not created in time.
     pub fn create(&mut self, topic: &str, partitions: i32, replicas: i16, in_sync_min: usize) -> Result<()> {
         self.ask(&format!("{topic} is made"), |peer| {
             questions::create(peer, topic, partitions, replicas, in_sync_min).map(Some)
@@ -297,7 +257,7 @@ impl Cluster {
         })
     }
 
-    /// The controller that decides; one that runs.
+    /// Returns the active controller, among the running nodes.
     ///
     /// # Errors
     /// When none is elected in time.
@@ -309,10 +269,10 @@ impl Cluster {
         })
     }
 
-    /// Waits until every node is ready, as Kubernetes asks it, and every broker knows all replicas of the topic to be in sync.
+    /// Waits until every node passes its readiness probe and every broker reports all replicas of the topic in sync.
     ///
     /// # Errors
-    /// When they do not get so far in time.
+    /// When that does not happen in time.
     pub fn wait_until_in_sync(&mut self, topic: &str) -> Result<()> {
         let brokers = self.brokers();
         let nodes = self.nodes.iter().filter(|(_, node)| node.program == Program::Ottla);
@@ -339,7 +299,7 @@ impl Cluster {
         self.or_who_ended(|| until(what, || question(&mut connect(turns.next().context("find a running broker")?)?)))
     }
 
-    /// Does something. If that fails and a process has ended by itself, then that is the reason.
+    /// Runs `act`. If it fails and a node has exited unexpectedly, reports that as the cause.
     fn or_who_ended<T>(&mut self, act: impl FnOnce() -> Result<T>) -> Result<T> {
         let done = act();
         if done.is_err() {
@@ -353,7 +313,7 @@ impl Cluster {
         running.map(|(&id, _)| id).collect()
     }
 
-    /// Fails when a node has ended by itself; with the last lines of its log.
+    /// Fails with the end of its log if a node has exited unexpectedly.
     fn all_run(&mut self) -> Result<()> {
         for (id, node) in &mut self.nodes {
             let Some(process) = &mut node.process else { continue };
@@ -367,18 +327,18 @@ impl Cluster {
         Ok(())
     }
 
-    /// The value of a metric of a node, named with its labels as the page of metrics names it.
+    /// Returns the value of a node's metric, named with its labels as on the metrics page.
     ///
     /// # Errors
     /// When the node does not answer or has no such metric.
     pub fn metric(&self, id: i32, name: &str) -> Result<f64> {
-        let page = get(&self.nodes[&id].addresses.http, "/metrics")?;
+        let page = http::get(&self.nodes[&id].addresses.http, "/metrics")?;
         let value =
             page.lines().find_map(|line| line.strip_prefix(name)).with_context(|| format!("find {name} in {page}"))?;
         value.trim().parse().with_context(|| format!("read {name}"))
     }
 
-    /// What our nodes logged as errors, and panics that did not end them.
+    /// Returns the errors and non-fatal panics that our nodes logged.
     pub fn complaints(&self) -> Vec<String> {
         let ours = self.nodes.values().filter(|node| node.program == Program::Ottla);
         let logs = ours.filter_map(|node| node.process.as_ref()).map(Process::output);
@@ -426,90 +386,9 @@ impl Drop for Cluster {
     }
 }
 
-impl Program {
-    /// The command line, up to its arguments; Kafka's programs are classes.
-    fn command(self, class: &str) -> Result<Command> {
-        match self {
-            Program::Ottla => Ok(Command::new(OttlaBroker::binary()?)),
-            Program::ApacheKafka => {
-                let mut command = java::java(Jars::Kafka)?;
-                command.args(["-Xmx512m", class]);
-                Ok(command)
-            }
-            Program::MeasuredApacheKafka => {
-                let mut command = as_its_script_does(Jars::Kafka, "1G")?;
-                command.arg(class);
-                Ok(command)
-            }
-        }
-    }
-}
-
-impl Roles {
-    fn name(self) -> &'static str {
-        match (self.broker, self.controller) {
-            (true, false) => "broker",
-            (false, true) => "controller",
-            _ => "broker,controller",
-        }
-    }
-}
-
-impl Addresses {
-    fn free(id: i32) -> Result<Addresses> {
-        let host = host(id);
-        let [clients, brokers, controllers, http] = ports::free_on(&host)?.map(|port| format!("{host}:{port}"));
-        Ok(Addresses { clients, brokers, controllers, http })
-    }
-}
-
-impl Node {
-    fn configuration(&self) -> PathBuf {
-        self.folder.join("server.properties")
-    }
-
-    /// What its configuration says of itself.
-    fn properties(&self, id: i32, protocol: &str) -> Vec<String> {
-        let Addresses { clients, brokers, controllers, .. } = &self.addresses;
-        let mut listeners = Vec::new();
-        let mut lines = Vec::new();
-        if self.roles.broker {
-            listeners.extend([format!("CLIENTS://{clients}"), format!("BROKERS://{brokers}")]);
-            lines.push("inter.broker.listener.name=BROKERS".to_owned());
-        }
-        if self.roles.controller {
-            listeners.push(format!("CONTROLLERS://{controllers}"));
-        }
-        lines.extend([
-            format!("process.roles={}", self.roles.name()),
-            format!("node.id={id}"),
-            format!("listeners={}", listeners.join(",")),
-            "controller.listener.names=CONTROLLERS".to_owned(),
-            format!("listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:{protocol},CONTROLLERS:{protocol}"),
-            format!("log.dirs={}", self.folder.join("data").display()),
-        ]);
-        lines
-    }
-}
-
-/// Whether a node says at this address that it is ready.
+/// Returns whether the node at this address passes its readiness probe.
 fn is_ready(address: &str) -> Result<bool> {
-    Ok(get(address, "/readyz")?.starts_with("HTTP/1.1 200"))
-}
-
-/// A page, with the head of the answer.
-fn get(address: &str, path: &str) -> Result<String> {
-    let mut stream = TcpStream::connect(address).with_context(|| format!("connect to {address}"))?;
-    stream.set_read_timeout(Some(ANSWER_MAX))?;
-    write!(stream, "GET {path} HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\r\n")?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer)?;
-    Ok(answer)
-}
-
-/// The node's own address of the loopback interface.
-fn host(id: i32) -> String {
-    format!("127.0.0.{}", id + 1)
+    Ok(http::get(address, "/readyz")?.starts_with("HTTP/1.1 200"))
 }
 
 fn new_id() -> Result<String> {

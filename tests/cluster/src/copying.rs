@@ -34,9 +34,9 @@ pub struct Job {
     folder: PathBuf,
     /// The members of the job's group. The index is part of each one's transactional id.
     processes: Vec<Process>,
-    /// How often a process has ended by itself, or was found stuck.
+    /// How often a process has exited unexpectedly or was found stuck.
     pub crashes: usize,
-    /// Since when the processes have owed progress. Absent until they have committed something: a start may take long.
+    /// When progress was last seen. `None` until the first commit, because start-up may be slow.
     busy_since: Option<Instant>,
     inputs: Vec<Leader>,
     producer_id: i64,
@@ -127,7 +127,7 @@ impl Job {
     pub fn watch(&mut self) -> Result<usize> {
         let (before, [_, output]) = (self.committed(), topics(self.copier));
         for (partition, (leader, position)) in self.outputs.iter_mut().enumerate() {
-            // A leader that is away is asked again next time.
+            // An unavailable leader is retried in the next call.
             if let Ok(fetched) = leader.ask(|peer| questions::fetch_stable(peer, &output, partition, position.offset)) {
                 position.read(&fetched).with_context(|| format!("read {output}-{partition}"))?;
             }
@@ -196,7 +196,7 @@ pub fn wait_until_copied(jobs: &mut [Job], left: usize) -> Result<()> {
         let progress = until(&format!("more is copied; missing: {missing:?}"), || {
             std::thread::sleep(Duration::from_millis(30));
             let now = jobs.iter_mut().map(|job| Ok((job.copier, job.total().saturating_sub(job.watch()? + left))));
-            // A wrong output is final, so it ends the wait like progress does.
+            // A wrong output cannot heal, so it also ends the wait.
             let now: Result<Vec<_>> = now.collect();
             Ok((now.as_ref().ok() != Some(&missing)).then_some(now))
         });

@@ -1,4 +1,4 @@
-//! A client's way to the leader of one partition: found by Metadata from any broker, and sought again when it breaks.
+//! A connection to a partition's leader, found by Metadata from any broker and looked up again after a failure.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use ottla_test_clients::Peer;
 
 use crate::questions;
 
-/// How long one answer may take. A process that is stopped still accepts connections, and nobody should wait for it long.
+/// The timeout for one response. It is short, because a paused process still accepts connections.
 pub const ANSWER_MAX: Duration = Duration::from_secs(3);
 
-/// The way to the leader of a partition.
+/// A connection to the leader of a partition.
 #[derive(Debug)]
 pub struct Leader {
     brokers: BTreeMap<i32, String>,
@@ -21,7 +21,7 @@ pub struct Leader {
     attempts: usize,
 }
 
-/// Connects to a broker that may be gone or stopped.
+/// Connects to a broker that may be down or paused.
 ///
 /// # Errors
 /// When it does not answer.
@@ -30,15 +30,15 @@ pub fn connect(address: &str) -> Result<Peer> {
 }
 
 impl Leader {
-    /// Nothing is asked yet.
+    /// Creates the handle without connecting.
     pub fn of(brokers: BTreeMap<i32, String>, topic: &str, partition: usize) -> Leader {
         Leader { brokers, topic: topic.to_owned(), partition, held: None, attempts: partition }
     }
 
-    /// Asks the leader. After a failure it is sought anew.
+    /// Runs `act` against the leader. After a failure, the leader is looked up again.
     ///
     /// # Errors
-    /// When nobody leads, or `act` fails.
+    /// When there is no leader, or `act` fails.
     pub fn ask<T>(&mut self, act: impl FnOnce(&mut Peer) -> Result<T>) -> Result<T> {
         let mut peer = match self.held.take() {
             Some(peer) => peer,

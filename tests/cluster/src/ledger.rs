@@ -1,4 +1,4 @@
-//! Holds what is in the partitions against what writers were told.
+//! Checks the contents of partitions against the acknowledgements that writers received.
 
 use anyhow::{Context, Result, ensure};
 use ottla_records::{BatchError, Decompressor, batches};
@@ -7,11 +7,11 @@ use crate::leader::Leader;
 use crate::writers::{BATCH_RECORDS, STRAY, Written};
 use crate::{questions, until};
 
-/// Reads a partition from its beginning: every acknowledged record is there, once, in order and where it was acknowledged,
-/// and nothing is there that nobody wrote. Gives how many records there are.
+/// Reads a partition from its beginning, and returns the number of records. Every acknowledged record must be there
+/// once, in order and at its acknowledged offset, and there must be no record that nobody wrote.
 ///
 /// # Errors
-/// With the first record that is not as it should be.
+/// At the first wrong record.
 pub fn check(leader: &mut Leader, topic: &str, partition: usize, written: &[Written]) -> Result<usize> {
     let mine = written.iter().filter(|written| written.partition == partition);
     let last = mine.filter_map(|written| written.batches.last()).max();
@@ -27,7 +27,7 @@ pub fn check(leader: &mut Leader, topic: &str, partition: usize, written: &[Writ
     Ok(reader.offset as usize)
 }
 
-/// What is committed from an offset on; nothing after the last record, which lies at `end` or later.
+/// Returns the committed records from an offset on, or `None` after the last one, which is at `end` or later.
 fn records(leader: &mut Leader, topic: &str, partition: usize, offset: i64, end: i64) -> Result<Option<Vec<u8>>> {
     let what = format!("partition {partition} gives what was acknowledged of it: {offset} to {end}");
     until(&what, || {
@@ -44,7 +44,7 @@ fn records(leader: &mut Leader, topic: &str, partition: usize, offset: i64, end:
 struct Reader<'w> {
     partition: usize,
     written: &'w [Written],
-    /// How many records of each writer were there.
+    /// The number of records found for each writer.
     numbers: Vec<usize>,
     offset: i64,
 }
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
     use crate::writers::value;
 
-    /// One writer's records, by their numbers, in a partition where its first two batches were acknowledged at these offsets.
+    /// Checks one writer's records, given by number, whose first two batches were acknowledged at these offsets.
     fn read(batches: [i64; 2], numbers: &[usize]) -> Result<usize, String> {
         let written = [Written { partition: 0, batches: batches.to_vec() }];
         let mut reader = Reader { partition: 0, written: &written, numbers: vec![0], offset: 0 };

@@ -1,5 +1,4 @@
-//! Clusters of several `ottla-broker` processes, writers that remember what was acknowledged to them, and what can happen
-//! to the processes meanwhile.
+//! Clusters of several `ottla-broker` processes, writers that record their acknowledgements, and faults to inject.
 //!
 //! Reading order: [`cluster`], [`certificates`], [`questions`], [`leader`], [`writers`], [`ledger`], [`trouble`]; for transactions,
 //! [`copying`] and [`committed`].
@@ -22,13 +21,13 @@ pub use cluster::{Cluster, Shape};
 pub use trouble::Trouble;
 pub use writers::Writers;
 
-/// How long the cluster may take to get over anything; a busy machine takes many times what an idle one does.
+/// How long the cluster may take to recover from any fault, even on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Tries until it gives something. What fails on the way is only told when the time is over.
+/// Retries until `attempt` returns a value. Failures are reported only when time runs out.
 ///
 /// # Errors
-/// When it has given nothing after [`PATIENCE`]; with the last failure.
+/// After [`PATIENCE`], with the last failure.
 pub fn until<T>(what: &str, mut attempt: impl FnMut() -> Result<Option<T>>) -> Result<T> {
     let deadline = Instant::now() + PATIENCE;
     loop {

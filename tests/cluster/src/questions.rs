@@ -1,4 +1,4 @@
-//! What is asked of one broker, as messages.
+//! The requests that these tests send to a broker.
 
 use std::io::{self, Write};
 
@@ -6,17 +6,17 @@ use anyhow::{Context, Result, ensure};
 use ottla_test_clients::Peer;
 use ottla_wire::*;
 
-/// The last version of Produce that names topics as people do is 12; this one says all that is asked here.
+/// A version of Produce that still identifies topics by name.
 const PRODUCE: i16 = 9;
 
-/// How one partition stands, as the asked broker knows it.
+/// A partition's state, as one broker reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
-    /// Who leads it; −1 if nobody does.
+    /// The leader, or −1 if there is none.
     pub leader: i32,
     /// The brokers that have a replica.
     pub replicas: Vec<i32>,
-    /// Those that are in sync.
+    /// The in-sync replicas.
     pub in_sync: Vec<i32>,
 }
 
@@ -39,7 +39,7 @@ pub fn partitions(peer: &mut Peer, topic: &str) -> io::Result<Vec<Partition>> {
     Ok(known.collect())
 }
 
-/// Who leads the metadata log, and the ids of its voters; nothing while nobody leads.
+/// Returns the leader and the voters of the metadata quorum, or `None` while there is no leader.
 ///
 /// # Errors
 /// When the connection breaks.
@@ -55,7 +55,7 @@ pub fn quorum(peer: &mut Peer) -> io::Result<Option<(i32, Vec<i32>)>> {
     }))
 }
 
-/// Makes a topic whose records are acknowledged once so many replicas have them; it may be there from an earlier attempt.
+/// Creates a topic with this `min.insync.replicas`. It may already exist from an earlier attempt.
 ///
 /// # Errors
 /// When the connection breaks or the topic is refused.
@@ -80,7 +80,7 @@ pub fn create(peer: &mut Peer, name: &str, partitions: i32, replicas: i16, in_sy
     Ok(())
 }
 
-/// A new producer id; nothing while the broker has none to give.
+/// Returns a new producer id, or `None` while the broker has none.
 ///
 /// # Errors
 /// When the connection breaks.
@@ -99,7 +99,7 @@ pub enum Acks {
     All = -1,
 }
 
-/// Writes a batch; gives the code and where the batch is.
+/// Produces a batch, and returns the error code and its offset.
 ///
 /// # Errors
 /// When the connection breaks or the answer does not come.
@@ -136,12 +136,12 @@ fn produce_request<'a>(topic: &'a str, partition: usize, acks: Acks, batch: &'a 
     ProduceRequest { acks: acks as i16, timeout_ms: 2000, topic_data: vec![topic].into(), ..Default::default() }
 }
 
-/// What a leader has of a partition from an offset on.
+/// The result of a fetch.
 #[derive(Clone, Debug)]
 pub struct Fetched {
     /// Whole batches, and perhaps a part of one.
     pub bytes: Vec<u8>,
-    /// Up to where records are committed.
+    /// The high watermark.
     pub high_watermark: i64,
     /// The producer id and first offset of each aborted transaction that overlaps the batches.
     pub aborted: Vec<(i64, i64)>,

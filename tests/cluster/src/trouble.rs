@@ -1,4 +1,4 @@
-//! What happens to the processes of a cluster while writers write, one thing after the other.
+//! The faults that are injected into a cluster, one at a time, while writers produce.
 
 use anyhow::{Context, Result};
 use ottla_records::batches;
@@ -8,31 +8,31 @@ use crate::questions::{self, Partition};
 use crate::writers::stray;
 use crate::{Cluster, Writers, until};
 
-/// How many batches a leader gets that nobody else has.
+/// The number of unreplicated batches that a leader gets.
 const STRAYS: usize = 5;
 
-/// One misfortune.
+/// A fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trouble {
     /// The leader of a partition is killed.
     KilledLeader,
-    /// It is killed while it has records that nobody else has, because its followers are stopped. When it returns it has to
-    /// give them up.
+    /// The leader is killed with unreplicated records, while its followers are paused. It must truncate them when it
+    /// returns.
     KilledAhead,
-    /// A follower of the partition is killed, which neither leads it nor decides.
+    /// A follower is killed that is not the active controller.
     KilledFollower,
-    /// The controller that decides is killed.
+    /// The active controller is killed.
     KilledController,
-    /// It is stopped until the others have elected another, and goes on as if it still decided.
+    /// The active controller is paused until another is elected, and resumes believing that it still leads.
     StoppedController,
-    /// All nodes are restarted as they should be, one after the other.
+    /// All nodes are restarted cleanly, one after the other.
     RollingRestart,
     /// All nodes are killed at once.
     KilledCluster,
 }
 
 impl Trouble {
-    /// Each of them.
+    /// All faults.
     pub const ALL: [Trouble; 7] = [
         Trouble::KilledLeader,
         Trouble::KilledAhead,
@@ -43,10 +43,11 @@ impl Trouble {
         Trouble::KilledCluster,
     ];
 
-    /// Lets it happen. Writers get on while one node is gone, and when all are back; then all replicas are in sync.
+    /// Injects the fault. Writers must make progress while one node is down and after all are back, and all replicas
+    /// must end up in sync.
     ///
     /// # Errors
-    /// When the cluster does not get over it.
+    /// When the cluster does not recover.
     pub fn befall(self, cluster: &mut Cluster, writers: &Writers, topic: &str, partition: usize) -> Result<()> {
         self.happen(cluster, writers, topic, partition).with_context(|| format!("{self:?}, partition {partition}"))
     }
@@ -110,8 +111,7 @@ impl Trouble {
     }
 }
 
-/// Gives the leader records that its followers, which are stopped, do not get. The first may be on its way to them already,
-/// the others are not.
+/// Sends the leader records that its paused followers do not get. Only the first may already be in flight to them.
 fn run_ahead(cluster: &Cluster, topic: &str, partition: usize, leader: i32, followers: &[i32]) -> Result<()> {
     let batches_of = |id: i32| Ok(batches(&cluster.files_of(id, topic, partition)?).count());
     let theirs = followers.iter().map(|&id| batches_of(id)).collect::<Result<Vec<usize>>>()?;

@@ -1,5 +1,5 @@
-//! Idempotent producers that write through all trouble, each a batch at a time, and remember where every batch is that was
-//! acknowledged to them.
+//! Idempotent producers that keep writing through all faults, one batch at a time, and record the offset of every
+//! acknowledged batch.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -19,20 +19,19 @@ use crate::{questions, until};
 /// Records of a batch.
 pub const BATCH_RECORDS: usize = 5;
 
-/// Between two batches, and before a batch is sent again: the trouble is the test, not the load.
+/// The pause between batches and before a retry. These tests are about faults, not load.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// What a writer was told.
+/// The acknowledgements that a writer received.
 #[derive(Clone, Debug)]
 pub struct Written {
-    /// Where it wrote.
+    /// Its partition.
     pub partition: usize,
-    /// The offset of each acknowledged batch's first record. After these there may be one more batch, of which it heard
-    /// nothing before the end.
+    /// The base offset of each acknowledged batch. One more batch may follow whose outcome is unknown.
     pub batches: Vec<i64>,
 }
 
-/// Writers at work. Dropping them lets them end.
+/// Running writers. Dropping this stops them.
 #[derive(Debug)]
 pub struct Writers {
     course: Arc<Course>,
@@ -48,7 +47,7 @@ struct Course {
     failure: OnceLock<String>,
 }
 
-/// The value of records of which nobody heard whether they are there.
+/// The value of records whose outcome is unknown.
 pub const STRAY: &str = "stray";
 
 /// The value of a writer's record.
@@ -78,9 +77,9 @@ impl Writers {
     /// Waits until every writer has had a batch acknowledged that it began after this call.
     ///
     /// # Errors
-    /// When one does not get on, or has given up.
+    /// When a writer makes no progress or has given up.
     pub fn get_on(&self) -> Result<()> {
-        // One batch may have been on its way already.
+        // One batch may already have been in flight.
         let goals: Vec<usize> = self.counts().iter().map(|count| count + 2).collect();
         let failure = until("every writer gets on", || {
             let failure = self.course.failure.get();
@@ -92,7 +91,7 @@ impl Writers {
         failure.map_or(Ok(()), |failure| bail!("{failure}"))
     }
 
-    /// Lets them end, and gives what each was told.
+    /// Stops the writers and returns their acknowledgements.
     ///
     /// # Errors
     /// When one has given up.
@@ -133,7 +132,7 @@ fn write(course: &Course, me: usize, mut leader: Leader, topic: &str, partition:
                 course.acknowledged[me].fetch_add(1, Ordering::Relaxed);
             }
             Ok((code, _)) => bail!("writer {me} was refused record {first}: {code}"),
-            // It may be there or not; the next round sends the same batch.
+            // The outcome is unknown, so the next round sends the same batch.
             Err(_) => {}
         }
         std::thread::sleep(PAUSE);
@@ -141,7 +140,7 @@ fn write(course: &Course, me: usize, mut leader: Leader, topic: &str, partition:
     Ok(Written { partition, batches })
 }
 
-/// A batch of one such record.
+/// Builds a batch of one [`STRAY`] record.
 ///
 /// # Errors
 /// Never in practice: it is small.

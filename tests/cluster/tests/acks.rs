@@ -1,4 +1,4 @@
-//! Who must have a record before it is acknowledged, as its producer wants it.
+//! The `acks` setting decides which replicas must have a record before it is acknowledged.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -19,7 +19,7 @@ fn an_isolated_leader_acknowledges_for_itself_and_not_for_others() {
     let mut write = |acks| client.ask(|peer| Ok(produce(peer, TOPIC, 0, acks, &stray()?)?)).unwrap();
     assert_eq!(write(Acks::All), (ErrorCode::None, 0));
 
-    // Without most controllers nobody can take the followers out of the ISR.
+    // Without a majority of controllers, the followers cannot be removed from the ISR.
     for id in cluster.ids().into_iter().filter(|&id| id != leader) {
         cluster.pause_node(id).unwrap();
     }

@@ -1,4 +1,4 @@
-//! Access rules hold on every broker, and on one that starts again from its first answer on.
+//! ACLs are enforced on every broker, and from the first response of one that restarts.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -10,7 +10,7 @@ use ottla_wire::{CreateAclsRequest, CreateAclsResponse, ErrorCode};
 
 const TOPIC: &str = "secrets";
 
-/// Nodes are super users. Clients, whom nobody knows, may do what no rule is about.
+/// Nodes are super users. Anonymous clients may access resources that have no ACL.
 fn authorizer(_: i32) -> Vec<String> {
     let nodes: Vec<String> = (1..=5).map(|id| format!("User:CN=node-{id}")).collect();
     vec![
@@ -20,7 +20,7 @@ fn authorizer(_: i32) -> Vec<String> {
     ]
 }
 
-/// What a broker says to a client that writes nothing.
+/// Returns a broker's error code for an empty produce.
 fn answer(address: &str) -> anyhow::Result<ErrorCode> {
     Ok(produce(&mut connect(address)?, TOPIC, 0, Acks::Leader, &[])?.0)
 }

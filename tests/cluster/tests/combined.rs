@@ -1,8 +1,8 @@
-//! Three nodes that are controllers and brokers: whatever happens to them, no acknowledged record is lost, doubled or moved,
-//! and Kafka's own tools find the cluster whole afterwards.
+//! Three combined nodes lose, duplicate and move no acknowledged record under any fault, and Kafka's own tools find the
+//! cluster healthy afterwards.
 //!
-//! `cargo xtask long cluster` lets the same go on in random order: `OTTLA_CLUSTER_MINUTES` says for how long, and
-//! `OTTLA_CLUSTER_SEED` in which order.
+//! `cargo xtask long cluster` injects the same faults in random order, for `OTTLA_CLUSTER_MINUTES` and from
+//! `OTTLA_CLUSTER_SEED`.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -15,7 +15,7 @@ use ottla_wire_oracle::random::Random;
 
 const TOPIC: &str = "ledger";
 const PARTITIONS: usize = 3;
-/// Where writers write. Two share a partition, so that their batches lie between each other's.
+/// The writers' partitions. Two share one, so that their batches interleave.
 const WRITERS: [usize; 4] = [0, 0, 1, 2];
 
 #[test]
@@ -78,7 +78,7 @@ fn replicas_are_the_same(cluster: &Cluster) {
 fn kafkas_tools_find_it_whole(cluster: &mut Cluster) {
     let mut tools = Tools::start().unwrap();
     let (controller, brokers) = (cluster.active_controller().unwrap(), cluster.brokers());
-    // Any broker may be asked, whoever decides.
+    // Any broker answers, whichever controller is active.
     for address in brokers.values() {
         let quorum = tools.said("metadata-quorum", &["--bootstrap-server", address, "describe", "--status"]).unwrap();
         let field = |name: &str| {

@@ -94,7 +94,7 @@ fn copy_on_one_node(copiers: &[Copier]) {
     copy(&mut jobs, 1); // a repeated last transaction would show before these records
     for job in &jobs {
         assert_eq!(job.crashes, 0, "{:?}", job.copier());
-        // A library may fall back to the classic protocol without a word.
+        // A library may silently fall back to the classic protocol.
         let is_new = matches!(job.copier(), Copier::Consumer(_) | Copier::RustRdkafka);
         assert_eq!(is_consumer_group(&cluster, &job.copier().name()), is_new, "{:?}", job.copier());
         assert!(job.copier() == Copier::Streams || 0 < job.aborted(), "{:?} aborted nothing", job.copier());

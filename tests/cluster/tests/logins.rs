@@ -1,5 +1,5 @@
-//! Three nodes that log in to each other, the controllers by PLAIN and the brokers by SCRAM, replicate and get over trouble as nodes
-//! without logins do.
+//! Three nodes that authenticate each other, controllers by PLAIN and brokers by SCRAM, replicate and recover from
+//! faults.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -36,7 +36,7 @@ fn nodes_that_log_in_to_each_other_get_over_trouble() {
     let properties = |_| PROPERTIES.lines().map(str::to_owned).collect();
     let mut cluster = Cluster::start_with(Shape::Combined(3), properties).unwrap();
     cluster.active_controller().unwrap();
-    // Until the brokers' user exists, no broker copies from another.
+    // Replication cannot start until the brokers' user exists.
     let salt = b"salt";
     let upsertion = ScramCredentialUpsertion {
         name: "broker".into(),

@@ -1,4 +1,5 @@
-//! A node of Apache Kafka among ours: they vote for each other, copy from each other, and get over each other's deaths.
+//! An Apache Kafka node among ours: they vote for each other, replicate from each other, and survive each other's
+//! crashes.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -13,7 +14,7 @@ fn our_nodes_and_apache_kafkas_make_one_cluster() {
     let mut cluster = Cluster::start(Shape::Mixed).unwrap();
     cluster.create(TOPIC, PARTITIONS as i32, 3, 2).unwrap();
     let writers = Writers::start(&cluster.brokers(), TOPIC, &[0, 1, 2]);
-    // Whoever is killed, one of the others is of the other kind.
+    // Whichever node is killed, a survivor runs the other program.
     for partition in 0..PARTITIONS {
         Trouble::KilledLeader.befall(&mut cluster, &writers, TOPIC, partition).unwrap();
     }

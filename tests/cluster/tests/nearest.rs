@@ -1,4 +1,4 @@
-//! Kafka's own consumer reads from the replica in its rack (KIP-392), as the brokers count it.
+//! Kafka's own consumer reads from the replica in its rack (KIP-392), as the brokers' metrics show.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 

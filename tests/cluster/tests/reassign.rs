@@ -1,5 +1,5 @@
-//! Partitions move between brokers, by Apache Kafka's own tools and under load: nothing that was acknowledged is lost, and the
-//! brokers that they left keep nothing of them.
+//! Kafka's own tools move partitions between brokers under load. No acknowledged record is lost, and the old replicas
+//! are deleted.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -15,7 +15,7 @@ const PARTITIONS: usize = 3;
 /// Its records are deleted up to the middle of a batch.
 const PURGED: &str = "purged";
 
-/// Kafka's tools, and where they get their orders.
+/// Kafka's tools, and the location of their input.
 struct Administrator {
     tools: Tools,
     bootstrap: String,
@@ -61,7 +61,7 @@ fn partitions_move_under_load_and_lose_nothing() {
         orders: folder.path().join("orders.json"),
     };
 
-    // Each leader leaves for the broker that has no replica yet.
+    // Each leader's replica moves to the broker that has none yet.
     let before = cluster.partitions(TOPIC).unwrap();
     let leaving: Vec<i32> = before.iter().map(|partition| partition.leader).collect();
     let moved = before.iter().map(|partition| {
@@ -76,7 +76,7 @@ fn partitions_move_under_load_and_lose_nothing() {
         until(&format!("broker {id} has deleted partition {partition}"), is_deleted).unwrap();
     }
 
-    // Three replicas instead of two, each broker the first of one partition.
+    // Grows from two replicas to three, with each broker the preferred leader of one partition.
     administrator.reassign(TOPIC, &[vec![1, 2, 3], vec![2, 3, 1], vec![3, 1, 2]]);
     writers.get_on().unwrap();
     cluster.wait_until_in_sync(TOPIC).unwrap();

@@ -1,5 +1,4 @@
-//! Three controllers and two brokers that show each other certificates: they elect, replicate and get over trouble as nodes
-//! without TLS do.
+//! Three controllers and two brokers with mutual TLS elect leaders, replicate and recover from faults.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -13,7 +12,7 @@ const PARTITIONS: usize = 2;
 #[test]
 fn nodes_with_certificates_get_over_trouble() {
     let mut cluster = Cluster::start(Shape::Separate { controllers: 3, brokers: 2 }).unwrap();
-    // Of two replicas one may be gone.
+    // One of the two replicas may be down.
     cluster.create(TOPIC, PARTITIONS as i32, 2, 1).unwrap();
     let plaintext = Peer::connect(cluster.controller_address(1));
     assert!(plaintext.is_err(), "controllers speak to nobody without TLS");

@@ -1,4 +1,4 @@
-//! A connection to a broker, for which being closed is an outcome like any other.
+//! A connection to a broker that reports being closed as an ordinary outcome.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;

@@ -1,6 +1,6 @@
 //! Sends the same requests to Apache Kafka and to our broker, and compares the answers. README.md describes the cases.
 //!
-//! Each broker plays all conversations on its own, with its own ids. The two transcripts are compared afterwards.
+//! Each broker plays all conversations separately, with its own ids. The two transcripts are compared afterwards.
 //!
 //! Reading order: [`notation`] and [`script`] read the cases; [`api`], [`request`], [`batch`] and [`mutate`] make requests of
 //! them; [`connection`], [`side`] and [`play`] send them; [`answer`], [`compare`] and [`known`] judge the answers;

@@ -110,8 +110,8 @@ impl Side {
 
     /// Waits until the broker has applied all metadata that the controller has committed.
     ///
-    /// Kafka shows a new image before it has opened the partitions or loaded the ACLs in it. One thread does all of that, so
-    /// the work is complete when a later image shows.
+    /// Kafka publishes a new image before it has opened its partitions or loaded its ACLs. One thread does all of that,
+    /// so the work is complete when a later image is visible.
     ///
     /// # Errors
     /// When the broker does not catch up.

@@ -1,4 +1,4 @@
-//! Apache Kafka 4.4 as a process: a combined node, formatted and started, to be compared with.
+//! Runs Apache Kafka 4.4 as a combined node, for comparison.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -20,11 +20,11 @@ pub struct Setup {
     pub properties: Vec<String>,
     /// Further arguments of the storage tool's `format`.
     pub format_arguments: Vec<String>,
-    /// The whole Kafka to run: 4.4.0, or 4.3.1 where it must match the tools.
+    /// The version to run: 4.4.0, or 4.3.1 where it must match the tools.
     pub jars: Jars,
     /// The Java heap, Kafka's own default of 1 GiB if none.
     pub heap: Option<String>,
-    /// The JVM's remaining arguments: Kafka's own when measured (G1), a quick start when compared with.
+    /// Whether to use the JVM options of Kafka's start script (G1) instead of those for a quick start.
     pub measured: bool,
 }
 
@@ -40,7 +40,7 @@ impl Default for Setup {
     }
 }
 
-/// A running Apache Kafka. Dropping it kills it; its directory is the caller's.
+/// A running Apache Kafka. Dropping it kills it, and leaves its directory.
 #[derive(Debug)]
 pub struct ApacheKafka {
     /// Where clients bootstrap: `127.0.0.1:port`.
@@ -54,7 +54,7 @@ pub struct ApacheKafka {
 }
 
 impl ApacheKafka {
-    /// Formats `folder/data` unless it is, and starts a combined node on it; returns once it is serving.
+    /// Formats `folder/data` if needed, and starts a combined node on it. Returns once it is serving.
     ///
     /// # Errors
     /// When Java or a jar is missing, or Kafka refuses; with the end of its log.
@@ -63,7 +63,7 @@ impl ApacheKafka {
         ApacheKafka::start_formatted(folder, setup, formatted)
     }
 
-    /// Writes `server.properties` and formats `folder/data` unless it is.
+    /// Writes `server.properties`, and formats `folder/data` if needed.
     ///
     /// # Errors
     /// When Java or a jar is missing, or the storage tool refuses.
@@ -98,7 +98,7 @@ impl ApacheKafka {
         })
     }
 
-    /// Ends it cleanly, so that its directory is that of a controlled shutdown.
+    /// Stops it with a controlled shutdown, and returns its data directory.
     ///
     /// # Errors
     /// When it takes longer than a minute.
@@ -148,7 +148,7 @@ fn server(setup: &Setup) -> Result<Command> {
     as_its_script_does(setup.jars, setup.heap.as_deref().unwrap_or("1G"))
 }
 
-/// The JVM as `bin/kafka-server-start.sh` starts it, without the class.
+/// Returns the JVM command of `bin/kafka-server-start.sh`, without the main class.
 ///
 /// # Errors
 /// When a jar is missing.

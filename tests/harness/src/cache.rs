@@ -1,5 +1,4 @@
-//! Where downloads and builds for tests are kept from one run to the next: `OTTLA_CACHE`, or `ottla` in the user's cache
-//! directory.
+//! The cache for the downloads and builds of tests: `OTTLA_CACHE`, or `ottla` in the user's cache directory.
 //!
 //! It outlives checkouts, so that a fresh clone on the same machine starts warm. Nothing in it is needed to build Ottla.
 
@@ -7,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-/// The folder `name` of the cache, made when it is not there.
+/// Returns the cache's folder `name`, and creates it if needed.
 ///
 /// # Errors
 /// When none of `OTTLA_CACHE`, `XDG_CACHE_HOME` and `HOME` is set, or the folder cannot be made.
@@ -25,7 +24,7 @@ pub fn folder(name: &str) -> Result<PathBuf> {
     Ok(folder)
 }
 
-/// Holds the file `<folder>.lock` for as long as it lives, so that two test processes do not fill one folder at once.
+/// A lock on `<folder>.lock`, so that two test processes do not fill one folder at once.
 pub struct Filling {
     _file: std::fs::File,
 }

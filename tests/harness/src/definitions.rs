@@ -1,8 +1,8 @@
-//! Custom resources that have just been defined: a wait until an API server lists them.
+//! Waits until an API server lists custom resources that have just been defined.
 //!
-//! A definition is established seconds before a new API server lists its resource, and until then kubectl says that the server
-//! has no such resource type. `kubectl wait --for=condition=Established` returns too early, and fails on a definition so young
-//! that it has no status.
+//! A CRD is established seconds before a new API server lists its resource, and until then kubectl reports an unknown
+//! resource type. `kubectl wait --for=condition=Established` therefore returns too early. It also fails on a CRD that
+//! has no status yet.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -13,9 +13,9 @@ use anyhow::{Context, Result, ensure};
 
 /// It takes a few seconds, and longer on a machine that compiles meanwhile.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Between two looks.
+/// The polling interval.
 const GLANCE: Duration = Duration::from_millis(200);
-/// The groups of Strimzi's resources end like this. A cluster may have broken definitions of others.
+/// The suffix of Strimzi's API groups. Other groups may have broken CRDs.
 const GROUPS: &str = "strimzi.io";
 
 /// Waits until kubectl finds every resource of Strimzi's groups that is defined.

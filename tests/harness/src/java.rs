@@ -1,4 +1,4 @@
-//! Java for tests: class paths from Maven, and programs of ours run from their source.
+//! Java for tests: class paths from Maven, and our test programs compiled from source.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -53,7 +53,7 @@ impl Jars {
         let _filling = cache::fill(&folder)?;
         let made_from = folder.join("pom.xml");
         let wanted = std::fs::read(&pom).with_context(|| format!("read {}", pom.display()))?;
-        // Complete exactly when the POM that it was made from lies beside the jars: it is copied last.
+        // The POM is copied last, so its presence marks the folder as complete.
         if std::fs::read(&made_from).ok().as_deref() != Some(&wanted) {
             if folder.exists() {
                 std::fs::remove_dir_all(&folder).with_context(|| format!("empty {}", folder.display()))?;
@@ -82,7 +82,7 @@ impl Jars {
 /// A `java` command with the class path and logging turned down to warnings, ready for a main class or a source file.
 ///
 /// # Errors
-/// When the jars cannot be had.
+/// When the jars cannot be downloaded.
 pub fn java(jars: Jars) -> Result<Command> {
     let mut command = Command::new("java");
     command
@@ -93,11 +93,11 @@ pub fn java(jars: Jars) -> Result<Command> {
     Ok(command)
 }
 
-/// Compiles sources of ours into a folder under the cache that is named by their content, and gives a `java` command for
-/// `main`, with them and the jars on its class path.
+/// Compiles our sources into a cache folder named after their content. Returns a `java` command for `main`, with them
+/// and the jars on its class path.
 ///
 /// # Errors
-/// When javac is missing or refuses the sources; with its words.
+/// When javac is missing or fails. The error includes its output.
 pub fn compiled(jars: Jars, sources: &[PathBuf], main: &str) -> Result<Command> {
     use std::hash::{DefaultHasher, Hash, Hasher};
 

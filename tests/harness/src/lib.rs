@@ -1,9 +1,9 @@
-//! What the suites that start processes share: Apache Kafka and brokers of ours as processes, Java class paths, free
-//! ports, and the cache in which everything downloaded or built for tests is kept.
+//! Shared support for the suites that start processes: Apache Kafka, Ottla brokers, Java class paths, free ports and
+//! the download cache.
 //!
-//! Deliberately not here: making a Kubernetes (a chore of `xtask`) and the clients' own programs (`tests/clients`).
+//! Creating a Kubernetes is in `xtask`, and the client programs are in `tests/clients`.
 //!
-//! A prerequisite that is missing is an error with the way to mend it; nothing here lets a test skip itself.
+//! A missing prerequisite is an error that says how to fix it. No test skips itself.
 //!
 //! Reading order: [`cache`], [`ports`], [`process`], [`java`], [`apache_kafka`], [`ottla_broker`], [`certificates`], [`definitions`].
 
@@ -11,10 +11,12 @@ pub mod apache_kafka;
 pub mod cache;
 pub mod certificates;
 pub mod definitions;
+pub mod http;
 pub mod java;
 pub mod kdc;
 pub mod keycloak;
 pub mod ottla_broker;
+pub mod pages;
 pub mod ports;
 pub mod process;
 

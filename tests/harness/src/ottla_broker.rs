@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use crate::ports;
 use crate::process::{self, Process};
 
-/// A running `ottla-broker`. Dropping it kills it; its directory is the caller's.
+/// A running `ottla-broker`. Dropping it kills it, and leaves its directory.
 #[derive(Debug)]
 pub struct OttlaBroker {
     /// Where clients bootstrap: `127.0.0.1:port`.
@@ -104,7 +104,7 @@ pub fn resident_bytes(process_id: u32) -> Result<u64> {
     status_bytes(process_id, "VmRSS:")
 }
 
-/// The most that was ever resident of any process, in bytes (`VmHWM`).
+/// Returns a process's peak resident memory in bytes (`VmHWM`).
 ///
 /// # Errors
 /// When there is no such process.
@@ -128,7 +128,7 @@ pub fn processor_time(process_id: u32) -> Result<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{process_id}/stat")).context("read the process's stat")?;
     let after_name = stat.rsplit_once(") ").context("find the name's end in stat")?.1;
     let fields: Vec<&str> = after_name.split(' ').collect();
-    // Fields 14 and 15 of proc(5), counted from 1 with the two that stand before the name's end.
+    // Fields 14 and 15 of proc(5). The two fields up to the name have been cut off.
     let ticks = |field: usize| -> Result<u64> {
         fields.get(field - 3).context("stat is short")?.parse().context("read a tick count")
     };

@@ -1,4 +1,4 @@
-//! Programs of ours, and processes that end with the test that started them, their output kept in a file.
+//! Finds our binaries, and runs processes that log to a file and are killed with the test that started them.
 
 use std::fs::File;
 use std::net::TcpStream;
@@ -64,12 +64,12 @@ impl Process {
     /// Its exit status, once it has ended.
     ///
     /// # Errors
-    /// When the system cannot say.
+    /// When the system call fails.
     pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
         self.child.try_wait().with_context(|| format!("ask whether {} has ended", self.name))
     }
 
-    /// Waits until somebody accepts connections on this port of 127.0.0.1.
+    /// Waits until this port of 127.0.0.1 accepts connections.
     ///
     /// # Errors
     /// When the process ends before, or `patience` runs out; with the end of its log.
@@ -103,7 +103,7 @@ impl Process {
         Ok(())
     }
 
-    /// Asks it to end (SIGTERM) and waits.
+    /// Sends SIGTERM and waits for the process to exit.
     ///
     /// # Errors
     /// When it has not ended after `patience`; with the end of its log.
@@ -157,7 +157,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It may have ended long ago; then both calls fail and nothing is left to do.
+        // Both calls fail if it has already exited, which is fine.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,4 +1,4 @@
-//! The harness itself: Apache Kafka can be started, and its own tools speak to it.
+//! Tests the harness itself: Apache Kafka starts, and its own tools can reach it.
 
 use ottla_harness::ApacheKafka;
 use ottla_harness::apache_kafka::Setup;

@@ -9,11 +9,11 @@ use ottla_wire::*;
 
 use crate::{STOP_MAX, create};
 
-/// An idempotent producer without a library: it says what it sends.
+/// A raw idempotent producer, which chooses its own sequence numbers.
 pub(crate) struct Idempotent {
     id: i64,
     sent: i32,
-    /// Where the last batch is.
+    /// The offset of the last batch.
     offset: i64,
 }
 
@@ -40,8 +40,8 @@ impl Idempotent {
         Idempotent { id, sent: 0, offset: -1 }
     }
 
-    /// Whoever runs knows the producer: a repeated batch is where it was, one that is missing is missed, the next one
-    /// goes on.
+    /// Checks that the running broker knows the producer: a duplicate keeps its offset, a gap is rejected, and the next
+    /// batch is accepted.
     pub(crate) fn go_on(&mut self, place: &Place) {
         let mut peer = Peer::connect(&place.bootstrap()).unwrap();
         if 0 < self.sent {

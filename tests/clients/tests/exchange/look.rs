@@ -1,4 +1,4 @@
-//! All that clients can see of a broker, and whether two brokers show the same.
+//! Collects everything that clients can see of a broker, so that two brokers can be compared.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -8,15 +8,15 @@ use ottla_wire::*;
 
 use crate::{COMPACTED, ROLLED, STOP_MAX};
 
-/// Topics that are read by a library too, which knows what an aborted transaction is. Of the others the bytes are compared.
+/// Topics that a library reads too, because it skips aborted transactions. For the others, bytes are compared.
 const READ: [&str; 4] = ["of-zstd", "transacted", COMPACTED, ROLLED];
 
-/// All that clients can see of a broker.
+/// Everything that clients can see of a broker.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Seen {
     /// Id, number of partitions, and whether it is internal.
     pub(crate) topics: BTreeMap<String, (String, usize, bool)>,
-    /// What was set on a topic, or on all brokers (under the name `""`).
+    /// The configs of each topic, and the cluster defaults under the name `""`.
     pub(crate) configs: BTreeMap<String, BTreeMap<String, Option<String>>>,
     /// Where the partitions of our topics begin and end, by ListOffsets.
     pub(crate) bounds: BTreeMap<(String, i32), (i64, i64)>,
@@ -24,9 +24,9 @@ pub(crate) struct Seen {
     pub(crate) committed: BTreeMap<String, Committed>,
     /// The batches of our topics, byte for byte.
     pub(crate) batches: BTreeMap<(String, i32), Vec<u8>>,
-    /// What a library makes of those in [`READ`].
+    /// The records that a library reads from the topics in [`READ`].
     pub(crate) records: BTreeMap<String, Vec<Record>>,
-    /// Offsets of [`ROLLED`] by time, and what ListOffsets says of the latest time.
+    /// The offsets of [`ROLLED`] by timestamp, and the result of ListOffsets for the largest timestamp.
     pub(crate) times: Vec<(i64, i64)>,
 }
 
@@ -190,7 +190,7 @@ fn fetch_offsets(peer: &mut Peer, group: &str) -> Result<Committed, i16> {
     Ok(offsets)
 }
 
-/// Reads a topic from its beginning, through a group that nobody was in before.
+/// Reads a topic from its beginning in a new group.
 fn read(place: &Place, client: Client, topic: &str, count: usize) -> Vec<Record> {
     static LOOKS: std::sync::atomic::AtomicUsize = std::sync::atomic::AtomicUsize::new(0);
     let look = LOOKS.fetch_add(1, std::sync::atomic::Ordering::Relaxed);

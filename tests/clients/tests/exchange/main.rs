@@ -1,6 +1,6 @@
-//! A directory goes from Apache Kafka 4.4 to ours and back, and one that ours began goes to Apache Kafka: whoever runs on
-//! it serves the same topics, configurations, records, offsets and groups as the one before, and Kafka's dump tool finds
-//! no fault in the files.
+//! A data directory moves from Apache Kafka 4.4 to Ottla and back, and one that Ottla created moves to Apache Kafka.
+//! Each broker serves the same topics, configs, records, offsets and groups as the previous one, and Kafka's dump tool
+//! finds no errors in the files.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -22,7 +22,7 @@ use ottla_test_clients::{Client, Peer, Place, Record, dump, install};
 use ottla_wire::*;
 
 const STOP_MAX: Duration = Duration::from_secs(60);
-/// Both make snapshots of so little metadata, and roll the metadata log; else no test of a minute would see one.
+/// Low thresholds make both brokers write snapshots and roll the metadata log during a short test.
 const PROPERTIES: [&str; 3] =
     ["num.partitions=2", "metadata.log.max.record.bytes.between.snapshots=2000", "log.cleaner.backoff.ms=50"];
 /// A topic of several segments, whose indexes have many entries.
@@ -60,7 +60,7 @@ fn records(topic: &str, from: usize, count: usize) -> Vec<Record> {
         headers: (0..number % 4).map(|header| ("same".to_owned(), format!("{header} of {number}"))).collect(),
         ..Record::default()
     };
-    // Libraries differ in what they make of a record with neither key nor value.
+    // Libraries treat a record with neither key nor value differently.
     (from..from + count).map(record).filter(|record| record.key.is_some() || record.value.is_some()).collect()
 }
 
@@ -100,7 +100,7 @@ fn stop(mut process: Process, data: &Path) {
     assert!(data.join(".kafka_cleanshutdown").exists(), "it says that it stopped cleanly");
 }
 
-/// What a broker complained of.
+/// Returns the errors in a broker's log.
 fn complaints(process: &Process) -> Vec<String> {
     let output = process.output();
     let is_complaint = |line: &&str| ["ERROR", "FATAL", "panicked"].iter().any(|word| line.contains(word));
@@ -114,7 +114,7 @@ fn no_fault_in(tools: &mut Tools, data: &Path) {
     assert!(faults.is_empty(), "the dump tool found: {faults:#?}");
 }
 
-/// What the dump tool says when there is a fault: else its silence would mean nothing.
+/// Checks that the dump tool reports corruption. Otherwise its silence would prove nothing.
 fn a_fault_is_found(tools: &mut Tools, data: &Path) {
     let log = data.join("of-none-0/00000000000000000000.log");
     let mut bytes = std::fs::read(&log).unwrap();
@@ -154,7 +154,7 @@ fn fill_rolled(place: &Place, counts: &mut BTreeMap<String, usize>) {
     counts.insert(ROLLED.to_owned(), records.len());
 }
 
-/// Keys that are written again and again, in segments that are closed at once, until the cleaner has been there.
+/// Overwrites keys in segments that roll at once, until the cleaner has run.
 fn fill_compacted(place: &Place, counts: &mut BTreeMap<String, usize>) {
     let configs = [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0.001")];
     create(place, COMPACTED, 1, &configs);
@@ -168,7 +168,7 @@ fn fill_compacted(place: &Place, counts: &mut BTreeMap<String, usize>) {
         let records: Vec<Record> = (0..COMPACTED_KEYS).map(record).collect();
         Client::Librdkafka.produce(&place.bootstrap(), COMPACTED, "zstd", &records).unwrap();
     }
-    // Each round has closed the segment of the one before, so the last is all that is not cleaned.
+    // Each round rolls the previous round's segment, so only the last one is dirty.
     let cleaned = format!("{COMPACTED} 0 {}", (COMPACTED_ROUNDS - 1) * COMPACTED_KEYS);
     let checkpoint = place.data().join("cleaner-offset-checkpoint");
     let deadline = Instant::now() + STOP_MAX;
@@ -187,7 +187,7 @@ fn transact(place: &Place, counts: &mut BTreeMap<String, usize>) {
     *counts.entry("transacted".to_owned()).or_default() += 3;
 }
 
-/// What Kafka is filled with before ours comes.
+/// Fills Apache Kafka before Ottla takes over.
 fn fill_by_kafka(tools: &mut Tools, place: &Place) -> BTreeMap<String, usize> {
     let bootstrap = place.bootstrap();
     let mut counts = BTreeMap::new();
@@ -225,7 +225,7 @@ fn fill_by_kafka(tools: &mut Tools, place: &Place) -> BTreeMap<String, usize> {
     counts
 }
 
-/// What whoever runs does with the directory: more records in a topic that is there, a group that goes on, a new topic.
+/// Has the running broker append to an existing topic, advance a group and create a topic.
 fn go_on(place: &Place, who: &str, counts: &mut BTreeMap<String, usize>) {
     let bootstrap = place.bootstrap();
     for (topic, codec, client) in [("of-gzip", "gzip", Client::Librdkafka), ("of-zstd", "zstd", Client::Java)] {
@@ -364,7 +364,8 @@ fn a_directory_that_ours_began_is_served_by_apache_kafka_whoever_is_killed() {
     let by_kafka = look(&place, &["workers"], &counts);
     stop(kafka, &place.data());
 
-    // Apache Kafka leaves the indexes of its metadata log untrimmed; what its tool is to find no fault in is ours again.
+    // Apache Kafka leaves the indexes of its metadata log untrimmed, so the dump tool checks the files after Ottla has
+    // run.
     let ours = place.start_ottla().unwrap();
     same(&look(&place, &["workers"], &counts), &by_kafka, "ours serves it at last");
     stop(ours, &place.data());

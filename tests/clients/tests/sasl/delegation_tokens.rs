@@ -28,8 +28,8 @@ const NOT_A_RENEWER: &str = "DelegationTokenOwnerMismatchException";
 const SHOWN: &str = "ID HMAC User:alice User:scheduler [User:bob]";
 const NONE: &str = "Total number of tokens : 0";
 
-/// Who runs the tool with which arguments, and a part of the output. The token is alice's; scheduler requested it, and bob renews it.
-/// The name of a mechanism stands for a login with the token.
+/// The user, the tool's arguments and part of the expected output. The token belongs to alice; scheduler requested it,
+/// and bob renews it. A mechanism's name in place of the user means a login with the token.
 const SCRIPT: &[(&str, &str, &str)] = &[
     ("alice", DESCRIBE, SHOWN),
     ("bob", DESCRIBE, SHOWN),

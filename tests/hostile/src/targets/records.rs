@@ -1,7 +1,7 @@
-//! Any bytes, as batches and as what a producer sends: refused, or read without a panic and within bounds.
+//! Any bytes as batches and as a producer's input are either rejected, or read without a panic and within bounds.
 //!
-//! The first byte chooses: the rest as it is, or as the records of a batch whose header and sum are right, in one of the
-//! codecs, so that the fuzzer gets behind them.
+//! The first byte selects whether the rest is used as it is, or as the records of a batch with a valid header and CRC
+//! in one of the codecs. This lets the fuzzer get past those checks.
 
 use ottla_records::{
     BatchBuilder, BatchHeader, BatchOptions, Codec, Compression, Decompressor, HEADER_BYTES, PREFIX_BYTES,
@@ -59,7 +59,7 @@ fn read_all(bytes: &[u8]) -> bool {
     }
     let rules = ProduceRules { decompressed_batch_bytes_max: BYTES_MAX as u64, ..ProduceRules::default() };
     let Ok(valid) = validate_produce(bytes, &rules, NOW, &mut decompressor) else { return false };
-    // What is accepted can be written in any codec, and is accepted again.
+    // An accepted batch can be recompressed with any codec, and is then accepted again.
     let accepted = [&valid.header.to_bytes(), &valid.records[..]].concat();
     for target in Codec::ALL {
         let rules = ProduceRules { compression: Some(Compression::new(target)), max_message_bytes: i32::MAX, ..rules };

@@ -1,4 +1,5 @@
-//! Wrong ways to get in. Each is rejected, and has a line in the audit log with the expected reason and without the secret.
+//! Invalid login attempts. Each is rejected, and is logged in the audit log with the expected reason and without the
+//! secret.
 
 mod certificates;
 mod passwords;
@@ -12,7 +13,7 @@ use ottla_wire::{ApiKey, MetadataRequest, SaslAuthenticateResponse};
 
 use crate::broker::{Broker, Connection, PATIENCE, read};
 
-/// A broker, and the ways that it has rejected.
+/// A broker, and the attempts that it has rejected.
 struct Gate {
     broker: Broker,
     rejected: BTreeSet<String>,
@@ -25,7 +26,7 @@ impl Gate {
         Gate { broker, rejected: BTreeSet::new(), secrets: Vec::new() }
     }
 
-    /// Asserts that the right way, from which the wrong ones are derived, gets in.
+    /// Asserts that the valid attempt, from which the invalid ones are derived, succeeds.
     fn admits(&self, attempt: impl FnOnce(&mut Connection) -> Option<String>) {
         let mut connection = self.broker.connect();
         attempt(&mut connection);
@@ -53,7 +54,7 @@ impl Gate {
         assert!(self.rejected.insert(name.to_owned()), "{name} is tried twice");
     }
 
-    /// Returns the number of rejected ways.
+    /// Returns the number of rejected attempts.
     fn close(self) -> usize {
         self.broker.assert_no_panic();
         let log = self.broker.server.process.output();
@@ -98,7 +99,7 @@ fn out_of_order() -> usize {
     gate.rejects("a wrong password without framing", "wrong password", |connection| {
         connection.ask(&handshake("PLAIN", 0)).and_then(|_| connection.ask(b"\0alice\0guess")).ok().and(None)
     });
-    gate.rejects("a huge message", "bytes is announced", by("PLAIN", &"a".repeat(600_000)));
+    gate.rejects("a huge message", "a request must have", by("PLAIN", &"a".repeat(600_000)));
     for mechanism in ["", "plain", "PLAIN ", "ANONYMOUS", "EXTERNAL", "SCRAM-SHA-1", "OAUTHBEARER", "GSSAPI"] {
         gate.rejects(&format!("the mechanism {mechanism:?}"), "the listener has", by(mechanism, right));
     }

@@ -1,4 +1,4 @@
-//! Wrong ways by mutual TLS, in both versions.
+//! Invalid attempts with mutual TLS, in both TLS versions.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ fn as_authority(params: &mut CertificateParams) {
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
 }
 
-/// Shows a chain, and signs with the key of a holder.
+/// Presents a chain, and signs with a holder's key.
 fn showing(
     version: &'static SupportedProtocolVersion,
     trusted: &Holder,

@@ -1,4 +1,4 @@
-//! Wrong ways by PLAIN and SCRAM.
+//! Invalid attempts with PLAIN and SCRAM.
 
 use ottla_sasl::salted_password;
 use ottla_sasl::scram::client;

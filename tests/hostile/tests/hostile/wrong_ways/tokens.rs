@@ -1,4 +1,4 @@
-//! Wrong ways by OAuth.
+//! Invalid attempts with OAuth.
 
 use aws_lc_rs::hmac;
 use ottla_config::broker::oauth::PLAIN_HANDLER;
