@@ -1,12 +1,14 @@
-//! `cargo xtask tidy`: what a machine can judge of the project's order, and nothing that needs taste. Each rule has a file
-//! of its own and gives its findings as lines `place: what is wrong, and what would be right`.
+//! `cargo xtask tidy`: mechanical checks of the sources. Each rule has its own file, and reports findings as
+//! `place: what is wrong, and how to fix it`.
 //!
-//! Freshness of generated files is judged here too, by asking each generator to compare instead of to write: messages
-//! here; the chart's files by `cargo xtask chart --check`, which needs helm; definitions and the pages on configuration by tests.
+//! It also checks that the generated messages are up to date. The chart's files are checked by
+//! `cargo xtask chart --check`, which needs helm. The CRDs and the configuration pages are checked by tests.
 
 mod edges;
-mod links;
+pub mod lengths;
+pub mod links;
 mod sources;
+mod unused;
 
 use std::process::Command;
 
@@ -14,9 +16,9 @@ use anyhow::{Context, Result, bail};
 
 use crate::{codegen, place, program, progress};
 
-/// The texts of files that git knows or would take in, with their paths from the root of the checkout: those of a pattern
-/// such as `*.md`, or all. What is no text is left out, and so is what was deleted and not yet committed.
-fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
+/// Returns the path and text of the tracked and untracked files that match `pattern`, such as `*.md`; an empty pattern
+/// matches all. Ignored, binary and deleted files are skipped.
+pub fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
     let mut git = Command::new("git");
     git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"]).args(pattern);
     let listed = program::output(git.current_dir(place::checkout()))?;
@@ -33,16 +35,18 @@ fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
 
 type Rule = fn() -> Result<Vec<String>>;
 
-const RULES: [(&str, Rule); 3] = [
+const RULES: [(&str, Rule); 5] = [
     ("each crate uses only the layers above it", edges::findings),
     ("sources say what they are", sources::findings),
+    ("files and functions are short", lengths::findings),
+    ("every dependency is used", unused::findings),
     ("pages point at what is there", links::findings),
 ];
 
 /// Runs every rule and shows what each found.
 ///
 /// # Errors
-/// When a rule found something or could not look, or a generated file is stale.
+/// When a rule finds something or cannot run, or a generated file is stale.
 pub fn run() -> Result<()> {
     let mut found = 0;
     for (name, rule) in RULES {
@@ -60,7 +64,7 @@ pub fn run() -> Result<()> {
         }
     }
     if found > 0 {
-        bail!("tidy found {found} things to mend");
+        bail!("tidy found {found} problems");
     }
     codegen::run(true)
 }

@@ -1,5 +1,5 @@
-//! Which crate may use which: the layers of ARCHITECTURE.md as a table, held against cargo's own view of the workspace.
-//! Dependencies of tests are free, with one exception: nothing under `broker/core` may reach the network or a runtime.
+//! The allowed dependencies between our crates: the layers of ARCHITECTURE.md, checked against cargo's metadata. Tests
+//! may depend on anything. Nothing under `broker/core` may reach the network or a runtime.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::{place, program};
 
-/// Every crate of ours with the crates of ours that its product code may use. A crate that is missing here is a finding.
+/// Each of our crates, with the crates that its product code may use. A crate that is missing here is a finding.
 const MAY_USE: &[(&str, &[&str])] = &[
     ("vocabulary", &[]),
     ("wire-schema", &[]),
@@ -119,10 +119,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("operator", &["administration", "plan", "crds", "client", "vocabulary", "config", "pki"]),
 ];
 
-/// What no core may depend on, however indirectly it asks: the shell owns these.
+/// Crates that no core may depend on, even indirectly. They belong to the shell.
 const BANNED_IN_CORES: &[&str] = &["tokio", "kube", "hyper", "rustls", "socket2", "rustix", "rand"];
 
-/// The edges that the table does not allow.
+/// Returns the dependencies that the table does not allow.
 ///
 /// # Errors
 /// When cargo cannot describe the workspace.
@@ -138,8 +138,8 @@ pub fn findings() -> Result<Vec<String>> {
     Ok(ours.iter().copied().flat_map(judge).chain(reached).chain(apart).collect())
 }
 
-/// A finding when a package does not ask for the features that all others do: then dependencies are compiled once more for
-/// its tests.
+/// Returns a finding if a package does not depend on the shared features, which would recompile dependencies for its
+/// tests.
 fn without_shared_features(package: &Value) -> Option<String> {
     const FEATURES: &str = "ottla-features";
     let dependencies = package["dependencies"].as_array().into_iter().flatten();
@@ -147,7 +147,7 @@ fn without_shared_features(package: &Value) -> Option<String> {
     (!has_them).then(|| format!("{}: add {FEATURES} to its dev-dependencies", folder(package)))
 }
 
-/// Which package uses which in its product, as cargo resolved it.
+/// The resolved dependency graph, without test and build dependencies.
 struct Graph<'m> {
     names: BTreeMap<&'m str, &'m str>,
     uses: BTreeMap<&'m str, Vec<&'m str>>,
@@ -165,7 +165,7 @@ impl<'m> Graph<'m> {
         Self { names: names.collect(), uses: nodes.iter().map(|node| (text(&node["id"]), uses(node))).collect() }
     }
 
-    /// A finding for each banned crate that a core reaches through others, with the way to it.
+    /// Returns a finding for each banned crate that a core reaches indirectly, with the path to it.
     fn banned_behind(&self, package: &'m Value) -> Vec<String> {
         let id = package["id"].as_str().unwrap_or_default();
         let (mut seen, mut ways) = (BTreeSet::from([id]), vec![vec![id]]);
@@ -177,7 +177,7 @@ impl<'m> Graph<'m> {
                 }
                 let way: Vec<&str> = way.iter().chain([next]).copied().collect();
                 let name = self.names.get(next).copied().unwrap_or_default();
-                // What it uses itself is judged by its manifest.
+                // Direct dependencies are checked by `judge`.
                 if BANNED_IN_CORES.contains(&name) && way.len() > 2 {
                     let names: Vec<&str> = way.iter().filter_map(|id| self.names.get(id).copied()).collect();
                     findings.push(format!("a core may not use {name}; the shell owns it: {}", names.join(" → ")));
@@ -193,7 +193,7 @@ fn is_core(package: &Value) -> bool {
     folder(package).starts_with("broker/core/")
 }
 
-/// Where a package of ours lies, from the root of the checkout.
+/// Returns a package's folder, relative to the checkout.
 fn folder(package: &Value) -> &str {
     let manifest = package["manifest_path"].as_str().unwrap_or_default();
     manifest.strip_prefix(&*place::checkout().to_string_lossy()).unwrap_or(manifest).trim_start_matches('/')
@@ -201,7 +201,7 @@ fn folder(package: &Value) -> &str {
 
 fn judge(package: &Value) -> Vec<String> {
     let folder = folder(package);
-    // Chores and suites stand outside the product and may use what they test.
+    // xtask and the test suites are not part of the product, and may use anything.
     if folder.starts_with("xtask/") || folder.starts_with("tests/") {
         return Vec::new();
     }

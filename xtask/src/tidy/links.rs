@@ -1,5 +1,5 @@
-//! What a page of ours points at is there: the target of every relative link, and every file that a command of a `sh` block
-//! names, taken from the root of the checkout.
+//! Checks that the target of every relative link in a page exists, and so does every file that a command in a `sh`
+//! block names relative to the checkout.
 
 use std::path::Path;
 
@@ -7,17 +7,23 @@ use anyhow::Result;
 
 use crate::place;
 
-/// Folders of the checkout from which commands name files. What lies under `target/` is made by the commands themselves.
+/// The folders whose files commands may name. Files under `target/` are created by the commands themselves.
 const FOLDERS: &[&str] =
     &["broker/", "charts/", "crds/", "deploy/", "docs/", "images/", "operator/", "tests/", "xtask/"];
 
-/// The links and names that lead nowhere.
+/// Returns the broken links and file names.
 ///
 /// # Errors
 /// When git cannot list the pages or one cannot be read.
 pub fn findings() -> Result<Vec<String>> {
     let is_there = |path: &Path| place::checkout().join(path).exists();
     Ok(super::texts(&["*.md"])?.iter().flat_map(|(file, text)| judge(file, text, is_there)).collect())
+}
+
+/// Returns the targets of the links in a line of Markdown that lead to other files of the checkout.
+pub fn relative_targets(line: &str) -> impl Iterator<Item = &str> {
+    let targets = line.split("](").skip(1).filter_map(|rest| rest.split_once(')')).map(|(target, _)| target);
+    targets.filter(|target| !target.is_empty() && !target.starts_with('#') && !target.contains("://"))
 }
 
 fn judge(file: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> Vec<String> {
@@ -37,11 +43,8 @@ fn judge(file: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> Vec<String
                 look(Path::new(word), word);
             }
         } else {
-            for target in line.split("](").skip(1).filter_map(|rest| rest.split_once(')')).map(|(target, _)| target) {
-                let path = target.split('#').next().unwrap_or_default();
-                if !path.is_empty() && !target.contains("://") {
-                    look(&folder.join(path), target);
-                }
+            for target in relative_targets(line) {
+                look(&folder.join(target.split('#').next().unwrap_or_default()), target);
             }
         }
     }

@@ -1,11 +1,11 @@
-//! What every source file owes its reader: a first line that says what it is, nothing left undone, and nothing that is
-//! true on one machine only.
+//! Rules for every source file: it starts with a module comment, has no unfinished code, and has no machine-specific
+//! path.
 
 use std::path::Path;
 
 use anyhow::Result;
 
-/// What is found in the files that git knows.
+/// Returns the violations in the files that git knows.
 ///
 /// # Errors
 /// When git cannot list them or one cannot be read.
@@ -19,7 +19,7 @@ fn judge(file: &str, text: &str) -> Vec<String> {
     if extension == "rs" && !text.starts_with("//!") && !text.starts_with("// @generated") {
         findings.push(format!("{file}:1: begin with `//!` and say what this is, what it is given and gives"));
     }
-    // This file names what it looks for.
+    // This file contains the patterns that it searches for.
     if file == "xtask/src/tidy/sources.rs" || file.ends_with(".lock") || file.ends_with("package-lock.json") {
         return findings;
     }
