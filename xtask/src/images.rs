@@ -1,9 +1,10 @@
-//! `cargo xtask images`: the images of broker and operator, each one static binary on an empty base, built by buildah
-//! without Docker. Any other builder makes the same from what `--prepare` writes (see images/README.md).
+//! `cargo xtask images`: builds the images of the broker and the operator with buildah. Each holds a static binary and
+//! its SBOM on an empty base. Any other builder produces the same from the contexts that `--prepare` writes (see
+//! images/README.md).
 //!
-//! An image's tag ends in a digest of what is in it: a changed binary is another image, so that a cluster that runs the
-//! old one sees a change to roll out, and an unchanged one is not built again. Where a person pulls it from, in a registry or
-//! on the nodes of the local cluster, it also bears the project's version alone, which the chart names by default.
+//! An image's tag ends in a digest of its contents, so a changed binary causes a rollout and an unchanged one is not
+//! built again. In a registry and on the nodes of the local cluster, the image is also tagged with the plain project
+//! version, which is the chart's default.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,39 +15,43 @@ use anyhow::{Context, Result, bail};
 use ottla_harness::cache;
 
 use crate::build::{self, Binary, Target};
+use crate::dist::sbom;
 use crate::{packages, place, program, progress};
 
-/// Images are ours alone until someone pushes them to a registry.
+/// The registry name of images that have not been pushed.
 const REGISTRY: &str = "localhost";
 const REPOSITORY: &str = "ottla";
 
-/// The tag that the chart's default is: its appVersion.
+/// The software bill of materials in each image, under a name that vulnerability scanners look for.
+const SBOM: &str = "sbom.cdx.json";
+
+/// The chart's default tag, which is its appVersion.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The images of broker and operator.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Which; both when none is named.
+    /// The images to build. By default, both.
     images: Vec<Name>,
-    /// Only writes the build contexts (binary and Dockerfile), for a builder of your own.
+    /// Only write the build contexts, for another builder.
     #[arg(long)]
     prepare: bool,
-    /// Pushes them to a registry, such as registry.example.com/ottla, under the tag of the project's version. `buildah login`
-    /// comes before, where the registry wants it.
+    /// Push the images to a registry, such as registry.example.com/ottla, tagged with the project's version. Run
+    /// `buildah login` first if the registry requires it.
     #[arg(long, value_name = "REGISTRY/REPOSITORY", conflicts_with = "prepare")]
     push: Option<Repository>,
-    /// With --push: under this tag instead.
+    /// With --push: use this tag instead.
     #[arg(long, requires = "push")]
     tag: Option<String>,
-    /// With --push: the registry speaks plain HTTP, or has a certificate that nobody vouches for.
+    /// With --push: allow plain HTTP and untrusted certificates.
     #[arg(long, requires = "push")]
     insecure: bool,
 }
 
-/// Where in a registry images lie, as the chart takes it apart.
+/// A location in a registry, split the way the chart's values are.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Repository {
-    /// Host, and port if need be.
+    /// The host, with an optional port.
     pub registry: String,
     /// The path before an image's name.
     pub repository: String,
@@ -74,7 +79,7 @@ enum Name {
     Operator,
 }
 
-/// What becomes an image.
+/// The inputs of an image.
 struct Recipe {
     /// The folder in `images/`, and the image's name.
     name: &'static str,
@@ -90,26 +95,26 @@ const OPERATOR: Recipe = Recipe { name: "operator", package: "ottla-operator", b
 pub struct Image {
     /// The last part of its name, before the colon.
     pub name: String,
-    /// What follows the colon.
+    /// The tag.
     pub tag: String,
     /// The OCI archive that holds it.
     pub archive: PathBuf,
-    /// The one file in it.
+    /// The program in it.
     pub binary: Binary,
 }
 
 impl Image {
-    /// The whole name, as a pod's manifest gives it.
+    /// Returns the full image reference, as used in a pod spec.
     pub fn reference(&self) -> String {
         format!("{REGISTRY}/{REPOSITORY}/{}:{}", self.name, self.tag)
     }
 
-    /// Its name with the project's version alone, which the chart's default values and `deploy/` give.
+    /// Returns the reference with the plain project version, which the chart's defaults and `deploy/` use.
     pub fn reference_by_version(&self) -> String {
         format!("{REGISTRY}/{REPOSITORY}/{}:{VERSION}", self.name)
     }
 
-    /// Pushes it to a registry, under `tag`; its name there.
+    /// Pushes the image under `tag`, and returns its reference in the registry.
     pub fn push(&self, to: &Repository, tag: &str, insecure: bool) -> Result<String> {
         let reference = format!("{}/{}/{}:{tag}", to.registry, to.repository, self.name);
         let step = progress::step(format!("push {reference}"));
@@ -118,12 +123,12 @@ impl Image {
         Ok(reference)
     }
 
-    /// Writes it to `folder` as the files that an OCI archive packs, under its name with the project's version alone.
+    /// Writes the image to `folder` as an OCI layout, tagged with the plain project version.
     pub fn lay_out(&self, folder: &Path) -> Result<()> {
         self.copy(&[], &format!("oci:{}:{}", folder.display(), self.reference_by_version()))
     }
 
-    /// Copies it out of its archive to `destination`, one of buildah's transports with a place.
+    /// Copies the image from its archive to `destination`, given in buildah's `transport:location` form.
     fn copy(&self, options: &[&str], destination: &str) -> Result<()> {
         let source = format!("oci-archive:{}", self.archive.display());
         program::run(buildah()?.args(["pull", "--quiet", &source]))?;
@@ -135,13 +140,13 @@ impl Image {
 }
 
 impl Repository {
-    /// Where images lie that no registry has.
+    /// Returns the location of images that have not been pushed.
     pub fn local() -> Self {
         Self { registry: REGISTRY.to_owned(), repository: REPOSITORY.to_owned() }
     }
 }
 
-/// Builds what the command line says.
+/// Builds the requested images.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let host = Target::host()?;
     let all = [Name::Broker, Name::Operator];
@@ -161,7 +166,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             "{}  {:.1} MiB, unpacked {:.1} MiB  {}",
             image.reference(),
             mebibytes(&image.archive)?,
-            // Nothing else is in it.
+            // The SBOM beside it is negligible.
             mebibytes(&context.join(recipe.binary))?,
             image.archive.display()
         );
@@ -184,17 +189,17 @@ fn mebibytes(file: &Path) -> Result<f64> {
     Ok(bytes as f64 / 1024.0 / 1024.0)
 }
 
-/// The broker's image, built if it changed.
+/// Returns the broker's image, and builds it if it changed.
 pub fn broker() -> Result<Image> {
     image(&BROKER, &Target::host()?)
 }
 
-/// The operator's image, built if it changed.
+/// Returns the operator's image, and builds it if it changed.
 pub fn operator() -> Result<Image> {
     image(&OPERATOR, &Target::host()?)
 }
 
-/// Both images for machines of `target`, built if they changed.
+/// Returns both images for `target`, and builds them if they changed.
 pub fn both(target: &Target) -> Result<[Image; 2]> {
     Ok([image(&BROKER, target)?, image(&OPERATOR, target)?])
 }
@@ -215,7 +220,7 @@ fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
     Ok(image)
 }
 
-/// Writes the build context of `recipe`, a folder with its static binary beside its Dockerfile.
+/// Writes the build context of `recipe`: a folder with the static binary, its SBOM and its Dockerfile.
 fn prepare(recipe: &Recipe, target: &Target) -> Result<(PathBuf, Binary)> {
     let binary = build::release(recipe.package, recipe.binary, target)?;
     let context = place::target().join("images").join(recipe.name);
@@ -224,17 +229,20 @@ fn prepare(recipe: &Recipe, target: &Target) -> Result<(PathBuf, Binary)> {
     for (from, to) in [(&binary.path, context.join(recipe.binary)), (&dockerfile, context.join("Dockerfile"))] {
         fs::copy(from, &to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
     }
+    let listed = sbom::render(&sbom::metadata()?, &binary.crates, &sbom::system(target)?)?;
+    fs::write(context.join(SBOM), listed).with_context(|| format!("write {SBOM} to {}", context.display()))?;
     Ok((context, binary))
 }
 
-/// Twelve characters that stand for all that goes into the image.
+/// Returns a twelve-character digest of the image's inputs.
 fn digest(context: &Path, recipe: &Recipe) -> Result<String> {
-    let sums = program::output(Command::new("sha256sum").args([recipe.binary, "Dockerfile"]).current_dir(context))?;
+    let sums =
+        program::output(Command::new("sha256sum").args([recipe.binary, SBOM, "Dockerfile"]).current_dir(context))?;
     let sum = program::feed(&mut Command::new("sha256sum"), &sums)?;
     sum.get(..12).map(str::to_owned).context("sha256sum gives 64 characters")
 }
 
-/// Archives of earlier binaries would fill the disk unseen.
+/// Removes the archives of earlier builds, which would otherwise fill the disk.
 fn remove_older(directory: &Path, name: &str) -> Result<()> {
     for entry in fs::read_dir(directory).with_context(|| format!("list {}", directory.display()))? {
         let path = entry?.path();
@@ -250,7 +258,7 @@ fn remove_older(directory: &Path, name: &str) -> Result<()> {
 ///
 /// buildah with chroot isolation needs neither a daemon nor namespaces.
 pub fn build_archive(context: &Path, reference: &str, archive: &Path, target: &Target) -> Result<()> {
-    // Times in the image are those of no clock, so that the same binary gives the same image.
+    // A fixed timestamp makes the image reproducible.
     program::run(
         buildah()?
             .args(["build", "--isolation", "chroot", "--quiet", "--timestamp", "0", "--tag", reference])
@@ -258,7 +266,7 @@ pub fn build_archive(context: &Path, reference: &str, archive: &Path, target: &T
             .arg(context),
     )
     .with_context(|| format!("build {reference}"))?;
-    // Pushed beside and renamed: an archive is whole or not there.
+    // Written under another name and then renamed, so that an archive is never incomplete.
     let unfinished = archive.with_extension("tar.unfinished");
     let _ = fs::remove_file(&unfinished);
     program::run(
@@ -272,7 +280,7 @@ pub fn build_archive(context: &Path, reference: &str, archive: &Path, target: &T
         .with_context(|| format!("empty the storage of {reference}"))
 }
 
-/// buildah with a storage in our cache, which is emptied after each use, so that a person's own images stay untouched.
+/// Returns a buildah command that uses its own storage in our cache, so that the user's images stay untouched.
 fn buildah() -> Result<Command> {
     let storage = cache::folder("buildah")?;
     let mut command = Command::new("buildah");

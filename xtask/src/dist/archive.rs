@@ -1,5 +1,5 @@
-//! Archives whose bytes depend on the contents of files alone: entries are sorted, and times, owners and permissions are not
-//! those of the machine. GNU tar can do that, so that no crate for it is needed.
+//! Reproducible archives: entries are sorted, and times, owners and permissions are fixed. GNU tar does this, so no
+//! crate is needed.
 
 use std::path::Path;
 use std::process::Command;
@@ -15,7 +15,7 @@ pub fn pack(folder: &Path, entry: &str, archive: &Path, time: u64) -> Result<()>
     tar.args(["--create", "--format=ustar", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"]);
     tar.args(["--mode=u=rwX,go=rX", &format!("--mtime=@{time}")]);
     if archive.extension().is_some_and(|extension| extension == "gz" || extension == "tgz") {
-        // gzip would note the time otherwise.
+        // Without `--no-name`, gzip would record the time.
         tar.arg("--use-compress-program=gzip --no-name --best");
     }
     program::run(tar.arg("--file").arg(archive).arg("--directory").arg(folder).arg(entry))
@@ -31,7 +31,8 @@ mod tests {
     use super::*;
     use crate::place;
 
-    /// A folder with the program `run` and the text `note`, made in this order or the other, at another time and for other readers.
+    /// Creates a folder with the program `run` and the text `note`. `is_other` changes their order, times and
+    /// permissions.
     fn folder(name: &str, is_other: bool, note: &str) -> PathBuf {
         let folder = place::target().join("tmp").join(format!("dist-archive-{name}"));
         let _ = fs::remove_dir_all(&folder);

@@ -1,12 +1,12 @@
-//! `cargo xtask dist`: everything of a release in the folder `target/dist`: for each target an archive with `ottla`, the images
-//! of broker and operator and the list of what they are made of; the chart; and the checksums of all, written last.
+//! `cargo xtask dist`: builds a release in `target/dist`. For each target there is an archive with `ottla`, both images
+//! and an SBOM. The chart follows, and the checksums are written last.
 //!
-//! The archive has one program. `ottla` contains the broker, and an operator is of no use outside a cluster, where it comes
-//! as an image. Publishing is left to whoever releases (docs/releasing.md).
+//! The archive holds one program: `ottla` contains the broker, and the operator is only useful as an image. Publishing
+//! is manual (docs/releasing.md).
 
 mod archive;
 mod notices;
-mod sbom;
+pub mod sbom;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,21 +26,21 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Checksums of all other files, in the format of `sha256sum --check`.
 const SUMS: &str = "SHA256SUMS";
 
-/// What the chore is told.
+/// The arguments of `cargo xtask dist`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Build for this target, such as aarch64-unknown-linux-gnu, and not for this machine. May be given several times.
+    /// Build for this target, such as aarch64-unknown-linux-gnu, instead of this machine. May be given several times.
     #[arg(long = "target", value_name = "TRIPLE")]
     targets: Vec<String>,
 }
 
 /// A release that is being built.
 struct Release {
-    /// Where its files go.
+    /// The output folder.
     folder: PathBuf,
-    /// Where the contents of archives are put together.
+    /// The staging folder for the contents of archives.
     parts: PathBuf,
-    /// When its commit was made, in seconds since 1970: the time of all packed files.
+    /// The commit time in seconds since 1970, used for all packed files.
     time: u64,
     /// The names of its files, each with a description.
     files: Vec<(String, String)>,
@@ -55,7 +55,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         [] => vec![Target::host()?],
         named => named.iter().map(|triple| Target::named(triple)).collect::<Result<_>>()?,
     };
-    // Whatever is missing is better known before the compiler has worked for minutes.
+    // Missing tools should be reported before minutes of compiling.
     packages::ensure(packages::IMAGES)?;
     let helm = kubernetes::helm()?;
     let mut release = Release::begin()?;
@@ -78,7 +78,7 @@ impl Release {
         Ok(Self { folder, parts, time, files: Vec::new() })
     }
 
-    /// Builds and packs what depends on the platform.
+    /// Builds and packs the platform-specific files.
     fn add_target(&mut self, target: &Target) -> Result<()> {
         let ottla = build::release("ottla-cli", "ottla", target)?;
         let images = images::both(target)?;
@@ -143,7 +143,7 @@ impl Release {
         Ok(())
     }
 
-    /// Notes a file and returns where to write it.
+    /// Registers a file and returns its path.
     fn add(&mut self, name: String, description: impl Into<String>) -> PathBuf {
         let path = self.folder.join(&name);
         self.files.push((name, description.into()));
@@ -171,7 +171,7 @@ impl Release {
     }
 }
 
-/// The SHA-256 checksums of files in `folder`, a line for each, as `sha256sum --check` reads them.
+/// Returns the SHA-256 checksums of files in `folder`, in the format of `sha256sum --check`.
 fn sums(folder: &Path, names: &[&str]) -> Result<String> {
     program::output(Command::new("sha256sum").args(names).current_dir(folder))
 }
@@ -185,7 +185,7 @@ fn write(file: &Path, text: &str) -> Result<()> {
     fs::write(file, text).with_context(|| format!("write {}", file.display()))
 }
 
-/// Makes `folder`, without what an earlier run has left there.
+/// Creates `folder`, or empties it if it exists.
 fn empty(folder: &Path) -> Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder).with_context(|| format!("clear {}", folder.display()))?;

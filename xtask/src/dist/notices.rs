@@ -1,4 +1,4 @@
-//! The licenses of the crates in a program, whose texts and copyright notices must go where the program goes.
+//! Collects the license texts and copyright notices that must be distributed with a program.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -8,11 +8,11 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-/// How the files begin, in capital letters, in which crates keep licenses and notices.
+/// The upper-case prefixes of the files in which crates keep licenses and notices.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
-/// Renders the licenses of the libraries `system` and of all crates of others among `crates`, given by their ids in `metadata`: first a
-/// line for each, then each text once, with the crates that have it.
+/// Renders the licenses of the `system` libraries and of the third-party `crates`, given by their ids in `metadata`. A
+/// line for each comes first, then each distinct text with the crates that use it.
 pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> Result<String> {
     let mut rendered = "The program contains these works of others, under these licenses:\n\n".to_owned();
     for library in system {
@@ -39,7 +39,7 @@ pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> 
     Ok(rendered)
 }
 
-/// The texts of the files with licenses in `folder`, and in folders in it down to `depth`: C sources in a crate have their own.
+/// Returns the license texts in `folder` and its subfolders down to `depth`. Bundled C sources have their own licenses.
 fn licenses(folder: &Path, depth: usize) -> Result<Vec<String>> {
     let mut texts = Vec::new();
     for entry in fs::read_dir(folder).with_context(|| format!("list {}", folder.display()))? {
@@ -49,7 +49,7 @@ fn licenses(folder: &Path, depth: usize) -> Result<Vec<String>> {
             texts.extend(licenses(&path, depth - 1)?);
         } else if path.is_file() && NAMES.iter().any(|begin| name.starts_with(begin)) {
             let text = fs::read(&path).with_context(|| format!("read {}", path.display()))?;
-            // Copies of one license differ in the ends of lines.
+            // Copies of the same license differ in their line endings.
             let text = String::from_utf8_lossy(&text).replace("\r\n", "\n");
             texts.push(text.trim_matches('\n').trim_end().to_owned());
         }

@@ -1,8 +1,8 @@
-//! The software bill of materials: what shipped programs are made of, as CycloneDX JSON, which scanners for vulnerabilities read.
+//! The software bill of materials (SBOM) of the shipped programs, as CycloneDX JSON for vulnerability scanners.
 //!
-//! It lists the crates that cargo says it has compiled into the programs, and the libraries of the toolchain that are linked
-//! with them. The tools for this, cargo-cyclonedx and cargo-sbom, know only `cargo metadata`, where crates carry the features that
-//! the workspace's tests want, and would list crates that are in no program.
+//! It lists the crates that cargo reports as compiled into the programs, and the toolchain's libraries. cargo-cyclonedx
+//! and cargo-sbom only read `cargo metadata`, which includes the features that tests enable, so they would list crates
+//! that are in no program.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -13,14 +13,14 @@ use serde_json::{Value, json};
 use crate::build::Target;
 use crate::{place, program};
 
-/// What cargo knows of every crate that the workspace uses.
+/// Returns cargo's metadata for the workspace.
 pub fn metadata() -> Result<Value> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["metadata", "--format-version", "1", "--locked"]).current_dir(place::checkout());
     serde_json::from_str(&program::output(&mut cargo)?).context("read cargo's metadata")
 }
 
-/// The components that come with the toolchain: Rust's standard library and the C library.
+/// Returns the components that come with the toolchain: Rust's standard library and the C library.
 pub fn system(target: &Target) -> Result<Vec<Value>> {
     let rustc = program::output(Command::new("rustc").arg("--version"))?;
     let rust = rustc.split_whitespace().nth(1).context("rustc tells its version")?;
@@ -36,7 +36,7 @@ pub fn system(target: &Target) -> Result<Vec<Value>> {
     } else {
         json!({"type": "library", "bom-ref": "glibc", "name": "glibc", "licenses": [{"expression": "LGPL-2.1-or-later"}]})
     });
-    // Which version another platform's linker takes is known to that linker only.
+    // The version that a cross linker uses cannot be determined here.
     if !is_musl && *target == Target::host()? {
         let glibc = program::output(Command::new("getconf").arg("GNU_LIBC_VERSION"))?;
         let version = glibc.trim().trim_start_matches("glibc ");
@@ -54,7 +54,7 @@ pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> 
 
     let components: Vec<Value> = packages.values().map(|package| component(package)).chain(system.to_owned()).collect();
     let mut uses = uses(&packages, &nodes);
-    // Programs are what nothing else uses.
+    // A program is a package that nothing else depends on.
     let used: BTreeSet<&String> = uses.values().flatten().collect();
     let programs = uses.keys().filter(|name| !used.contains(name)).cloned();
     let linked = system.iter().filter_map(|component| component["bom-ref"].as_str().map(str::to_owned));
@@ -76,7 +76,7 @@ pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> 
     Ok(format!("{document:#}\n"))
 }
 
-/// Which of `packages` uses which others of them.
+/// Returns the dependencies among `packages`.
 fn uses(packages: &BTreeMap<&str, &Value>, nodes: &BTreeMap<&str, &Value>) -> BTreeMap<String, BTreeSet<String>> {
     let used = |id: &str| {
         let edges = nodes.get(id).into_iter().flat_map(|node| list(&node["deps"])).filter(|edge| is_linked(edge));
@@ -94,12 +94,12 @@ fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Whether an edge of cargo's graph is more than one of tests and build scripts.
+/// Returns whether an edge is a normal dependency, as opposed to one of tests or build scripts.
 fn is_linked(edge: &Value) -> bool {
     list(&edge["dep_kinds"]).iter().any(|kind| kind["kind"].is_null())
 }
 
-/// What the document calls a package.
+/// Returns a package's reference in the document.
 fn reference(package: &Value) -> String {
     let text = |field: &str| package[field].as_str().unwrap_or_default();
     format!("{}@{}", text("name"), text("version"))
@@ -116,7 +116,7 @@ fn component(package: &Value) -> Value {
         // Older crates write `MIT/Apache-2.0`, which SPDX does not know.
         component["licenses"] = json!([{"expression": license.replace('/', " OR ")}]);
     }
-    // Ours are not on crates.io, where another's may have the name one day.
+    // Our crates are not on crates.io, where someone else may take their names.
     if !package["source"].is_null() {
         component["purl"] = format!("pkg:cargo/{}", reference(package)).into();
     }
