@@ -1,4 +1,4 @@
-//! Work at the lowest priority, on processor time that waiting tests leave unused.
+//! Runs programs at the lowest priority, on CPU time that waiting tests leave unused.
 
 use std::ffi::OsStr;
 use std::fs::File;
@@ -15,7 +15,7 @@ pub struct Background {
     log: PathBuf,
 }
 
-/// How a program in the background has ended.
+/// The result of a background program.
 pub struct Ended {
     /// Whether it succeeded.
     pub is_success: bool,
@@ -24,8 +24,8 @@ pub struct Ended {
 }
 
 impl Background {
-    /// Starts `cargo xtask` with these arguments, to fill a cache. Whoever needs the results runs the same chore again, and
-    /// finds them or reports the error.
+    /// Starts `cargo xtask` with these arguments to fill a cache. Code that needs the results runs the same command
+    /// again, and then either finds them or reports the error.
     pub fn chore(arguments: &[&str]) -> Result<Self> {
         let this = std::env::current_exe().context("find this program")?;
         Self::start(this, arguments, &place::target().join(format!("{}.log", arguments[0])))
@@ -51,7 +51,7 @@ impl Background {
 
 impl Drop for Background {
     fn drop(&mut self) {
-        // A compiler or test that the program has started runs to its end.
+        // A compiler or test that the program started keeps running until it finishes.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,6 +1,6 @@
-//! `cargo xtask bench`: builds the release binaries that the images carry and measures the broker beside Apache Kafka, and
-//! the operator beside an API server, by the program in `tests/performance`; writes docs/performance.md.
-//! `OTTLA_BROKER` names a binary to measure instead of building one.
+//! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
+//! Apache Kafka and the operator against an API server. It writes docs/performance.md. `OTTLA_BROKER` names a binary to
+//! measure instead of building one.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,20 +9,21 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{build, images, kubernetes, place};
 
-/// What `cargo xtask bench` is told.
+/// The arguments of `cargo xtask bench`.
 #[derive(clap::Args)]
 pub struct Arguments {
     /// Rounds of each server.
     #[arg(long, default_value_t = 5)]
     rounds: u32,
-    /// A tenth of the load, and nothing is written: proves that everything runs.
+    /// Use a tenth of the load and write no page. This only checks that everything runs.
     #[arg(long)]
     brief: bool,
-    /// Only this scenario (load, idle, waiting, coordinators, stalled, replicated, tls, acls, acl-changes), and nothing is written;
-    /// may be given several times. Those that take minutes run only like this: partitions, recovery, kills, restarts, compaction.
+    /// Run only this scenario (load, idle, waiting, coordinators, stalled, replicated, tls, acls, acl-changes), and
+    /// write no page. May be given several times. These slow ones run only when named: partitions, recovery, kills,
+    /// restarts, compaction.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
-    /// How many leaders the scenario `kills` kills. Each takes some seconds.
+    /// How many leaders the scenario `kills` kills. Each takes a few seconds.
     #[arg(long, default_value_t = 200)]
     kills: usize,
     /// The size of the log of the scenario `compaction`, in MiB. It has a million keys for each GiB.
@@ -37,7 +38,7 @@ pub struct Arguments {
     operator_at_scale: Option<String>,
 }
 
-/// Measures.
+/// Runs the benchmarks.
 ///
 /// # Errors
 /// When something does not build, or a server fails under the load.

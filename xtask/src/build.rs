@@ -1,8 +1,8 @@
-//! The one release build that images, demo, tests on Kubernetes, bench and releases share: static binaries that need nothing
-//! of the machine they run on, so that what is measured and tested is what is shipped.
+//! The release build that images, the demo, Kubernetes tests, benchmarks and releases share, so that the shipped
+//! binaries are the ones that are tested and measured. They are statically linked.
 //!
-//! Static glibc resolves names by `/etc/hosts` and DNS from within (since glibc 2.34, tried in an empty root), so the
-//! musl target, whose memory allocator is slow under threads, is not needed.
+//! Since version 2.34, static glibc resolves names through `/etc/hosts` and DNS without loading modules. We therefore
+//! do not need the musl target, whose allocator is slow with many threads.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -16,31 +16,31 @@ use crate::{place, program, progress};
 /// The packages of the images. Selecting both gives their dependencies one set of features, so that those are compiled once.
 const IN_IMAGES: [&str; 2] = ["ottla-server", "ottla-operator"];
 
-/// The platform that binaries are built for, one of Linux whose standard library is installed.
+/// A Linux platform to build for, whose standard library is installed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
-    /// As rustc calls it, such as `x86_64-unknown-linux-gnu`.
+    /// The target triple, such as `x86_64-unknown-linux-gnu`.
     pub triple: String,
 }
 
 /// A static binary.
 #[derive(Clone, Debug)]
 pub struct Binary {
-    /// Where cargo has put it.
+    /// The path of the executable.
     pub path: PathBuf,
     /// The crates compiled into it, by the ids that `cargo metadata` gives them.
     pub crates: BTreeSet<String>,
 }
 
 impl Target {
-    /// The platform of this machine.
+    /// Returns this machine's platform.
     pub fn host() -> Result<Self> {
         let version = program::output(Command::new("rustc").arg("-vV"))?;
         let triple = version.lines().find_map(|line| line.strip_prefix("host: ")).context("rustc names no host")?;
         Ok(Self { triple: triple.to_owned() })
     }
 
-    /// The platform called `triple`.
+    /// Returns the platform called `triple`.
     ///
     /// # Errors
     /// When rustc does not know it, its standard library is not installed, or it is not Linux.
@@ -58,7 +58,7 @@ impl Target {
         Ok(Self { triple: triple.to_owned() })
     }
 
-    /// The processor, as images name it.
+    /// Returns the architecture's name in OCI images.
     pub fn architecture(&self) -> &str {
         match self.triple.split('-').next().unwrap_or_default() {
             "x86_64" => "amd64",
@@ -90,8 +90,8 @@ pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
     flags.push_str(" -C target-feature=+crt-static");
     let packages: &[&str] = if IN_IMAGES.contains(&package) { &IN_IMAGES } else { &[package] };
     let step = progress::step(format!("build {binary}"));
-    // With --target named, the flags reach what is shipped and not the macros and build scripts, which cannot be static.
-    // Of a failure only what the compiler complains of is shown: what it builds, it tells in a form for programs.
+    // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts
+    // are reported as JSON, and compiler errors as text.
     let told = program::feed(
         Command::new("cargo")
             .args(["build", "--release", "--locked", "--bin", binary])
@@ -107,11 +107,11 @@ pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
     Ok(built)
 }
 
-/// Finds the binary and its crates in cargo's messages, which name what was compiled earlier too.
+/// Finds the binary and its crates in cargo's messages, which also list crates that were already up to date.
 fn read_messages(told: &str, binary: &str, triple: &str) -> Option<Binary> {
     let (mut path, mut crates) = (None, BTreeSet::new());
     for message in told.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
-        // Macros and build scripts run on this machine and are not shipped: their files lie outside the target's folder.
+        // Macros and build scripts are not shipped. Their files are outside the target's folder.
         let files = message["filenames"].as_array().into_iter().flatten().filter_map(Value::as_str);
         if files.map(Path::new).any(|file| file.components().any(|part| part.as_os_str() == triple)) {
             crates.extend(message["package_id"].as_str().map(str::to_owned));
@@ -153,7 +153,7 @@ mod tests {
         let refused = |triple| Target::named(triple).unwrap_err().to_string();
         assert!(refused("no-such-thing").contains("rustc --print target-list"));
         assert!(refused("x86_64-pc-windows-gnu").contains("Linux only"));
-        // Hardly anybody has it.
+        // A target that is unlikely to be installed.
         assert!(refused("s390x-unknown-linux-gnu").ends_with("run `rustup target add s390x-unknown-linux-gnu`"));
         let host = Target::host().unwrap();
         assert_eq!(Target::named(&host.triple).unwrap(), host);

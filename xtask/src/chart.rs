@@ -1,6 +1,5 @@
-//! `cargo xtask chart`: renews what is derived of the chart (its copy of the definitions of the custom resources, and the
-//! plain YAML in `deploy/`), or with `--check` says whether it is fresh, and whether the chart is sound with every values
-//! file in its `ci/`.
+//! `cargo xtask chart`: regenerates the chart's copy of the CRDs and the plain YAML in `deploy/`. With `--check`,
+//! verifies that these are up to date and that the chart is valid with every values file in `ci/`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,21 +12,21 @@ use crate::{kubernetes, place, program, progress};
 /// The namespace of the plain YAML. Strimzi's quick start has the same.
 const NAMESPACE: &str = "kafka";
 
-/// What the chore is told.
+/// The arguments of `cargo xtask chart`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Write nothing; fail when something is stale or the chart is unsound.
+    /// Write nothing; fail if a file is stale or the chart is invalid.
     #[arg(long)]
     pub check: bool,
 }
 
-/// A derived file and what it is to say.
+/// A generated file and its expected contents.
 struct Derived {
     path: PathBuf,
     text: String,
 }
 
-/// Renews or checks.
+/// Regenerates or checks the files.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let helm = kubernetes::helm()?;
     let chart = place::checkout().join("charts/ottla");
@@ -41,12 +40,12 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             .chain(obsolete.iter().map(|path| path.display().to_string()))
             .collect();
         if !stale.is_empty() {
-            bail!("stale: {}; renew with `cargo xtask chart`", stale.join(", "));
+            bail!("stale: {}; regenerate with `cargo xtask chart`", stale.join(", "));
         }
         inspect(&helm, &chart)?;
         let plain = plain(&helm, &chart)?;
         if !plain.is_fresh() {
-            bail!("stale: {}; renew with `cargo xtask chart`", plain.path.display());
+            bail!("stale: {}; regenerate with `cargo xtask chart`", plain.path.display());
         }
         return Ok(());
     }
@@ -68,7 +67,7 @@ impl Derived {
     }
 }
 
-/// The chart's copies of the definitions.
+/// Returns the chart's copies of the CRDs.
 fn definitions(chart: &Path) -> Result<Vec<Derived>> {
     let source = place::checkout().join("crds/yaml");
     yaml_files(&source)?
@@ -81,14 +80,14 @@ fn definitions(chart: &Path) -> Result<Vec<Derived>> {
         .collect()
 }
 
-/// Copies whose original is gone.
+/// Returns the copies whose original no longer exists.
 fn obsolete(chart: &Path, definitions: &[Derived]) -> Result<Vec<PathBuf>> {
     let mut copies = yaml_files(&chart.join("crds"))?;
     copies.retain(|copy| !definitions.iter().any(|definition| definition.path == *copy));
     Ok(copies)
 }
 
-/// The chart must be clean to helm's linter and render with each values file of `ci/`.
+/// Checks that the chart passes helm's linter and renders with each values file in `ci/`.
 fn inspect(helm: &Path, chart: &Path) -> Result<()> {
     for values in yaml_files(&chart.join("ci"))? {
         let step = progress::step(format!("the chart with {}", values.file_name().unwrap_or_default().display()));
@@ -107,12 +106,12 @@ fn inspect(helm: &Path, chart: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The operator as plain YAML, for those who do not use helm.
+/// Renders the operator as plain YAML, for installation without helm.
 fn plain(helm: &Path, chart: &Path) -> Result<Derived> {
     let rendered = program::output(
         Command::new(helm).args(["template", "ottla", "--namespace", NAMESPACE, "--skip-crds"]).arg(chart),
     )?;
-    // What helm says of itself is not true of plain YAML.
+    // Helm's own comments and labels do not apply to plain YAML.
     let objects: String = rendered
         .lines()
         .filter(|line| !line.starts_with("# Source:") && line.trim() != "app.kubernetes.io/managed-by: Helm")

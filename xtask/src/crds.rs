@@ -1,6 +1,6 @@
-//! `cargo xtask crds`: writes `crds/yaml/` anew from `crds/schema/`, or with `--check` says whether it is fresh.
+//! `cargo xtask crds`: regenerates `crds/yaml/` from `crds/schema/`, or with `--check` verifies that it is up to date.
 //!
-//! The generator is a program of the crate `ottla-crds`, so that this one needs to know nothing of Kubernetes.
+//! The generator is a binary of `ottla-crds`, so that xtask does not depend on Kubernetes libraries.
 
 use std::process::Command;
 
@@ -8,10 +8,10 @@ use anyhow::Result;
 
 use crate::{place, program};
 
-/// What the chore is told.
+/// The arguments of `cargo xtask crds`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Write nothing; fail when a committed file is not what would be written.
+    /// Write nothing; fail if a committed file is stale.
     #[arg(long)]
     pub check: bool,
 }

@@ -1,14 +1,8 @@
-//! `cargo xtask long NAME`: runs that take longer than CI has, each of which leaves a dated line in docs/runs.md: at which
-//! commit, with which seeds, and what came of it.
+//! `cargo xtask long NAME`: checks that take too long for CI. Each adds a dated line to docs/runs.md with its commit,
+//! its seeds and its result.
 //!
-//! `simulation` runs nodes, or with `--clusters` clusters, in simulated worlds of seeds that were not run before; `log-crashes`
-//! loses the power at every operation of many more scripts than the tests do; `quorum` tries every order of more events;
-//! `odd-values` plans with every odd value in every field;
-//! `cluster` kills, stops and restarts real processes in random order; `ecosystem` runs Flink and Spark;
-//! `upgrade` changes the version of a cluster on Kubernetes and
-//! goes back; `fuzz` looks for bytes that break a decoder; `hostile-frames`, `half-open` and `scanners` attack a running broker;
-//! `dependencies` holds all crates that we use against deny.toml. What fails prints the command that shows it again, and leaves
-//! its line too.
+//! `cargo xtask long --help` describes the runs. A run that fails also adds its line, and prints the command that
+//! reproduces the failure.
 
 mod hostile;
 
@@ -21,7 +15,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::{packages, place, program, progress};
 
-/// What `cargo xtask long` is told.
+/// The arguments of `cargo xtask long`.
 #[derive(clap::Args)]
 pub struct Arguments {
     /// Which run.
@@ -31,54 +25,55 @@ pub struct Arguments {
 
 #[derive(clap::Subcommand)]
 enum Run {
-    /// A node in simulated worlds.
+    /// Simulate a node or a cluster with faults, from new seeds.
     Simulation {
-        /// End after so many minutes.
+        /// Stop after this many minutes.
         #[arg(long, default_value_t = 30)]
         minutes: u64,
-        /// End after so many seeds.
+        /// Stop after this many seeds.
         #[arg(long)]
         seeds: Option<u64>,
-        /// The first seed; without it one that no earlier run has had.
+        /// The first seed. By default, one that no earlier run has used.
         #[arg(long)]
         from: Option<u64>,
         /// Run clusters of several nodes, not one node.
         #[arg(long)]
         clusters: bool,
     },
-    /// A log whose disk loses the power, or fails, at every operation.
+    /// Inject a power loss or an I/O error at every operation of a log.
     LogCrashes {
         /// How many scripts.
         #[arg(long, default_value_t = 300)]
         seeds: u64,
-        /// The first.
+        /// The first seed.
         #[arg(long, default_value_t = 0)]
         from: u64,
     },
-    /// A quorum in every order of more events than the tests take.
+    /// Check the quorum in every order of events, with more events than the tests use.
     Quorum,
-    /// The operator's plan with every odd value in every place of its resources and objects.
+    /// Run the operator's plan with every odd value in every field of its resources and objects.
     OddValues,
-    /// Three brokers as processes, to which in random order happens what the tests do to them in a fixed one.
+    /// Kill, pause and restart three broker processes in random order.
     Cluster {
-        /// End after so many minutes.
+        /// Stop after this many minutes.
         #[arg(long, default_value_t = 30)]
         minutes: u64,
-        /// The order; without it one that no earlier run has had.
+        /// The seed for the order. By default, one that no earlier run has used.
         #[arg(long)]
         seed: Option<u64>,
     },
     /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed.
     Ecosystem,
-    /// A cluster on the local Kubernetes, from an earlier version to this one and back while records are written.
+    /// Upgrade a cluster on the local Kubernetes from an earlier version, and downgrade it again, while records are
+    /// written.
     Upgrade {
         /// The commit of the earlier version.
         #[arg(long, default_value = EARLIER)]
         from: String,
     },
-    /// Bytes against the decoders, by cargo-fuzz, which is installed where it is missing.
+    /// Fuzz the decoders with cargo-fuzz, which is installed if it is missing.
     Fuzz {
-        /// For so long, all targets together.
+        /// The time for all targets together.
         #[arg(long, default_value_t = 60)]
         minutes: u64,
     },
@@ -90,18 +85,18 @@ enum Run {
     Scanners,
     /// Logins and permissions against a real Keycloak, which is fetched from Maven.
     Keycloak,
-    /// All dependencies against deny.toml, by cargo-deny, which is installed where it is missing.
+    /// Check all dependencies against deny.toml with cargo-deny, which is installed if it is missing.
     Dependencies {
-        /// Known weaknesses too, for which the advisory database is fetched.
+        /// Also check security advisories. This downloads their database.
         #[arg(long)]
         advisories: bool,
     },
 }
 
-/// The version that `upgrade` comes from: the first that kept three brokers on Kubernetes.
+/// The version that `upgrade` starts from: the first that ran three brokers on Kubernetes.
 const EARLIER: &str = "0e9e01f";
 
-/// What came of a run.
+/// The result of a run.
 struct Finding {
     name: &'static str,
     seeds: String,
@@ -109,12 +104,12 @@ struct Finding {
     failure: Option<String>,
 }
 
-/// Does a run and notes it.
+/// Performs a run and records its result.
 ///
 /// # Errors
-/// When the run found something, or could not be begun.
+/// When the run finds a failure, or cannot start.
 pub fn run(arguments: &Arguments) -> Result<()> {
-    // Before the run, because work goes on beside it.
+    // Read before the run, because the checkout may change during it.
     let commit = commit()?;
     let finding = match &arguments.run {
         Run::Simulation { minutes, seeds, from, clusters } => simulation(*minutes, *seeds, *from, *clusters)?,
@@ -146,7 +141,7 @@ fn simulation(minutes: u64, seeds: Option<u64>, from: Option<u64>, clusters: boo
     let mut build = cargo(&["build", "--quiet", "--profile", "simulation", "--package", "ottla-simulation"]);
     program::run(&mut build)?;
     step.done();
-    // The seconds since 1970, shifted: runs that begin at different times share no seeds, however fast they are.
+    // The current time, shifted so that runs that start at different times share no seeds, however fast they are.
     let from = from.unwrap_or(now() << 16);
     let to = from.saturating_add(seeds.unwrap_or(u64::from(u32::MAX)));
     let mut command = Command::new("nice");
@@ -160,7 +155,7 @@ fn simulation(minutes: u64, seeds: Option<u64>, from: Option<u64>, clusters: boo
     }
     let log = log_file("simulation")?;
     let (mut last, mut failures) = (String::new(), String::new());
-    let mut step = progress::step(format!("worlds from seed {from} on, told in {}", log.display()));
+    let mut step = progress::step(format!("worlds from seed {from} on, logged in {}", log.display()));
     let ran = program::run_logged(&mut command, &log, |line| {
         if line.starts_with("broken: ") || line.starts_with("again with: ") {
             let _ = writeln!(failures, "{line}"); // writing to a string cannot fail
@@ -212,12 +207,12 @@ fn keycloak() -> Result<Finding> {
 }
 
 fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
-    // Its own tests build the binary as they need it.
+    // Building the server's tests builds the broker with the features that tests need.
     program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
     let seed = seed.unwrap_or_else(now);
     let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "combined", "--", "--nocapture"]);
     command.env("OTTLA_CLUSTER_MINUTES", minutes.to_string()).env("OTTLA_CLUSTER_SEED", seed.to_string());
-    // One line for each trouble that was over, and one for the whole; after a failure the last one says how far it came.
+    // The test prints a line for each fault and a summary. After a failure, the last line shows how far it got.
     let (figures, failure) =
         listen(&mut command, "cluster", &format!("a cluster in trouble of seed {seed}"), |line| {
             line.contains("over after")
@@ -252,7 +247,7 @@ fn upgrade(from: &str) -> Result<Finding> {
     Ok(Finding { name: "upgrade", seeds: format!("from {from}"), figures: figures.join(", "), failure })
 }
 
-/// Runs a command to its end: the lines that are figures, and how it failed if it did.
+/// Runs a command. Returns the output lines that are figures, and its failure, if any.
 fn listen(
     command: &mut Command,
     name: &str,
@@ -261,7 +256,7 @@ fn listen(
 ) -> Result<(Vec<String>, Option<String>)> {
     let log = log_file(name)?;
     let mut figures = Vec::new();
-    let mut step = progress::step(format!("{what}, told in {}", log.display()));
+    let mut step = progress::step(format!("{what}, logged in {}", log.display()));
     let ran = program::run_logged(command, &log, |line| {
         if is_figure(line) {
             figures.push(line.to_owned());
@@ -288,7 +283,7 @@ fn ensure_subcommand(name: &str, version: &str) -> Result<()> {
         return Ok(());
     }
     let log = log_file(&format!("install-cargo-{name}"))?;
-    let mut step = progress::step(format!("install cargo-{name}, told in {}", log.display()));
+    let mut step = progress::step(format!("install cargo-{name}, logged in {}", log.display()));
     let mut install = Command::new("cargo");
     install.args(["install", "--locked", &format!("cargo-{name}@{version}")]);
     program::run_logged(&mut install, &log, |line| step.note(line))?;
@@ -310,7 +305,7 @@ fn note(finding: &Finding, commit: &str) -> Result<()> {
     Ok(())
 }
 
-/// The commit, and whether something was changed since.
+/// Returns the current commit, marked if the broker's sources have uncommitted changes.
 fn commit() -> Result<String> {
     let git = |arguments: &[&str]| program::output(Command::new("git").args(arguments).current_dir(place::checkout()));
     let commit = git(&["rev-parse", "--short", "HEAD"])?.trim().to_owned();

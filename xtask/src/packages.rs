@@ -1,4 +1,4 @@
-//! What Debian has of all that chores and tests need: which packages, which of them are missing, and their installation.
+//! The Debian packages that commands and tests need, and their installation.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,13 +7,12 @@ use anyhow::{Context, Result, bail};
 
 use crate::{program, progress};
 
-/// A package, known to be there by a file of its own (asking the package manager would find no program that came
-/// by another road).
+/// A package, detected by one of its files. The package manager would miss a program that was installed another way.
 #[derive(Clone, Copy)]
 pub struct Package {
-    /// As Debian calls it.
+    /// The Debian package name.
     pub name: &'static str,
-    /// A program on the path; a file, when it begins with a slash; or a module of Python, behind `python3 -m`.
+    /// A program on the path, an absolute file path, or `python3 -m` followed by a Python module.
     mark: &'static str,
 }
 
@@ -81,17 +80,17 @@ const NODES: &[Package] = &[
     package("busybox-static", "busybox"),
 ];
 
-/// All that a cluster with nodes needs.
+/// Returns everything that a cluster with nodes needs.
 pub fn for_nodes() -> Vec<Package> {
     [CONTROL_PLANE, RUNC, IMAGES, NODES].concat()
 }
 
-/// Which of `packages` are missing.
+/// Returns the missing ones among `packages`.
 pub fn missing(packages: &[Package]) -> Vec<Package> {
     packages.iter().copied().filter(|package| !package.is_there()).collect()
 }
 
-/// Installs what is missing of `packages`.
+/// Installs the missing ones among `packages`.
 pub fn ensure(packages: &[Package]) -> Result<()> {
     let missing = missing(packages);
     if missing.is_empty() {

@@ -1,5 +1,5 @@
-//! Running other programs to their end, and saying what went wrong in a way that a person can act on: the command
-//! as it could be typed, and the last lines that it wrote.
+//! Runs other programs to completion. An error shows the command as it could be typed, and the last lines of its
+//! output.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail};
 /// How many of the last lines of a failed program are shown: enough for a Go compiler's errors, less than a screen.
 const LINES_SHOWN: usize = 25;
 
-/// Runs `command` and gives what it wrote to its standard output.
+/// Runs `command` and returns its standard output.
 pub fn output(command: &mut Command) -> Result<String> {
     let finished = command.stdin(Stdio::null()).output().with_context(|| format!("start {}", shown(command)))?;
     if !finished.status.success() {
@@ -21,12 +21,12 @@ pub fn output(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8_lossy(&finished.stdout).into_owned())
 }
 
-/// Runs `command`; what it writes is shown only when it fails.
+/// Runs `command`, and shows its output only if it fails.
 pub fn run(command: &mut Command) -> Result<()> {
     output(command).map(drop)
 }
 
-/// Runs `command` with `input` as its standard input and gives its output.
+/// Runs `command` with `input` as its standard input, and returns its output.
 pub fn feed(command: &mut Command, input: &str) -> Result<String> {
     let mut child = command
         .stdin(Stdio::piped())
@@ -35,7 +35,7 @@ pub fn feed(command: &mut Command, input: &str) -> Result<String> {
         .spawn()
         .with_context(|| format!("start {}", shown(command)))?;
     let mut pipe = child.stdin.take().expect("standard input is piped");
-    // A program that fails early closes its input; its own words are then the better error.
+    // A program that fails early closes its input. Its own message is then more useful than the broken pipe.
     let written = pipe.write_all(input.as_bytes());
     drop(pipe);
     let finished = child.wait_with_output().with_context(|| format!("wait for {}", shown(command)))?;
@@ -51,7 +51,7 @@ pub fn feed(command: &mut Command, input: &str) -> Result<String> {
     Ok(String::from_utf8_lossy(&finished.stdout).into_owned())
 }
 
-/// Runs a long `command`, keeps all that it writes in `log`, and hands each line to `heard` as it comes.
+/// Runs a long `command`, saves its output in `log`, and passes each line to `heard` as it arrives.
 pub fn run_logged(command: &mut Command, log: &Path, mut heard: impl FnMut(&str)) -> Result<()> {
     let mut kept = std::fs::File::create(log).with_context(|| format!("create {}", log.display()))?;
     let (reading, writing) = std::io::pipe().context("make a pipe")?;
@@ -61,7 +61,7 @@ pub fn run_logged(command: &mut Command, log: &Path, mut heard: impl FnMut(&str)
         .stderr(writing)
         .spawn()
         .with_context(|| format!("start {}", shown(command)))?;
-    // The command holds ends of the pipe that would keep the reader waiting for ever.
+    // The command still holds the pipe's write ends, which would keep the reader waiting forever.
     command.stdout(Stdio::null()).stderr(Stdio::null());
     for line in BufReader::new(reading).split(b'\n') {
         let line = line.with_context(|| format!("read what {} writes", shown(command)))?;
@@ -77,23 +77,23 @@ pub fn run_logged(command: &mut Command, log: &Path, mut heard: impl FnMut(&str)
     Ok(())
 }
 
-/// Where `program` is found on the path, or nothing.
+/// Looks `program` up on the path.
 pub fn find(program: &str) -> Option<std::path::PathBuf> {
     let path = std::env::var_os("PATH")?;
-    // A plain user's path lacks the places where Debian keeps the programs of root.
+    // An ordinary user's path lacks the directories of Debian's administration programs.
     std::env::split_paths(&path)
         .chain(["/usr/sbin", "/sbin"].map(std::path::PathBuf::from))
         .map(|directory| directory.join(program))
         .find(|candidate| candidate.is_file())
 }
 
-/// The last lines of `said`, as many as a screen takes.
+/// Returns the last lines of `said`, at most a screenful.
 pub fn last_lines(said: &str) -> String {
     let lines: Vec<&str> = said.lines().collect();
     lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n")
 }
 
-/// `command` as it could be typed.
+/// Formats `command` as it could be typed.
 fn shown(command: &Command) -> String {
     let mut text = command.get_program().to_string_lossy().into_owned();
     for argument in command.get_args() {

@@ -1,15 +1,14 @@
-//! What a person sees while a chore works: one line a step, with a spinner on a terminal and plain lines elsewhere
-//! (a CI log has no cursor to move). Given the step's name and notes on how far it is; nothing is decided here.
+//! Progress output: one line per step, with a spinner on a terminal and plain lines in a log.
 
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// Without a terminal a long step says that it lives, at this interval: far below the silence that CI systems suspect.
+/// Without a terminal, a long step reports progress at this interval, so that CI does not take it for hung.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(30);
 
-/// A step that is under way. Dropping it without [`Step::done`] leaves its line unfinished, as an error message follows.
+/// A step in progress. Dropping it without [`Step::done`] leaves its line unfinished, because an error message follows.
 pub struct Step {
     name: String,
     began: Instant,
@@ -34,7 +33,7 @@ pub fn step(name: impl Into<String>) -> Step {
 }
 
 impl Step {
-    /// How far the step is.
+    /// Reports the step's progress.
     pub fn note(&mut self, note: impl Into<String>) {
         match &self.bar {
             Some(bar) => bar.set_message(note.into()),
@@ -46,12 +45,12 @@ impl Step {
         }
     }
 
-    /// The step succeeded.
+    /// Marks the step as successful.
     pub fn done(self) {
         self.done_with("");
     }
 
-    /// The step succeeded, and this came of it.
+    /// Marks the step as successful, with a result.
     pub fn done_with(self, result: &str) {
         let took = self.began.elapsed().as_secs_f64();
         if let Some(bar) = &self.bar {

@@ -1,7 +1,7 @@
-//! `cargo xtask test`: every ring of tests, from the laws of the cores to a real Kubernetes, in the order in which a failure
-//! is cheapest to find. `--quick` stops before the broker's binary, clients and Kubernetes; docs/testing.md describes the rings.
+//! `cargo xtask test`: runs every ring of tests, from unit tests to a real Kubernetes, with the cheapest first.
+//! `--quick` stops before the tests with clients and Kubernetes. docs/testing.md describes the rings.
 //!
-//! Each step is one command that a person could type; a failing one ends the run with that command.
+//! Each step is one command that a person could type. A failing step ends the run and prints that command.
 
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -9,12 +9,12 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::background::Background;
-use crate::{chart, demo, kubernetes, packages, place, progress, tidy};
+use crate::{chart, demo, docs, kubernetes, packages, place, progress, tidy};
 
-/// What `cargo xtask test` is told.
+/// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Only the rings of the daily work: order of the sources, unit, golden and property tests. Under three minutes warm.
+    /// Run only the checks for daily work: tidy, lints, and unit, golden and property tests.
     #[arg(long)]
     quick: bool,
 }
@@ -30,17 +30,17 @@ const SLOW: &[&str] = &[
     "ottla-test-kubernetes",
 ];
 
-/// Those of them whose tests wait far more than they compute, whatever the number of processors.
+/// Crates whose tests mostly wait, and therefore run on more threads than there are cores.
 const WAITING: &[&str] = &["ottla-test-local", END_TO_END];
 
 /// Crates of the quick ring whose tests compute for minutes and have no deadline. A full run leaves them to the time in which
 /// the tests on Kubernetes wait for pods.
 const COMPUTING: &[&str] = &["ottla-plan", "ottla-simulation"];
 
-/// The tests on a real Kubernetes, which the demonstration has made.
+/// The tests on a real Kubernetes, which reuse the cluster of the demo.
 const END_TO_END: &str = "ottla-test-end-to-end";
 
-/// Nodes of the Kubernetes that is made for the tests, each in a zone of its own: as many as there are replicas of everything.
+/// The number of Kubernetes nodes for the tests: one per replica, each in its own zone.
 const NODES: u8 = 3;
 
 /// Runs the rings.
@@ -49,14 +49,14 @@ const NODES: u8 = 3;
 /// When a step fails; the steps after it are not run.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let began = Instant::now();
-    // Java is in the quick ring too: its own classes are the oracle of our bytes.
+    // The quick ring needs Java too, because it compares our encodings with Kafka's own classes.
     packages::ensure(packages::CLIENTS)?;
     tidy::run()?;
     cargo("formatting", &["fmt", "--all", "--check"])?;
     let builds = if arguments.quick { Vec::new() } else { prepare_slow_rings()? };
     cargo("lints", &["clippy", "--workspace", "--all-targets", "--quiet", "--", "--deny", "warnings"])?;
     if !arguments.quick {
-        // In one go, so that both cores are busy to the end. It includes the programs that the slow rings start.
+        // One build keeps all cores busy to the end. It includes the programs that the slow rings start.
         cargo("all tests compile", &["test", "--workspace", "--quiet", "--no-run"])?;
     }
     let later = if arguments.quick { &[] } else { COMPUTING };
@@ -65,8 +65,9 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     cargo("unit, golden and property tests", &fast)?;
     if !arguments.quick {
         chart::run(&chart::Arguments { check: true })?;
+        docs::run(&docs::Arguments::default())?;
         let slow = SLOW.iter().try_for_each(|package| suite(package));
-        // The API server that the tests have started ends with them, whatever came of them.
+        // Stop the API server that the tests started, whether they passed or not.
         let ended = kubernetes::control_plane_down();
         slow?;
         ended?;
@@ -98,7 +99,7 @@ fn beside(packages: &[&str], work: fn() -> Result<()>) -> Result<()> {
     Ok(())
 }
 
-/// The README's first command, and what else a user does, on a Kubernetes of its own: one that somebody uses stays up.
+/// Runs the demo and the end-to-end tests. A Kubernetes that was already running is left running.
 fn end_to_end() -> Result<()> {
     let was_up = kubernetes::is_up()?;
     let passed = if was_up { Ok(()) } else { kubernetes::local(NODES).map(drop) }.and_then(|()| on_kubernetes());
@@ -110,18 +111,18 @@ fn end_to_end() -> Result<()> {
 
 fn on_kubernetes() -> Result<()> {
     demo::run(&demo::Arguments::for_test())?;
-    // One line in the form that is read as a runner's: the demonstration counts as one test.
+    // Printed in a test runner's format, so that the demo counts as one test.
     println!("demonstration: 1 passed, 0 failed");
     suite(END_TO_END)
 }
 
-/// All tests of a package.
+/// Runs all tests of a package.
 fn suite(package: &str) -> Result<()> {
     let threads = if WAITING.contains(&package) { &["--", "--test-threads=4"][..] } else { &[] };
     cargo(package, &[&["test", "--package", package], threads].concat())
 }
 
-/// Runs cargo with its output shown, as the tests' closing lines are what CI and people read.
+/// Runs cargo and shows its output, because CI and people read the test summaries.
 fn cargo(what: &str, arguments: &[&str]) -> Result<()> {
     println!("── {what}: cargo {}", arguments.join(" "));
     let began = Instant::now();

@@ -1,4 +1,4 @@
-//! One message's module: head, structs, and what lets them be read and written.
+//! Emits a message's module: its header, its structs, and the code that reads and writes them.
 
 use std::fmt::Write;
 

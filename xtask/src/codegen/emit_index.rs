@@ -1,4 +1,4 @@
-//! The modules that hold the generated ones together, and the macro that names every message.
+//! Emits the modules that declare the generated ones, and the macro that lists every message.
 
 use std::fmt::Write;
 

@@ -1,4 +1,4 @@
-//! The function that reads a struct, and the width of those that always take the same number of bytes.
+//! Emits the function that reads a struct, and the width of fixed-size structs.
 
 use std::fmt::Write;
 
@@ -24,7 +24,7 @@ pub(super) fn emit(message: &Message, part: &Struct) -> String {
     format!("fn decode({reader}: &mut Reader<'a>, {form}: Form) -> Result<Self, WireError> {{\n{body}\n}}\n")
 }
 
-/// Where an untagged field is in the version, the call that reads it; otherwise its default.
+/// Returns the call that reads an untagged field in versions that have it, and its default in the others.
 fn read_or_default(field: &Field, context: Versions) -> String {
     let present = if field.tag.is_some() { Versions::NONE } else { field.versions.and(context) };
     match when(present, context) {
@@ -86,7 +86,7 @@ fn read_tags(message: &Message, part: &Struct, context: Versions) -> String {
     }
 }
 
-/// A struct of numbers alone takes the same bytes everywhere but for its tagged fields; nothing for any other struct.
+/// Emits the width of a struct of numbers, which is fixed apart from its tagged fields. Other structs have none.
 pub(super) fn emit_width(message: &Message, part: &Struct) -> String {
     let context = context(message, part);
     let mut terms = Vec::new();

@@ -41,7 +41,7 @@ fn describe(message: &Message, part: &Struct) -> String {
     format!("Kafka's `{}`{key}, versions {}, flexible {}.", message.name, message.versions, message.flexible)
 }
 
-/// All that the schema says and the Rust type does not.
+/// Describes the properties of a field that its Rust type does not show.
 fn describe_field(field: &Field) -> String {
     let mut text = format!("Versions {}", field.versions);
     if let Some((tag, versions)) = field.tag {

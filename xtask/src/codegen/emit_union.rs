@@ -1,4 +1,4 @@
-//! One enum for each log whose records are of many kinds: metadata records, and the coordinators' keys and values.
+//! Emits an enum for each log with several kinds of records: metadata records, and the coordinators' keys and values.
 
 use std::fmt::Write;
 
@@ -63,7 +63,7 @@ struct Union {
     name: &'static str,
     /// Left out of the variants' names.
     suffix: &'static str,
-    /// How an error calls a record of unknown kind.
+    /// The name of a record of unknown kind in error messages.
     what: &'static str,
 }
 

@@ -18,7 +18,7 @@ pub(super) fn emit(message: &Message, part: &Struct) -> String {
     format!("fn encode(&self, {writer}: &mut Writer, {form}: Form) -> Result<(), WireError> {{\n{body}Ok(())\n}}\n")
 }
 
-/// Writes a field in the versions where it stands in its place, and refuses a value in those that lack it.
+/// Writes a field in the versions where it is untagged, and rejects a value in those that lack the field.
 fn write_untagged(message: &Message, part: &Struct, field: &Field, context: Versions) -> String {
     let present = if field.tag.is_some() { Versions::NONE } else { field.versions.and(context) };
     let lacking = refuse_value(message, part, field);
@@ -29,7 +29,7 @@ fn write_untagged(message: &Message, part: &Struct, field: &Field, context: Vers
         When::If(condition) => format!("if {condition} {{ {} }} else {lacking}", write()),
         When::Never if lacking.is_empty() => String::new(),
         When::Never if field.versions.and(context).is_empty() => lacking,
-        // It is tagged where it is at all, and refused in the versions before that.
+        // The field is tagged in every version that has it, and rejected in earlier ones.
         When::Never => match when(Versions { min: 0, max: field.versions.min - 1 }, context) {
             When::Always => lacking,
             When::Never => String::new(),
@@ -38,7 +38,7 @@ fn write_untagged(message: &Message, part: &Struct, field: &Field, context: Vers
     }
 }
 
-/// `if` it has a value, an error; empty where the schema lets a writer drop it.
+/// Emits an error for a field that has a value. Emits nothing if the schema lets a writer drop the value.
 fn refuse_value(message: &Message, part: &Struct, field: &Field) -> String {
     if field.ignorable {
         return String::new();
@@ -47,7 +47,7 @@ fn refuse_value(message: &Message, part: &Struct, field: &Field) -> String {
     format!("if {} {{ return Err(form.lacks({})); }}\n", differs(field, &place), full_name(message, part, field))
 }
 
-/// How an error names a field: message, then field, with its struct when that is not the message.
+/// Returns a field's name for errors: the message, the struct if it is nested, and the field.
 fn full_name(message: &Message, part: &Struct, field: &Field) -> String {
     let struct_name = if part.name == message.name { String::new() } else { format!("{}.", part.name) };
     format!("{:?}, \"{struct_name}{}\"", message.name, field.name)

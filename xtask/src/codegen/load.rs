@@ -6,18 +6,18 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use ottla_wire_schema::{Message, parse};
 
-/// Folders in the order in which a newcomer should meet them; each becomes a module.
+/// The folders, in reading order. Each becomes a module.
 pub(super) const FOLDERS: [&str; 7] = ["network", "metadata", "groups", "transactions", "shares", "quorum", "storage"];
 
-/// One message and where it stands.
+/// A message and its location.
 pub(super) struct Source {
     pub(super) folder: &'static str,
-    /// The file's name without its ending; the generated module is called the same.
+    /// The file name without its extension, which is also the generated module's name.
     pub(super) module: String,
     pub(super) message: Message,
 }
 
-/// One line pair of `error_codes.schema`.
+/// An entry of `error_codes.schema`.
 pub(super) struct ErrorCode {
     pub(super) code: i16,
     pub(super) name: String,
@@ -26,7 +26,7 @@ pub(super) struct ErrorCode {
     pub(super) message: Option<String>,
 }
 
-/// Everything that is written down.
+/// The contents of all schema files.
 pub(super) struct Schema {
     pub(super) messages: Vec<Source>,
     pub(super) error_codes: Vec<ErrorCode>,
@@ -60,7 +60,7 @@ pub(super) fn load(root: &Path) -> Result<Schema> {
     Ok(Schema { messages, error_codes: error_codes(&text)? })
 }
 
-/// `NUMBER NAME, attribute, …`, and indented below what it says.
+/// Parses entries of the form `NUMBER NAME, attribute, …`, each followed by its indented message.
 fn error_codes(text: &str) -> Result<Vec<ErrorCode>> {
     let mut codes: Vec<ErrorCode> = Vec::new();
     for line in text.lines().skip(1).filter(|line| !line.trim().is_empty()) {

@@ -1,8 +1,8 @@
-//! `cargo xtask codegen [--check]`: from the schema of Kafka's messages to the Rust in `broker/core/wire/src/generated`.
+//! `cargo xtask codegen [--check]`: generates `broker/core/wire/src/generated` from the schemas of Kafka's messages.
 //!
-//! Given are the `.schema` files (their notation is the crate `ottla-wire-schema`); what comes out is committed, so
-//! that a reader can open it and a build needs no generator. With `--check` nothing is written and a difference is
-//! an error. How bytes are read and written is not here: the generated code calls wire's `Reader` and `Writer`.
+//! The input is the `.schema` files, which `ottla-wire-schema` parses. The output is committed, so that it can be read
+//! and a build needs no generator. With `--check`, nothing is written and a difference is an error. The generated code
+//! leaves the encoding itself to wire's `Reader` and `Writer`.
 //!
 //! Reading order: [`load`], [`refuse`], [`rust`], [`emit_struct`], [`emit_read`], [`emit_write`], [`emit_file`],
 //! [`emit_index`], [`emit_api_key`], [`emit_union`], [`emit_error_code`], [`output`].
@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-/// Files to be, by their path under `generated/`.
+/// The files to generate, by their path under `generated/`.
 type Files = std::collections::BTreeMap<String, String>;
 
 /// Writes the generated files, or with `check` only compares.

@@ -1,4 +1,4 @@
-//! Formats the generated files and puts them in their place, or tells how they differ from what is there.
+//! Formats the generated files, and either writes them or reports how they differ from the committed ones.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -40,7 +40,7 @@ pub(super) fn put(root: &Path, place: &Path, files: &Files, check: bool) -> Resu
     Ok(())
 }
 
-/// A folder of files not yet formatted, removed when done with.
+/// A temporary folder of unformatted files.
 struct Drafts {
     place: PathBuf,
 }
@@ -72,7 +72,7 @@ impl Drafts {
 
 impl Drop for Drafts {
     fn drop(&mut self) {
-        // What stays behind in the system's own folder for temporary files harms nobody.
+        // A leftover in the temporary folder is harmless.
         let _ = fs::remove_dir_all(&self.place);
     }
 }

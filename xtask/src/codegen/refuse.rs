@@ -1,4 +1,4 @@
-//! What a schema may say and the generated code could not keep safe; found here, not by a client.
+//! Rejects schemas for which the generated code would not be safe against hostile input.
 
 use anyhow::{Result, ensure};
 use ottla_wire_schema::{Message, Struct, Type, Versions};
@@ -31,7 +31,7 @@ pub(super) fn refuse(message: &Message) -> Result<()> {
     Ok(())
 }
 
-/// The depth of a value is the depth of its schema: a struct within itself would let a client choose our stack.
+/// Rejects recursive structs, which would let a client choose the depth of our stack.
 fn refuse_recursion<'m>(message: &'m Message, part: &'m Struct, above: &mut Vec<&'m String>) -> Result<()> {
     for field in &part.fields {
         let element = if let Type::Array(element) = &field.ty { element } else { &field.ty };
@@ -44,7 +44,7 @@ fn refuse_recursion<'m>(message: &'m Message, part: &'m Struct, above: &mut Vec<
     Ok(())
 }
 
-/// The reader bounds a count by the bytes that are left, and so its own time: each element must take one at least.
+/// Rejects elements that can be empty. The reader bounds a count, and so its run time, by the bytes that remain.
 fn refuse_empty_elements(message: &Message, part: &Struct, version: i16) -> Result<()> {
     for field in part.fields.iter().filter(|field| field.versions.contains(version)) {
         if let Type::Array(element) = &field.ty {

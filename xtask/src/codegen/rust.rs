@@ -1,4 +1,4 @@
-//! How Kafka's names, types, defaults and version ranges are said in Rust.
+//! Translates Kafka's names, types, defaults and version ranges into Rust.
 
 use ottla_wire_schema::{Field, Message, Struct, Type, Versions};
 
@@ -24,7 +24,7 @@ pub(super) fn is_taken(name: &str) -> bool {
     TAKEN.contains(&name)
 }
 
-/// `TopicId` → `topic_id`, `KRaftVersion` → `k_raft_version`; a word of Rust's own gets `r#`.
+/// `TopicId` → `topic_id`, `KRaftVersion` → `k_raft_version`; a Rust keyword gets `r#`.
 pub(super) fn snake(name: &str) -> String {
     let letters: Vec<char> = name.chars().collect();
     let mut snake = String::new();
@@ -42,7 +42,7 @@ pub(super) fn snake(name: &str) -> String {
     }
 }
 
-/// The versions in which a part of a message is ever seen.
+/// Returns the versions in which a part of a message can occur.
 pub(super) fn context(message: &Message, part: &Struct) -> Versions {
     message.versions.and(part.versions)
 }
@@ -56,7 +56,7 @@ pub(super) enum When {
     If(String),
 }
 
-/// Whether a version is one of `wanted`, when it is one of `context`.
+/// Returns the condition that a version in `context` is also in `wanted`.
 pub(super) fn when(wanted: Versions, context: Versions) -> When {
     let both = wanted.and(context);
     if both.is_empty() {
@@ -70,7 +70,7 @@ pub(super) fn when(wanted: Versions, context: Versions) -> When {
     }
 }
 
-/// Whether a version is flexible, when it is one of `context`.
+/// Returns the condition that a version in `context` is flexible.
 pub(super) fn when_flexible(message: &Message, context: Versions) -> When {
     match when(message.flexible, context) {
         When::If(_) => When::If("form.flexible".to_owned()),
@@ -91,12 +91,12 @@ pub(super) fn part_borrows(message: &Message, part: &Struct) -> bool {
     part.fields.iter().any(|field| borrows(message, &field.ty))
 }
 
-/// `<'a>` where a struct has it.
+/// Returns `<'a>` if the struct borrows.
 pub(super) fn lifetime(message: &Message, part: &Struct) -> &'static str {
     if part_borrows(message, part) { "<'a>" } else { "" }
 }
 
-/// The type of a value that is there.
+/// Returns the type of a non-null value.
 pub(super) fn value_type(message: &Message, ty: &Type) -> String {
     match ty {
         Type::Bool => "bool".to_owned(),
@@ -141,7 +141,7 @@ pub(super) fn method(ty: &Type) -> &'static str {
     }
 }
 
-/// How many bytes a value takes, where all take the same and need no other check than their length.
+/// Returns the size of a type whose values all have the same size and need no other check.
 pub(super) fn fixed_bytes(ty: &Type) -> Option<usize> {
     match ty {
         Type::Bool | Type::Int8 => Some(1),
@@ -153,7 +153,7 @@ pub(super) fn fixed_bytes(ty: &Type) -> Option<usize> {
     }
 }
 
-/// The default of a value that is there, as written or what its type has.
+/// Returns the default of a non-null value: the schema's, or else the type's.
 fn value_default(field: &Field) -> String {
     let written = field.default.as_deref().filter(|text| *text != "null");
     match &field.ty {

@@ -1,5 +1,5 @@
-//! The unchanged Kafka clients of the demonstration, as programs of this machine that see the cluster's names: Java's
-//! console producer, librdkafka and kafkajs write; kafka-python and sarama read in one group; Java's tools look after it.
+//! The demo's Kafka clients, which run on this machine and resolve the cluster's names. Java's console producer,
+//! librdkafka and kafkajs produce; kafka-python and sarama consume in one group; Java's tools inspect it.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,7 @@ use ottla_test_clients::{Client, Follower, Record, install};
 use crate::kubernetes::Names;
 use crate::program;
 
-/// Who writes a data set.
+/// The client that produces a data set.
 #[derive(Clone, Copy, Debug)]
 pub enum Producer {
     /// Java's `kafka-console-producer`.
@@ -22,7 +22,7 @@ pub enum Producer {
 }
 
 impl Producer {
-    /// As a table names it.
+    /// Returns the name shown in tables.
     pub fn name(self) -> &'static str {
         match self {
             Producer::JavaConsole => "Java's console producer",
@@ -34,13 +34,13 @@ impl Producer {
 
 /// Clients bound to one cluster.
 pub struct Clients {
-    /// How they see its names.
+    /// How they resolve the cluster's names.
     pub names: Names,
     /// Where they bootstrap.
     pub bootstrap: String,
 }
 
-/// Downloads and compiles every client that is not in the cache yet, and gives the folder of the data sets.
+/// Downloads and compiles the clients that are not cached yet. Returns the folder of the data sets.
 pub fn install() -> Result<PathBuf> {
     install::python().context("install the Python clients")?;
     install::go().context("compile the Go clients")?;
@@ -82,7 +82,7 @@ impl Clients {
         program::feed(&mut self.names.seen_by(&command), &lines).map(drop)
     }
 
-    /// Reads a topic of `count` records from its beginning, with a library that none of the others is.
+    /// Reads a topic of `count` records from its beginning, with yet another library.
     pub fn read_all(&self, topic: &str, group: &str, count: usize) -> Result<Vec<Record>> {
         let mut command = Client::Franz.command()?;
         command.args(["consume", &self.bootstrap, topic, group, &count.to_string()]);
@@ -95,7 +95,7 @@ impl Clients {
         Follower::start(name, self.names.seen_by(&who.follower()?), &self.bootstrap, topics, group)
     }
 
-    /// How many records `group` has not committed yet, by Java's own tool.
+    /// Returns the lag of `group`, as Java's tool reports it.
     pub fn lag(&self, group: &str) -> Result<u64> {
         let mut command = java::java(Jars::Tools)?;
         command.arg("org.apache.kafka.tools.consumer.group.ConsumerGroupCommand").args([
@@ -109,8 +109,8 @@ impl Clients {
     }
 }
 
-/// Adds the column LAG of what `kafka-consumer-groups --describe` prints. Where nothing was committed it prints a dash, and
-/// the whole partition is behind; for an empty one that is nothing.
+/// Sums the LAG column of `kafka-consumer-groups --describe`. A dash means that nothing was committed, so the whole
+/// partition counts as lag.
 fn sum_of_lag(table: &str) -> Result<u64> {
     let mut columns = None;
     let mut sum = 0;

@@ -1,5 +1,5 @@
-//! The cluster of the demonstration: the operator by its chart, one Kafka resource of one broker, a KafkaTopic for each data
-//! set, and the death of the broker's pod. When something does not come up, the error carries what Kubernetes says of it.
+//! The demo's cluster: the operator from its chart, a Kafka of one broker, and a KafkaTopic for each data set. When
+//! something does not come up, the error includes Kubernetes' diagnostics.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -11,9 +11,9 @@ use crate::images::{Image, Repository};
 use crate::kubernetes::{self, Access, Names};
 use crate::{place, program};
 
-/// Where operator and cluster live.
+/// The namespace of the operator and the cluster.
 pub const NAMESPACE: &str = "kafka";
-/// The cluster, as `deploy/examples/` calls it.
+/// The cluster's name in `deploy/examples/`.
 pub const CLUSTER: &str = "my-cluster";
 /// The manifest of the cluster.
 pub const MANIFEST: &str = "deploy/examples/kafka-persistent.yaml";
@@ -22,21 +22,21 @@ pub const PARTITIONS: usize = 6;
 
 /// Everything is ready within seconds; a machine that compiles meanwhile may need minutes.
 const PATIENCE: Duration = Duration::from_secs(180);
-/// Between two looks.
+/// The polling interval.
 const GLANCE: Duration = Duration::from_millis(200);
 
-/// The cluster behind an access.
+/// The demo's cluster on a Kubernetes.
 pub struct Cluster {
     access: Access,
 }
 
 impl Cluster {
-    /// Not yet installed.
+    /// Creates a handle; nothing is installed yet.
     pub fn new(access: Access) -> Self {
         Self { access }
     }
 
-    /// Installs or upgrades definitions and operator, from images that nodes find in this place.
+    /// Installs or upgrades the CRDs and the operator, with images from this repository.
     pub fn install(&self, images: &Repository, operator: &Image, broker: &Image) -> Result<()> {
         let namespace = format!(
             "apiVersion: v1\nkind: Namespace\nmetadata: {{name: {NAMESPACE}, labels: {{pod-security.kubernetes.io/enforce: restricted}}}}\n"
@@ -65,7 +65,7 @@ impl Cluster {
         self.ask(&waiting).map(drop).with_context(|| self.diagnosis("the operator does not come up"))
     }
 
-    /// Applies the Kafka resource and waits until it is ready. Gives the address at which clients bootstrap.
+    /// Applies the Kafka resource and waits until it is ready. Returns the bootstrap address.
     pub fn apply_kafka(&self) -> Result<String> {
         let manifest = place::checkout().join(MANIFEST);
         program::run(self.access.kubectl().args(["--namespace", NAMESPACE, "apply", "-f"]).arg(&manifest))?;
@@ -91,7 +91,7 @@ impl Cluster {
         topics.iter().try_for_each(|topic| self.wait_ready(&format!("kafkatopic/{topic}")))
     }
 
-    /// Removes the cluster and its records, if there are any, so that counts begin at nothing.
+    /// Removes an existing cluster and its records, so that counts start at zero.
     pub fn clear(&self, topics: &[&str]) -> Result<()> {
         let delete = ["delete", "--ignore-not-found", "--wait=true", "--timeout=60s"];
         for topic in topics {
@@ -118,8 +118,8 @@ impl Cluster {
         Ok(!self.ask(&["get", "kafka", CLUSTER, "--ignore-not-found", "--output=name"])?.is_empty())
     }
 
-    /// How programs of this machine see the cluster's names, and what must live as long as they do: nothing for the local
-    /// cluster, whose addresses are reachable; a forwarded port for any other.
+    /// Returns how local programs resolve the cluster's names. For a remote cluster, also returns a port forward, which
+    /// must outlive them.
     pub fn names(&self, bootstrap: &str) -> Result<(Names, Option<Forward>)> {
         if self.access.named_context().is_none() {
             return Ok((kubernetes::names()?, None));
@@ -136,7 +136,7 @@ impl Cluster {
         self.ask(&["get", "pods", "--selector", &broker_selector(), "--output=jsonpath={.items[0].metadata.name}"])
     }
 
-    /// Kills the broker's pod without a word and waits until another has taken its place and is ready. Gives its name.
+    /// Kills the broker's pod without a grace period and waits until its replacement is ready. Returns the pod's name.
     pub fn kill_broker(&self) -> Result<String> {
         let name = self.broker_pod()?;
         let uid =
@@ -172,7 +172,7 @@ impl Cluster {
             .with_context(|| self.diagnosis(&format!("{resource} does not become ready")))
     }
 
-    /// `what`, and all that helps to see why.
+    /// Returns `what` with diagnostics from Kubernetes.
     fn diagnosis(&self, what: &str) -> String {
         let mut story = what.to_owned();
         for question in [

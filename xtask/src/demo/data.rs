@@ -1,6 +1,5 @@
-//! The public data that the demonstration sends: flights, earthquakes and stock prices, from the npm package
-//! `vega-datasets`. Given its files; gives records with keys and headers, and a checksum that does not depend on the
-//! order in which partitions are read.
+//! The demo's public data: flights, earthquakes and stock prices from the npm package `vega-datasets`. Turns its files
+//! into records with keys and headers, and computes checksums that do not depend on the order of partitions.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,7 +14,7 @@ use crate::program;
 
 /// A data set and the topic it goes to.
 pub struct DataSet {
-    /// The topic, and what the data set is called.
+    /// The topic, which is also the data set's name.
     pub topic: &'static str,
     /// The file it was read from.
     pub file: &'static str,
@@ -23,10 +22,10 @@ pub struct DataSet {
     pub records: Vec<Record>,
 }
 
-/// Records out of the text of a file.
+/// Parses a file into records.
 type Parse = fn(&str) -> Result<Vec<Record>>;
 
-/// All three, from the folder `vega-datasets/data`.
+/// Reads all three data sets from the folder `vega-datasets/data`.
 pub fn read(folder: &Path) -> Result<Vec<DataSet>> {
     let sources: [(&str, &str, Parse); 3] = [
         ("flights", "flights-20k.json", flights),
@@ -44,7 +43,7 @@ pub fn read(folder: &Path) -> Result<Vec<DataSet>> {
         .collect()
 }
 
-/// A flight a record, by the airport it leaves.
+/// One record per flight, keyed by its origin.
 fn flights(text: &str) -> Result<Vec<Record>> {
     let flights: Vec<Value> = serde_json::from_str(text)?;
     flights
@@ -56,7 +55,7 @@ fn flights(text: &str) -> Result<Vec<Record>> {
         .collect()
 }
 
-/// An earthquake a record, by the network that reported it.
+/// One record per earthquake, keyed by the network that reported it.
 fn earthquakes(text: &str) -> Result<Vec<Record>> {
     let collection: Value = serde_json::from_str(text)?;
     let features = collection["features"].as_array().context("a feature collection has features")?;
@@ -71,7 +70,7 @@ fn earthquakes(text: &str) -> Result<Vec<Record>> {
         .collect()
 }
 
-/// A price a record, by the company.
+/// One record per price, keyed by the company.
 fn stocks(text: &str) -> Result<Vec<Record>> {
     let mut lines = text.lines();
     let columns: Vec<&str> = lines.next().context("a table has a heading")?.split(',').collect();
@@ -95,7 +94,7 @@ fn text_of(value: &Value, pointer: &str) -> Result<String> {
     Ok(text.with_context(|| format!("no text at {pointer} in {value}"))?.to_owned())
 }
 
-/// A SHA-256 over keys, values and headers of `records` in an order of its own. Shortened to what a table has room for.
+/// Returns a SHA-256 over the sorted keys, values and headers of `records`, shortened to fit a table.
 pub fn checksum<'r>(records: impl IntoIterator<Item = &'r Record>) -> Result<String> {
     let mut lines: Vec<String> = records.into_iter().map(|record| json!(record.content()).to_string()).collect();
     lines.sort_unstable();

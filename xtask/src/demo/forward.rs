@@ -1,5 +1,4 @@
-//! The broker of a cluster that is not on this machine, brought to loopback by `kubectl port-forward`, which ends with the
-//! pod that it leads to; so it is started again until nobody needs it.
+//! Forwards a remote broker to loopback. `kubectl port-forward` exits with its pod, so it is restarted until dropped.
 
 use std::process::{Child, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,10 +8,10 @@ use std::time::Duration;
 
 use crate::kubernetes::Access;
 
-/// Between the end of one forwarding and the next: the pod may still be starting.
+/// The pause before a restart, because the pod may still be starting.
 const PAUSE: Duration = Duration::from_millis(300);
 
-/// A port of this machine that leads to a port of a pod. Ends when it is dropped.
+/// A local port that is forwarded to a pod until this is dropped.
 pub struct Forward {
     ended: Arc<AtomicBool>,
     current: Arc<Mutex<Option<Child>>>,
@@ -20,7 +19,7 @@ pub struct Forward {
 }
 
 impl Forward {
-    /// Leads 127.0.0.1:`port` to the same port of `pod`.
+    /// Forwards 127.0.0.1:`port` to the same port of `pod`.
     pub fn start(access: Access, namespace: &'static str, pod: String, port: u16) -> Self {
         let ended = Arc::new(AtomicBool::new(false));
         let current = Arc::new(Mutex::new(None));

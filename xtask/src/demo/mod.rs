@@ -1,8 +1,8 @@
-//! `cargo xtask demo`: from a bare machine to records of a public data set in consumers' hands, and on past the death of
-//! the broker. Every step is one that a user would take: helm, kubectl and unchanged Kafka clients of five languages.
+//! `cargo xtask demo`: sets up a bare machine, produces and consumes a public data set, and kills the broker in
+//! between. It uses what a user would: helm, kubectl and unchanged Kafka clients.
 //!
-//! The story is [`tell`]; its parts are [`cluster`] (what Kubernetes is asked), [`clients`] (who writes and reads),
-//! [`data`] (what), and [`report`] (whether it arrived).
+//! [`tell`] runs the steps, using [`cluster`] for Kubernetes, [`clients`] to produce and consume, [`data`] for the
+//! records and [`report`] to compare them.
 
 mod clients;
 mod cluster;
@@ -25,19 +25,19 @@ use crate::{images, kubernetes, packages, program, progress};
 
 /// The group that the two consumers share.
 const GROUP: &str = "demo";
-/// Consumers need a session timeout of 10 s, twice, to notice and mend everything that can happen here.
+/// Consumers recover from anything that happens here within two session timeouts of 10 s.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// Every tenth record is kept back until after the broker's death.
+/// A tenth of the records is produced only after the broker was killed.
 const KEPT_BACK: usize = 10;
 
-/// From kubectl apply to a record in a consumer's hands.
+/// The arguments of `cargo xtask demo`.
 #[derive(clap::Args)]
 pub struct Arguments {
     /// Takes the Kubernetes down at the end.
     #[arg(long, conflicts_with = "context")]
     down: bool,
-    /// On the cluster of this context of your kubeconfig, rather than on a local one made for it. Images are loaded into
-    /// clusters of kind and minikube; for others name a --registry.
+    /// Use the cluster of this kubeconfig context instead of a local one. Images are loaded into kind and minikube
+    /// clusters; for others, give a --registry.
     #[arg(long)]
     context: Option<String>,
     /// Pushes the images to this registry, from where the cluster pulls them, rather than loading them into its nodes.
@@ -46,13 +46,13 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// As the tests run it: on a local Kubernetes, which is left for the tests that come after.
+    /// Returns the arguments for the tests: a local Kubernetes, which stays up for the tests that follow.
     pub fn for_test() -> Arguments {
         Arguments { down: false, context: None, registry: None }
     }
 }
 
-/// Prepares everything, tells the story, and says how to go on.
+/// Prepares everything, runs the demo, and prints what to do next.
 pub fn run(arguments: &Arguments) -> Result<()> {
     println!(
         "This shows a real Kubernetes, Ottla on it, and Kafka clients of five languages. The first time it compiles and\n\
@@ -109,21 +109,10 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// The story itself.
+/// Runs the steps of the demo.
 fn tell(cluster: &Cluster, sets: &[DataSet]) -> Result<()> {
     let topics: Vec<&str> = sets.iter().map(|set| set.topic).collect();
-    if cluster.is_there()? {
-        let step = progress::step("remove the cluster of an earlier demonstration");
-        cluster.clear(&topics)?;
-        step.done();
-    }
-    let step = progress::step(format!("kubectl apply -f {MANIFEST}"));
-    let bootstrap = cluster.apply_kafka()?;
-    step.done_with(&format!("ready at {bootstrap}"));
-    let step = progress::step(format!("kubectl apply three KafkaTopics: {}", topics.join(", ")));
-    cluster.apply_topics(&topics)?;
-    step.done();
-
+    let bootstrap = create(cluster, &topics)?;
     let (names, _forward) = cluster.names(&bootstrap)?;
     let clients = Clients { names, bootstrap };
     let step = progress::step("a group of kafka-python and sarama");
@@ -158,23 +147,7 @@ fn tell(cluster: &Cluster, sets: &[DataSet]) -> Result<()> {
     let pod = cluster.kill_broker()?;
     step.done_with(&format!("another {pod} is ready"));
 
-    let step = progress::step("read everything again, with franz-go");
-    let mut again = Vec::new();
-    for (_, set, now, _) in &parts {
-        again.push(clients.read_all(set.topic, &format!("{GROUP}-{}", set.topic), now.len())?);
-    }
-    step.done();
-    let rows: Vec<Comparison<'_>> = parts
-        .iter()
-        .zip(&again)
-        .map(|((producer, set, now, _), read)| Comparison {
-            topic: set.topic,
-            producer: producer.name(),
-            sent: now,
-            read: vec![("franz-go", read.iter().collect())],
-        })
-        .collect();
-    report::compare("Every record is still there:", &rows)?;
+    read_again(&clients, &parts)?;
 
     for (producer, set, _, later) in &parts {
         produce(&clients, *producer, set, later)?;
@@ -197,6 +170,43 @@ fn tell(cluster: &Cluster, sets: &[DataSet]) -> Result<()> {
 }
 
 type Part<'a> = (Producer, &'a DataSet, &'a [Record], &'a [Record]);
+
+/// Creates a new cluster with its topics, and returns its bootstrap address.
+fn create(cluster: &Cluster, topics: &[&str]) -> Result<String> {
+    if cluster.is_there()? {
+        let step = progress::step("remove the cluster of an earlier demonstration");
+        cluster.clear(topics)?;
+        step.done();
+    }
+    let step = progress::step(format!("kubectl apply -f {MANIFEST}"));
+    let bootstrap = cluster.apply_kafka()?;
+    step.done_with(&format!("ready at {bootstrap}"));
+    let step = progress::step(format!("kubectl apply three KafkaTopics: {}", topics.join(", ")));
+    cluster.apply_topics(topics)?;
+    step.done();
+    Ok(bootstrap)
+}
+
+/// Checks with a new consumer that every record that was produced so far is still there.
+fn read_again(clients: &Clients, parts: &[Part<'_>]) -> Result<()> {
+    let step = progress::step("read everything again, with franz-go");
+    let mut again = Vec::new();
+    for (_, set, now, _) in parts {
+        again.push(clients.read_all(set.topic, &format!("{GROUP}-{}", set.topic), now.len())?);
+    }
+    step.done();
+    let rows: Vec<Comparison<'_>> = parts
+        .iter()
+        .zip(&again)
+        .map(|((producer, set, now, _), read)| Comparison {
+            topic: set.topic,
+            producer: producer.name(),
+            sent: now,
+            read: vec![("franz-go", read.iter().collect())],
+        })
+        .collect();
+    report::compare("Every record is still there:", &rows)
+}
 
 fn produce(clients: &Clients, producer: Producer, set: &DataSet, records: &[Record]) -> Result<()> {
     let step = progress::step(format!("{} writes {} of {}", producer.name(), records.len(), set.file));
@@ -222,7 +232,7 @@ fn wait_read(group: &mut [Follower; 2], count: usize) -> Result<()> {
     Ok(())
 }
 
-/// Waits until the group has committed everything, which is where it must go on.
+/// Waits until the group has committed everything, so that it must resume from there.
 fn wait_committed(clients: &Clients) -> Result<()> {
     let step = progress::step("the group commits");
     let deadline = Instant::now() + PATIENCE;
@@ -231,7 +241,7 @@ fn wait_committed(clients: &Clients) -> Result<()> {
             Ok(0) => break,
             Ok(lag) if Instant::now() > deadline => bail!("the group {GROUP} has not committed {lag} records"),
             Err(error) if Instant::now() > deadline => return Err(error),
-            // Not yet; asking again takes a second by itself, as Java has to start.
+            // No pause is needed before the next attempt, because starting Java takes a second.
             Ok(_) | Err(_) => {}
         }
     }
@@ -252,7 +262,7 @@ fn wait(group: &mut [Follower; 2], what: &str, is_so: impl Fn(&[Follower; 2]) ->
     Ok(())
 }
 
-/// What a member has and what it complained of.
+/// Describes a member's assignment and errors.
 fn state(member: &Follower) -> String {
     member.ask(|seen| {
         format!(
@@ -267,9 +277,9 @@ fn state(member: &Follower) -> String {
 
 /// Compares what each member has read since its mark with the part of each data set that was sent since.
 ///
-/// A member that is away for longer than its session, as when the pod's death is told to nobody and its connection hangs,
-/// loses its partitions; who takes them over, or itself when it is back, reads again what was not committed yet. Every Kafka
-/// client does so. Such a record counts once and is told of; one that was committed before the mark is found by its checksum.
+/// A member that is cut off for longer than its session loses its partitions, and their next owner reads the
+/// uncommitted records again, as with any Kafka. Such a record counts once and is reported. A record that was committed
+/// before the mark and is read again changes the checksum.
 fn compare(
     title: &str,
     parts: &[Part<'_>],

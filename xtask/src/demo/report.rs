@@ -1,4 +1,4 @@
-//! The tables of the demonstration: what the input files say beside what consumers got, and whether both are the same.
+//! The demo's tables, which compare the input files with what consumers received.
 
 use anyhow::{Result, bail};
 use comfy_table::Table;
@@ -7,7 +7,7 @@ use ottla_test_clients::Record;
 
 use super::data;
 
-/// One row: a part of a data set that was sent, and all that consumers read of its topic in that part of the story.
+/// One row: the part of a data set that was produced, and what consumers read from its topic in that step.
 pub struct Comparison<'a> {
     /// The data set.
     pub topic: &'a str,

@@ -1,5 +1,5 @@
-//! The way into a cluster: kubectl and helm, bound to the local Kubernetes or to a context that a person has named.
-//! The person's current context is never used unasked: nobody wants a demo in production.
+//! Access to a cluster: kubectl and helm, bound to the local Kubernetes or to a context that the user named. The
+//! current context is never used implicitly, because it may be production.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -22,7 +22,7 @@ pub struct Access {
 enum Target {
     /// The kubeconfig of a cluster of ours.
     Local(PathBuf),
-    /// A context of the person's own kubeconfig.
+    /// A context of the user's kubeconfig.
     Context(String),
 }
 
@@ -36,7 +36,7 @@ impl Access {
         })
     }
 
-    /// The cluster that `context` of the person's kubeconfig names. Uses the person's own kubectl and helm if there are any.
+    /// Accesses the cluster of a kubeconfig context, with the user's own kubectl and helm if they are installed.
     pub fn context(context: &str) -> Result<Self> {
         let (kubectl, helm) = match (program::find("kubectl"), program::find("helm")) {
             (Some(kubectl), Some(helm)) => (kubectl, helm),
@@ -54,7 +54,7 @@ impl Access {
         Ok(access)
     }
 
-    /// The context, when a person has named one.
+    /// Returns the context, if the user named one.
     pub fn named_context(&self) -> Option<&str> {
         match &self.target {
             Target::Local(_) => None,
@@ -83,7 +83,7 @@ impl Access {
         Ok(command)
     }
 
-    /// Runs kubectl with `arguments` and gives what it says.
+    /// Runs kubectl with `arguments` and returns its output.
     pub fn ask(&self, arguments: &[&str]) -> Result<String> {
         program::output(self.kubectl().args(arguments))
     }
@@ -93,7 +93,7 @@ impl Access {
         program::feed(self.kubectl().args(["apply", "--server-side", "--force-conflicts", "-f", "-"]), yaml)
     }
 
-    /// What to type so that kubectl and helm in a shell mean this cluster.
+    /// Returns the shell commands that point kubectl and helm at this cluster.
     pub fn shell_setup(&self) -> String {
         let mut path: Vec<String> = Vec::new();
         for program in std::iter::once(&self.kubectl).chain(&self.helm) {

@@ -1,5 +1,5 @@
-//! The authority of a local Kubernetes, the certificates it issues and the kubeconfig files that carry them, made by
-//! openssl. They are made once a cluster and die with it; nothing outside its run directory ever trusts them.
+//! The CA of a local Kubernetes, its certificates and the kubeconfig files that carry them, created with openssl. They
+//! last as long as the cluster, and nothing outside its run directory trusts them.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ const KEY: [&str; 4] = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256
 /// Longer than any cluster on a developer's machine lives.
 const DAYS: &str = "3650";
 
-/// Makes what is missing: the authority, and a certificate for each part and each of `nodes`.
+/// Creates whichever is missing of the CA and the certificates of the components and `nodes`.
 pub fn ensure(layout: &Layout, nodes: u8) -> Result<()> {
     let directory = layout.certificates();
     fs::create_dir_all(&directory).with_context(|| format!("make {}", directory.display()))?;
@@ -37,7 +37,7 @@ pub fn ensure(layout: &Layout, nodes: u8) -> Result<()> {
     certificate(layout, "proxy", "/CN=system:kube-proxy", "")?;
     for node in 1..=nodes {
         let name = node_name(node);
-        // kubelet serves with the node's address, or logs and exec fail.
+        // The kubelet's certificate needs the node's address, or logs and exec fail.
         let names = format!("DNS:{name},IP:{}", node_address(node));
         certificate(layout, &format!("kubelet{node}"), &format!("/O=system:nodes/CN=system:node:{name}"), &names)?;
     }
@@ -63,7 +63,7 @@ fn authority(directory: &Path) -> Result<()> {
     )
 }
 
-/// A key, a certificate and a kubeconfig called `name`, unless they are there.
+/// Creates a key, a certificate and a kubeconfig called `name`, unless they exist.
 fn certificate(layout: &Layout, name: &str, subject: &str, alternatives: &str) -> Result<()> {
     let directory = layout.certificates();
     let file = |suffix: &str| format!("{name}.{suffix}");
@@ -87,7 +87,7 @@ fn certificate(layout: &Layout, name: &str, subject: &str, alternatives: &str) -
             .args(["-days", DAYS, "-extfile", &file("ext"), "-out", &file("crt")]),
     )
     .with_context(|| format!("sign the certificate of {name}"))?;
-    // Last, since it is the mark that the rest is there.
+    // Written last, because its existence marks the others as complete.
     fs::write(directory.join(file("kubeconfig")), kubeconfig(layout, name))
         .with_context(|| format!("write the kubeconfig of {name}"))
 }

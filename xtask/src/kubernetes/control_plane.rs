@@ -1,5 +1,4 @@
-//! The control plane: etcd, the API server and, when there are nodes, controller manager and scheduler. Given the layout;
-//! gives running processes and an API server that says it is ready.
+//! Starts the control plane: etcd, the API server and, when there are nodes, the controller manager and the scheduler.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -15,7 +14,7 @@ use crate::program;
 /// Ready after 3 s on an idle machine; a machine that compiles meanwhile may need twenty times that.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Starts what does not run yet and waits until the API server is ready.
+/// Starts the processes that are not running, and waits until the API server is ready.
 pub fn start(layout: &Layout, processes: &Processes) -> Result<()> {
     processes.ensure(&etcd(layout)?)?;
     processes.ensure(&api_server(layout)?)?;
@@ -81,7 +80,8 @@ fn api_server(layout: &Layout) -> Result<Process> {
             flag("kubelet-preferred-address-types", "InternalIP"),
         ]),
         Shape::ControlPlane => arguments.extend([
-            // A loopback address may not be the endpoint of a Service, and nobody is there to make default accounts.
+            // A Service's endpoint cannot be a loopback address, and no controller creates default service accounts
+            // here.
             flag("endpoint-reconciler-type", "none"),
             flag("disable-admission-plugins", "ServiceAccount"),
             // Tests use these policies in place of webhooks. They are off by default before Kubernetes 1.36.

@@ -1,8 +1,8 @@
-//! `down`: ends exactly what `up` started and removes what it made. Safe after a crash of anything, and when nothing is
-//! there: every step takes what it finds.
+//! `down`: stops exactly what `up` started and removes what it created. It is safe after any crash, and when nothing is
+//! running.
 //!
-//! Processes are known by their records; containers by their node's control group and containerd's socket; mounts by
-//! lying in the run directory; bridges by their name.
+//! Processes are identified by their records, containers by their node's cgroup and containerd socket, mounts by the
+//! run directory, and bridges by their names.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ use super::programs::CONTAINERD;
 use super::{network, node, state};
 use crate::program;
 
-/// Everything here ends within a second when asked, but for the API server, which is slow to say goodbye.
+/// Everything stops within a second of SIGTERM, except the API server.
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Takes the cluster of this shape down.
@@ -27,10 +27,10 @@ pub fn down(layout: &Layout) -> Result<()> {
     remove(layout)
 }
 
-/// The same for one who has the lock.
+/// Like [`down`], for a caller that holds the lock.
 pub fn remove(layout: &Layout) -> Result<()> {
     let processes = Processes::of(&layout.run);
-    // Who makes containers goes first, who knows the containers last.
+    // Whatever creates containers stops first, and containerd last.
     let (containerds, others): (Vec<String>, Vec<String>) =
         processes.names().into_iter().partition(|name| name.starts_with("containerd"));
     let (kubelets, others): (Vec<String>, Vec<String>) =
@@ -58,7 +58,7 @@ pub fn remove(layout: &Layout) -> Result<()> {
     Ok(())
 }
 
-/// Kills what runs in node N's control groups, then the shims that watched over it.
+/// Kills the processes in a node's cgroups, and then their shims.
 fn remove_containers(layout: &Layout, node: u8) -> Result<()> {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -93,7 +93,7 @@ fn members(group: &Path) -> Vec<i32> {
     found
 }
 
-/// containerd's shims of node N: our program, told our socket.
+/// Returns a node's containerd shims, identified by their program and socket.
 fn shims(layout: &Layout, node: u8) -> Result<Vec<i32>> {
     let shim = CONTAINERD.program("containerd-shim-runc-v2")?;
     let socket = layout.containerd_socket(node).display().to_string();
@@ -109,14 +109,14 @@ fn shims(layout: &Layout, node: u8) -> Result<Vec<i32>> {
     Ok(found)
 }
 
-/// Unmounts all that is mounted in `directory`, the deepest first. What ends just now may take its mounts along, so that
-/// only the list of mounts tells what is left.
+/// Unmounts everything in `directory`, deepest first. An exiting process may remove its own mounts, so only the mount
+/// table shows what is left.
 fn unmount(directory: &Path) -> Result<()> {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let mounted = mounts(directory)?;
         let Some(point) = mounted.last() else { return Ok(()) };
-        // Lazily: a process that is just ending may still look into it.
+        // Unmounts lazily, because an exiting process may still use the mount.
         let outcome = program::run(std::process::Command::new("umount").arg("--lazy").arg(point));
         if Instant::now() > deadline {
             outcome?;
@@ -125,7 +125,7 @@ fn unmount(directory: &Path) -> Result<()> {
     }
 }
 
-/// What is mounted in `directory`, the deepest last.
+/// Returns the mounts in `directory`, deepest last.
 fn mounts(directory: &Path) -> Result<Vec<PathBuf>> {
     let mounts = fs::read_to_string("/proc/self/mountinfo").context("read the list of mounts")?;
     let mut points: Vec<PathBuf> = mounts
@@ -162,7 +162,7 @@ fn remove_cgroup(group: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The network plugins' own notes about our pods, which they keep in a place of their own.
+/// Removes the network plugins' records of our pods, which are outside the run directory.
 fn forget_addresses() {
     for entry in fs::read_dir("/var/lib/cni/results").into_iter().flatten().flatten() {
         if entry.file_name().to_string_lossy().starts_with("ottla-node") {
@@ -171,7 +171,7 @@ fn forget_addresses() {
     }
 }
 
-/// The sockets of killed shims, in the place that every containerd of the machine shares: those that nobody serves.
+/// Removes the dead sockets of killed shims from the directory that all containerds on the machine share.
 fn forget_shims() {
     for entry in fs::read_dir("/run/containerd/s").into_iter().flatten().flatten() {
         let answer = std::os::unix::net::UnixStream::connect(entry.path());

@@ -1,8 +1,8 @@
-//! Where a local Kubernetes keeps its files and on which addresses it listens. Nothing here touches the machine.
+//! The paths and addresses of a local Kubernetes. Nothing here touches the machine.
 //!
-//! There are two clusters, which may run at once: the whole one, whose nodes are on bridges of their own, and the control
-//! plane alone, on loopback only, which serves tests as an API server. All that either writes lies in its run directory,
-//! and everything it makes elsewhere (bridges, cgroups) bears the prefix `ottla-`, so that taking it down is exact.
+//! Two clusters may run at once: a full one, whose nodes have their own bridges, and a control plane on loopback for
+//! tests that only need an API server. Each writes only to its run directory. Its bridges and cgroups have the prefix
+//! `ottla-`, so that `down` can remove exactly those.
 
 use std::path::PathBuf;
 
@@ -27,7 +27,7 @@ pub enum Shape {
     ControlPlane,
 }
 
-/// A cluster's places and addresses.
+/// A cluster's paths and addresses.
 #[derive(Clone, Debug)]
 pub struct Layout {
     /// Which of the two this is.
@@ -70,7 +70,7 @@ impl Layout {
         }
     }
 
-    /// Authorities, certificates, keys and the kubeconfig files made of them.
+    /// Returns the folder of certificates, keys and kubeconfig files.
     pub fn certificates(&self) -> PathBuf {
         self.run.join("certificates")
     }
@@ -80,7 +80,7 @@ impl Layout {
         self.certificates().join(format!("{user}.kubeconfig"))
     }
 
-    /// Everything of node N.
+    /// Returns a node's directory.
     pub fn node(&self, node: u8) -> PathBuf {
         self.run.join(node_name(node))
     }
@@ -91,7 +91,7 @@ impl Layout {
     }
 }
 
-/// What node N is called.
+/// Returns a node's name.
 pub fn node_name(node: u8) -> String {
     format!("node{node}")
 }

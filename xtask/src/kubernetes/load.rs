@@ -1,4 +1,4 @@
-//! `load`: puts an image archive where the cluster's nodes find it, without a registry.
+//! `load`: imports an image archive into the cluster's nodes, without a registry.
 
 use std::path::Path;
 use std::process::Command;
@@ -22,8 +22,8 @@ pub fn load(access: &Access, archive: &Path) -> Result<()> {
     }
 }
 
-/// Loads the images of this checkout. On the local cluster they also get the names that the chart gives by default; of
-/// another's nodes we have no client that names images, so it is said which tags to give helm.
+/// Loads this checkout's images. On the local cluster they are also tagged with the chart's default names. Other
+/// clusters' nodes cannot tag images, so the tags to pass to helm are printed.
 pub fn load_own(access: &Access) -> Result<()> {
     let (broker, operator) = (images::broker()?, images::operator()?);
     for image in [&broker, &operator] {
@@ -49,7 +49,7 @@ fn on_nodes(act: impl Fn(&Layout, u8) -> Result<()>) -> Result<()> {
     (1..=state.nodes).try_for_each(|node| act(&layout, node))
 }
 
-/// The two kinds of foreign clusters whose nodes take an archive; others take images from a registry of theirs.
+/// Loads an archive into a kind or minikube cluster. Other clusters need a registry.
 fn load_elsewhere(context: &str, archive: &Path) -> Result<()> {
     if let Some(cluster) = context.strip_prefix("kind-") {
         return program::run(Command::new("kind").args(["load", "image-archive", "--name", cluster]).arg(archive));

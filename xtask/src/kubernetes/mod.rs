@@ -1,9 +1,9 @@
 //! `cargo xtask kubernetes`: a real Kubernetes on a plain Debian machine, without Docker and without an image registry;
 //! or, with `--context NAME`, a cluster that is there already.
 //!
-//! In reading order: [`layout`] says where everything is, [`programs`] gets what it is made of, beside Debian's packages,
-//! [`processes`] keeps it running, then its parts from [`certificates`] to [`storage`]; [`up`] and [`down`] put them together.
-//! Other chores use [`whole`] or [`existing`] and work through the [`Access`] they get.
+//! In reading order: [`layout`] has the paths, [`programs`] installs the binaries, [`processes`] runs them, the modules
+//! from [`certificates`] to [`storage`] are the components, and [`up`] and [`down`] combine them. Other commands call
+//! [`whole`] or [`existing`] and use the [`Access`] that they return.
 
 mod access;
 mod layout;
@@ -45,30 +45,30 @@ pub struct Arguments {
     act: Act,
 }
 
-/// What can be done with a Kubernetes.
+/// The subcommands.
 #[derive(Subcommand)]
 enum Act {
-    /// Makes one, or mends the one that is there. Needs root; says what it installs and changes before it does.
+    /// Create a Kubernetes, or repair the existing one. Needs root; lists what it will install and change first.
     Up {
-        /// How many nodes, each in a zone of its own. Nodes that are there stay.
+        /// The number of nodes, each in its own zone. Existing nodes are kept.
         #[arg(long, default_value_t = 1)]
         nodes: u8,
         /// Only etcd and the API server, on loopback: enough for tests of controllers, ready in seconds, without root.
         #[arg(long, conflicts_with_all = ["nodes", "context"])]
         control_plane_only: bool,
-        /// Uses the cluster of this context of your kubeconfig instead. Your current context is never used unasked.
+        /// Use the cluster of this kubeconfig context instead. Your current context is never used implicitly.
         #[arg(long, conflicts_with = "nodes")]
         context: Option<String>,
     },
-    /// Gets the packages and programs that `up` needs, and starts nothing.
+    /// Install the packages and programs that `up` needs, without starting anything.
     Prepare,
-    /// Ends what `up` started and removes what it made.
+    /// Stop what `up` started and remove what it created.
     Down {
         /// The control plane that was started alone.
         #[arg(long)]
         control_plane_only: bool,
     },
-    /// Puts images onto every node.
+    /// Load images into every node.
     Load {
         /// Archives; without any, the images of this checkout, under the names that the chart gives by default.
         archives: Vec<PathBuf>,
@@ -76,15 +76,15 @@ enum Act {
         #[arg(long)]
         context: Option<String>,
     },
-    /// Says what runs and what does not.
+    /// Show what is running.
     Status,
-    /// Runs a program of this machine so that it sees the cluster's names, such as those that brokers advertise.
+    /// Run a local program so that it resolves the cluster's names, such as those that brokers advertise.
     Within {
         /// The program and its arguments.
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
         command: Vec<OsString>,
     },
-    /// Prints what a shell needs so that kubectl and helm mean the local cluster: eval "$(cargo xtask kubernetes env)".
+    /// Print shell commands that point kubectl and helm at the local cluster: eval "$(cargo xtask kubernetes env)".
     Env {
         /// The control plane that was started alone.
         #[arg(long)]
@@ -92,7 +92,7 @@ enum Act {
     },
 }
 
-/// Does what the command line says.
+/// Runs a subcommand.
 pub fn run(arguments: &Arguments) -> Result<()> {
     match &arguments.act {
         Act::Up { nodes, control_plane_only, context } => {
@@ -126,7 +126,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
 }
 
-/// A cluster with at least one node: the one of `context`, or the local one, which is made if need be.
+/// Returns a cluster with at least one node: that of `context`, or the local one, which is created if needed.
 pub fn whole(context: Option<&str>) -> Result<Access> {
     match context {
         Some(context) => Access::context(context),
@@ -134,12 +134,12 @@ pub fn whole(context: Option<&str>) -> Result<Access> {
     }
 }
 
-/// The local cluster, with at least so many nodes.
+/// Returns the local cluster, with at least this many nodes.
 pub fn local(nodes: u8) -> Result<Access> {
     up::whole(nodes)
 }
 
-/// The cluster of `context`, or the local one, which must be there.
+/// Returns the cluster of `context`, or the local one, which must exist.
 pub fn existing(context: Option<&str>) -> Result<Access> {
     match context {
         Some(context) => Access::context(context),
@@ -147,7 +147,7 @@ pub fn existing(context: Option<&str>) -> Result<Access> {
     }
 }
 
-/// helm itself, for what needs no cluster. Installed if it is missing.
+/// Returns the path of helm, and installs it if it is missing.
 pub fn helm() -> Result<PathBuf> {
     programs::ensure(&[&programs::HELM])?;
     programs::HELM.program("helm")
@@ -158,7 +158,7 @@ pub fn down() -> Result<()> {
     down::down(&Layout::new(Shape::Whole)?)
 }
 
-/// Whether a local cluster with nodes is there.
+/// Returns whether a local cluster with nodes exists.
 pub fn is_up() -> Result<bool> {
     Ok(state::State::read(&Layout::new(Shape::Whole)?).is_some())
 }
@@ -168,7 +168,7 @@ pub fn control_plane_down() -> Result<()> {
     down::down(&Layout::new(Shape::ControlPlane)?)
 }
 
-/// The names of the local cluster, which must be there.
+/// Returns name resolution for the local cluster, which must exist.
 pub fn names() -> Result<Names> {
     let layout = Layout::new(Shape::Whole)?;
     running(&layout)?;

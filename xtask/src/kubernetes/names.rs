@@ -1,10 +1,9 @@
-//! Programs of this machine that see a cluster's names: brokers advertise names such as
+//! Lets local programs resolve a cluster's names. Brokers advertise names such as
 //! `my-cluster-kafka-0.my-cluster-kafka-brokers.kafka.svc`, which only the cluster's DNS knows.
 //!
-//! The program gets a mount namespace of its own in which files such as `/etc/resolv.conf` are others, so it needs no
-//! change and the machine keeps its own. Rather than running clients as pods: those would need an image with a language's
-//! whole runtime for each. The addresses of pods and Services of the local cluster are reachable from this machine as they
-//! are; of any other cluster, ports are forwarded to loopback, and the names are given that address.
+//! The program runs in its own mount namespace, where files such as `/etc/resolv.conf` are replaced. Running clients as
+//! pods instead would need an image for each language. The local cluster's pods and Services are directly reachable.
+//! For any other cluster, ports are forwarded and the names resolve to loopback.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,10 +15,10 @@ use ottla_harness::cache;
 use super::layout::Layout;
 use super::network::dns_address;
 
-/// Binds each file over the one of the machine, then becomes the program.
+/// Bind-mounts each file over the machine's, then executes the program.
 const ENTER: &str = r#"while [ "$1" != -- ]; do mount --bind "$1" "$2" || exit 1; shift 2; done; shift; exec "$@""#;
 
-/// Sources of names other than these files, such as systemd's, would not look at them.
+/// Other resolvers, such as systemd's, would ignore these files.
 const SWITCH: &str = "passwd: files\ngroup: files\nhosts: files dns\n";
 
 /// The files that a program needs in order to see the names of a cluster.
@@ -53,12 +52,12 @@ impl Names {
         Ok(Self { files: written.collect::<Result<_>>()? })
     }
 
-    /// `command`, seeing the names. Its process id is that of the program itself.
+    /// Wraps `command` so that it resolves the names. The process id stays that of the program.
     pub fn seen_by(&self, command: &Command) -> Command {
         let mut seeing = Command::new("unshare");
         seeing.args(["--mount", "--propagation", "private"]);
         if !rustix::process::geteuid().is_root() {
-            // Only root may mount; in a namespace of their own everybody is root.
+            // Only root may mount, and in a new user namespace every user is root.
             seeing.args(["--user", "--map-root-user"]);
         }
         seeing.args(["sh", "-c", ENTER, "sh"]);

@@ -1,7 +1,7 @@
 //! The network of the nodes: one bridge each, routing between them, kube-proxy for Services, CoreDNS for names.
 //!
-//! Everything is on bridges made here and on loopback; nothing is reachable from other machines, and no name outside
-//! the cluster is resolved inside it. What is changed on the machine is remembered and put back by [`remove`].
+//! Everything listens on these bridges or on loopback, so other machines cannot reach it. Names outside the cluster do
+//! not resolve inside it. Changes to the machine are recorded, and [`remove`] reverts them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,7 +22,7 @@ const SETTINGS: [(&str, &str); 2] = [
     ("/proc/sys/net/bridge/bridge-nf-call-iptables", "1"),
 ];
 
-/// Makes the bridges of `nodes` with the nodes' addresses. Before kubelet starts, since it looks for its address once.
+/// Creates the nodes' bridges. This must precede the kubelet, which looks up its address only once.
 pub fn prepare(layout: &Layout, nodes: u8) -> Result<()> {
     remember_settings(layout)?;
     for (setting, value) in SETTINGS {
@@ -64,7 +64,7 @@ pub fn start(layout: &Layout, processes: &Processes) -> Result<()> {
     process.settings.push((proxy_file, proxy));
     processes.ensure(&process)?;
 
-    // Names outside the cluster do not exist, which is an answer; to have no answer would make every program wait.
+    // Names outside the cluster get NXDOMAIN. No answer at all would make programs wait.
     let names = format!(
         "cluster.local in-addr.arpa {{\n bind {address}\n errors\n ready {address}:8181\n \
          kubernetes {{\n  kubeconfig {kubeconfig} ottla\n  pods insecure\n  ttl 5\n }}\n cache 5\n}}\n\
@@ -107,7 +107,7 @@ pub fn remove(layout: &Layout) -> Result<()> {
     Ok(())
 }
 
-/// Keeps what the settings were before the first `up`.
+/// Records the settings as they were before the first `up`.
 fn remember_settings(layout: &Layout) -> Result<()> {
     let file = layout.run.join("settings.json");
     if file.exists() {

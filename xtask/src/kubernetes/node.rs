@@ -1,5 +1,5 @@
-//! A node: a containerd and a kubelet with their own root, sockets, subnet and cgroup, so that several fit on one machine.
-//! Given the node's number; gives running processes and their configuration in the node's directory.
+//! A node: a containerd and a kubelet with their own root, sockets, subnet and cgroup, so that several fit on one
+//! machine.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use crate::program;
 
 /// containerd answers within a second; a busy machine gets more.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Where every hierarchy of control groups hangs.
+/// The mount point of the cgroup hierarchies.
 pub const CGROUPS: &str = "/sys/fs/cgroup";
 
 /// The name of node N's containerd among the processes.
@@ -29,7 +29,7 @@ pub fn kubelet_name(node: u8) -> String {
     format!("kubelet{node}")
 }
 
-/// Starts what does not run yet of node N, and gives its containerd the images that every pod needs.
+/// Starts a node's missing processes, and imports the images that every pod needs.
 pub fn start(layout: &Layout, processes: &Processes, node: u8) -> Result<()> {
     let directory = layout.node(node);
     fs::create_dir_all(directory.join("cni")).with_context(|| format!("make {}", directory.display()))?;
@@ -64,13 +64,13 @@ pub fn start(layout: &Layout, processes: &Processes, node: u8) -> Result<()> {
     processes.ensure(&process)
 }
 
-/// Gives node N the images of an archive.
+/// Imports an archive's images into a node.
 pub fn import(layout: &Layout, node: u8, archive: &Path) -> Result<()> {
     program::run(ctr(layout, node)?.args(["images", "import", "--local"]).arg(archive))
         .with_context(|| format!("load {} into {}", archive.display(), node_name(node)))
 }
 
-/// Gives an image of node N another name besides.
+/// Adds a tag to an image on a node.
 pub fn tag(layout: &Layout, node: u8, reference: &str, name: &str) -> Result<()> {
     program::run(ctr(layout, node)?.args(["images", "tag", "--force", reference, name]))
         .with_context(|| format!("call {reference} {name} on {}", node_name(node)))
@@ -109,7 +109,7 @@ fn make_cgroups(node: u8) -> Result<()> {
     for group in cgroups(node) {
         fs::create_dir_all(&group).with_context(|| format!("make {}", group.display()))?;
         let parent = group.parent().expect("a group lies in its hierarchy");
-        // Version 1: a cpuset without processors and memory nodes takes no process in.
+        // In cgroup v1, a cpuset without CPUs and memory nodes accepts no process.
         for inherited in ["cpuset.cpus", "cpuset.mems"] {
             if let (Ok(value), true) = (fs::read_to_string(parent.join(inherited)), group.join(inherited).exists()) {
                 let _ = fs::write(group.join(inherited), value.trim());
@@ -170,9 +170,8 @@ fn pod_network(layout: &Layout, node: u8) -> String {
     )
 }
 
-/// On a disk that is 85 % full kubelet would remove every image that no pod uses at the moment; ours come from archives and
-/// from no registry, so they would never come back: 100 switches that off. In a directory of logs that it shared with another
-/// node it would remove the logs of the other's pods.
+/// Image garbage collection is off (100): our images come from archives, so they could not be pulled again. Each node
+/// has its own log directory, because a kubelet removes the logs of pods that it does not know.
 fn kubelet_settings(layout: &Layout, node: u8) -> String {
     let file = |name: &str| layout.certificates().join(name).display().to_string();
     format!(

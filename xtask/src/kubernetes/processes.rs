@@ -1,8 +1,7 @@
-//! Processes that outlive this program: started, recorded, recognised again, ended.
+//! Starts, finds and stops processes that outlive this program.
 //!
-//! Given a command line; leaves a record (process id, start time, command line) and a log in the cluster's run directory.
-//! A process id alone proves nothing, since ids are used again: together with the start time it does, as long as the
-//! machine has not been started anew, which [`super::state`] checks.
+//! Each process has a record (id, start time, command line) and a log in the cluster's run directory. Ids are reused,
+//! so a process is identified by its id and start time. [`super::state`] checks that the machine has not rebooted.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -16,10 +15,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::program;
 
-/// Between two looks at something that is awaited.
+/// The polling interval.
 const GLANCE: Duration = Duration::from_millis(100);
 
-/// What is to run.
+/// A process to run.
 #[derive(Clone, Debug)]
 pub struct Process {
     /// Unique in the cluster; names the record and the log.
@@ -30,7 +29,7 @@ pub struct Process {
     pub arguments: Vec<String>,
     /// What is added to its environment.
     pub environment: Vec<(String, String)>,
-    /// The files that it reads at its start, and what they are to say.
+    /// The configuration files that it reads at start-up, with their contents.
     pub settings: Vec<(PathBuf, String)>,
 }
 
@@ -39,9 +38,9 @@ pub struct Process {
 pub struct Record {
     /// Its id.
     pub pid: i32,
-    /// When it started, in the kernel's ticks since the machine did.
+    /// Its start time, in clock ticks since boot.
     started: u64,
-    /// What it runs; a process whose command line should be different is started anew.
+    /// Its command line. A process with an outdated one is restarted.
     command: Vec<String>,
 }
 
@@ -52,12 +51,12 @@ pub struct Processes {
 }
 
 impl Process {
-    /// A process without additions to its environment and without files of settings.
+    /// Creates a process without extra environment variables or configuration files.
     pub fn new(name: impl Into<String>, program: impl Into<PathBuf>, arguments: Vec<String>) -> Self {
         Self { name: name.into(), program: program.into(), arguments, environment: Vec::new(), settings: Vec::new() }
     }
 
-    /// Whether its settings are what its files say.
+    /// Returns whether its configuration files are up to date.
     fn settings_are_written(&self) -> bool {
         self.settings.iter().all(|(file, text)| fs::read_to_string(file).is_ok_and(|written| written == *text))
     }
@@ -75,7 +74,7 @@ impl Processes {
         Self { records: run.join("processes"), logs: run.join("log") }
     }
 
-    /// Sees to it that `process` runs with this command line and these settings. One that does already is left alone.
+    /// Ensures that `process` runs with this command line and configuration. If it already does, it is left alone.
     pub fn ensure(&self, process: &Process) -> Result<()> {
         if let Some(record) = self.alive(&process.name) {
             if record.command == process.command() && process.settings_are_written() {
@@ -90,7 +89,7 @@ impl Processes {
         }
         let log =
             File::create(self.log(&process.name)).with_context(|| format!("create the log of {}", process.name))?;
-        // In a session of its own it survives this terminal; setsid becomes the program, so the id stays.
+        // A new session lets it survive this terminal. setsid executes the program, so the id stays the same.
         let child = Command::new("setsid")
             .arg(&process.program)
             .args(&process.arguments)
@@ -123,7 +122,7 @@ impl Processes {
         names
     }
 
-    /// Ends the processes called `names`, asking first and killing those that have not ended within `patience`.
+    /// Stops the named processes with SIGTERM, and kills those that still run after `patience`.
     pub fn end(&self, names: &[String], patience: Duration) -> Result<()> {
         for signal in [Signal::TERM, Signal::KILL] {
             let deadline = Instant::now() + patience;
@@ -143,8 +142,8 @@ impl Processes {
         Ok(())
     }
 
-    /// Waits until `ready` gives something. If one of the `processes` it depends on ends, or time runs out, the error
-    /// says which, shows its last words and where the rest is.
+    /// Waits until `ready` returns a value. If one of `processes` exits or time runs out, the error names it and shows
+    /// the end and the path of its log.
     pub fn wait<T>(
         &self,
         what: &str,
@@ -182,7 +181,7 @@ impl Processes {
         self.logs.join(format!("{name}.log"))
     }
 
-    /// The end of the log of `name`, with its place.
+    /// Returns the end of a process's log, with its path.
     fn last_words(&self, name: &str) -> String {
         let log = self.log(name);
         let said = fs::read(&log).unwrap_or_default();
@@ -197,12 +196,12 @@ impl Processes {
 /// Sends a signal to a process of ours that may have ended meanwhile.
 pub fn send(pid: i32, signal: Signal) {
     if let Some(pid) = Pid::from_raw(pid) {
-        // The only errors are that it is gone, which is what we want, or not ours, which the next look will show.
+        // It fails only if the process is gone, which is the goal, or is not ours, which the next check shows.
         let _ = kill_process(pid, signal);
     }
 }
 
-/// When the process with this id started, in ticks since the machine did; nothing when there is none or only its shell.
+/// Returns a process's start time in ticks since boot, or `None` if it is gone or a zombie.
 fn start_time(pid: i32) -> Option<u64> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The second field is the program's name in brackets and may itself hold spaces and brackets.

@@ -1,5 +1,4 @@
-//! The programs that a Kubernetes is made of and that Debian does not have (or has too old): which ones, in which version, and
-//! the cache that keeps them.
+//! The Kubernetes programs that Debian lacks or has in too old a version, and their cache.
 //!
 //! All can be compiled from their Go modules. Each family has its own go.mod and go.sum in `xtask/modules/`, since their
 //! dependencies disagree. Where micromamba is installed, the largest come from conda-forge instead, in seconds
@@ -28,9 +27,9 @@ pub struct Family {
     /// Whether C is linked, for runc's seccomp.
     cgo: bool,
     tags: &'static str,
-    /// What the linker writes into the programs besides leaving out debug information.
+    /// Linker flags that stamp values into the programs.
     stamps: &'static str,
-    /// What it takes on two cores with nothing cached, so that a person knows whether to wait.
+    /// The build time on two cores with empty caches, shown to the user.
     minutes: f32,
     prebuilt: Option<Prebuilt>,
 }
@@ -122,7 +121,7 @@ impl Family {
         Ok(fs::read_to_string(self.directory()?.join("recipe")).is_ok_and(|recipe| recipe == self.recipe()))
     }
 
-    /// All that decides what comes out, kept beside the programs once they are complete.
+    /// Returns all inputs of the build. It is stored beside the programs once they are complete.
     fn recipe(&self) -> String {
         if let Some(prebuilt) = self.prebuilt() {
             return format!("conda-forge {}", prebuilt.packages.join(" "));
@@ -220,7 +219,7 @@ fn compile(family: &Family, directory: &Path) -> Result<()> {
 }
 
 fn go_build(family: &Family, directory: &Path, programs: &Path) -> Command {
-    // Nice: nobody waits for this with bated breath, and whoever works meanwhile should not notice.
+    // A low priority keeps the machine usable during the build.
     let mut command = Command::new("nice");
     command
         .args(["-n", "15", "go", "build", "-v", "-mod=readonly", "-trimpath", "-buildvcs=false", "-tags", family.tags])
@@ -232,7 +231,7 @@ fn go_build(family: &Family, directory: &Path, programs: &Path) -> Command {
         .arg("tool")
         .current_dir(directory)
         .env("CGO_ENABLED", if family.cgo { "1" } else { "0" })
-        // A workspace file or flags of the person's own would change what is compiled.
+        // The user's workspace file or flags would change what is compiled.
         .env("GOWORK", "off")
         .env_remove("GOFLAGS");
     command

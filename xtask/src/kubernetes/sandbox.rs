@@ -16,7 +16,7 @@ pub const PAUSE: &str = "localhost/ottla/pause:1";
 /// A shell and a few tools.
 pub const SHELL: &str = "localhost/ottla/shell:1";
 
-/// The names under which the shell's one program is called.
+/// The commands that the shell image links to busybox.
 const APPLETS: [&str; 12] =
     ["sh", "mkdir", "rm", "cat", "ls", "chmod", "sleep", "nslookup", "wget", "nc", "id", "touch"];
 

@@ -1,5 +1,5 @@
-//! What `up` remembers of a cluster: with which machine start, which versions and how many nodes it was made. From it
-//! the next `up` decides whether what it finds is worth mending.
+//! The recorded state of a cluster: boot id, versions and number of nodes. The next `up` uses it to decide whether the
+//! cluster can be repaired.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -10,19 +10,19 @@ use serde::{Deserialize, Serialize};
 use super::layout::Layout;
 use super::programs;
 
-/// Written when a cluster is begun, and again when nodes are added.
+/// Written when a cluster is created, and again when nodes are added.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
-    /// The kernel's id of this start of the machine. After another start no process and no mount of ours is left.
+    /// The kernel's boot id. No process or mount survives a reboot.
     boot: String,
-    /// The versions of all programs. Data of another etcd or kubelet is not taken over.
+    /// The versions of all programs. Data of another etcd or kubelet version is not reused.
     versions: Vec<String>,
     /// How many nodes there are; none in a control plane alone.
     pub nodes: u8,
 }
 
 impl State {
-    /// What a cluster that is begun now is made with.
+    /// Returns the state of a cluster that is created now.
     pub fn now(nodes: u8) -> Result<Self> {
         let boot =
             fs::read_to_string("/proc/sys/kernel/random/boot_id").context("read the id of the machine's start")?;
@@ -30,24 +30,25 @@ impl State {
         Ok(Self { boot: boot.trim().to_owned(), versions, nodes })
     }
 
-    /// What the cluster in `layout` was made with, if there is one.
+    /// Reads the state of the cluster in `layout`, if there is one.
     pub fn read(layout: &Layout) -> Option<Self> {
         serde_json::from_slice(&fs::read(file(layout)).ok()?).ok()
     }
 
-    /// Remembers.
+    /// Saves the state.
     pub fn write(&self, layout: &Layout) -> Result<()> {
         let file = file(layout);
         fs::write(&file, serde_json::to_vec_pretty(self)?).with_context(|| format!("write {}", file.display()))
     }
 
-    /// Whether a cluster made with this can be taken over by one that would be made `now`.
+    /// Returns whether a cluster with this state can be reused in place of one created `now`.
     pub fn fits(&self, now: &Self) -> bool {
         self.boot == now.boot && self.versions == now.versions
     }
 }
 
-/// Keeps a second `up` or `down` out until the file is dropped. Outside the run directory, which `down` removes.
+/// Locks out a second `up` or `down` until the file is dropped. The file is outside the run directory, which `down`
+/// removes.
 pub fn lock(layout: &Layout) -> Result<File> {
     let path = layout.run.with_extension("lock");
     let file = File::create(&path).with_context(|| format!("create {}", path.display()))?;

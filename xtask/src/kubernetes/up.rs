@@ -1,7 +1,7 @@
-//! `up`: from whatever is there (nothing, half a cluster after a crash, a whole one) to a cluster that is ready.
+//! `up`: brings a cluster to readiness from any state, including the remains of a crash.
 //!
-//! What fits is mended: only what does not run is started. What does not fit (another version, another start of the
-//! machine), or does not come up again, is taken down and made anew, once.
+//! A compatible cluster is repaired by starting what is not running. One of another version or from before a reboot, or
+//! one that does not come up, is recreated once.
 
 use std::fs;
 use std::time::Duration;
@@ -49,7 +49,7 @@ pub fn control_plane_only() -> Result<Access> {
     bring_up(&layout, 0)
 }
 
-/// Says what will be installed and changed, before anything is.
+/// Prints what will be installed and changed, before doing it.
 fn announce(layout: &Layout, packages: &[Package], families: &[&Family]) -> Result<()> {
     let missing_packages: Vec<&str> = packages::missing(packages).iter().map(|package| package.name).collect();
     let missing_programs = programs::missing(families)?;
@@ -197,7 +197,7 @@ fn wait_for_names(processes: &Processes) -> Result<()> {
     })
 }
 
-/// A hint for the commonest failure: someone else listens on a port of ours.
+/// Returns a hint for the most common failure: another program listens on one of our ports.
 fn strangers(layout: &Layout, processes: &Processes) -> String {
     let ports = [
         ("etcd", "127.0.0.1".to_owned(), layout.etcd_ports().0),
