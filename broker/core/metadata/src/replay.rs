@@ -112,6 +112,7 @@ impl Machine for Metadata {
     }
 }
 
+// A table of the record types.
 fn apply(image: &mut Image, offset: Offset, record: &MetadataRecord<'_>) -> Result<(), String> {
     match record {
         MetadataRecord::Topic(record) => create_topic(image, record),

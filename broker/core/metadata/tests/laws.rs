@@ -35,6 +35,7 @@ impl Dice {
 }
 
 /// Returns a random record. Names and ids come from small sets, so that records refer to each other.
+// A table of the record types.
 fn record(dice: &mut Dice) -> Record {
     match dice.below(27) {
         0 => RegisterBrokerRecord {
