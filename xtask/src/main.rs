@@ -1,9 +1,9 @@
-//! Every chore of the project: `cargo xtask --help`. This file only reads the command line and hands each chore
-//! to its own module; what a chore does, needs and leaves behind is said at the head of that module.
+//! The project's automation: `cargo xtask --help`. This file only parses the command line. Each command has a module,
+//! whose documentation says what it does, needs and leaves behind.
 
-// Chores talk to a person at a terminal (or to CI's log): here printing is the output.
+// These commands write to a terminal or a CI log, so printing is their output.
 #![allow(clippy::print_stdout)]
-// A program has no users: `pub` means that another module may call it.
+// Nothing depends on a binary, so `pub` only means that another module may use the item.
 #![allow(unreachable_pub)]
 
 mod background;
@@ -14,6 +14,7 @@ mod codegen;
 mod crds;
 mod demo;
 mod dist;
+mod docs;
 mod images;
 mod kubernetes;
 mod long;
@@ -28,7 +29,7 @@ mod tidy;
 use anyhow::Result;
 use clap::{Parser, Subcommand};
 
-/// Every chore of the project.
+/// Builds, tests, measures and releases Ottla.
 #[derive(Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 struct Arguments {
@@ -36,36 +37,38 @@ struct Arguments {
     chore: Chore,
 }
 
-/// One variant for each chore, in the order in which a newcomer meets them.
+/// The commands, in the order in which a newcomer needs them.
 #[derive(Subcommand)]
 enum Chore {
-    /// Kafka's messages, from the schema to Rust.
+    /// Generate the Rust code for Kafka's messages from their schemas.
     Codegen {
         /// Write nothing; fail when a generated file is stale.
         #[arg(long)]
         check: bool,
     },
-    /// The definitions of the custom resources, as YAML.
+    /// Generate the CustomResourceDefinitions as YAML.
     Crds(crds::Arguments),
-    /// The chart's derived files: definitions and plain YAML.
+    /// Generate the chart's copy of the CRDs, and the plain YAML in deploy/.
     Chart(chart::Arguments),
-    /// A real Kubernetes on this machine, of one node or several.
+    /// Run a real Kubernetes of one or more nodes on this machine.
     Kubernetes(kubernetes::Arguments),
-    /// The images of broker and operator.
+    /// Build the images of the broker and the operator.
     Images(images::Arguments),
-    /// Everything of a release: programs, images, chart, checksums, and what they are made of.
+    /// Build a release: programs, images, chart, SBOM and checksums.
     Dist(dist::Arguments),
-    /// From a bare machine to records in consumers' hands, and past the death of the broker.
+    /// Build the documentation site and check its links.
+    Docs(docs::Arguments),
+    /// Set up Kubernetes and a cluster, produce and consume, kill the broker, and show that nothing is lost.
     Demo(demo::Arguments),
-    /// Apache Kafka and Ottla side by side; writes docs/performance.md.
+    /// Benchmark Apache Kafka and Ottla side by side, and write docs/performance.md.
     Bench(bench::Arguments),
-    /// Every ring of tests; what CI runs.
+    /// Run all tests, as CI does.
     Test(test::Arguments),
-    /// A run that takes longer than CI has; adds a line to docs/runs.md.
+    /// Run a check that takes too long for CI, and add a line to docs/runs.md.
     Long(long::Arguments),
-    /// The order of the sources: crate edges, heads of files, nothing left undone.
+    /// Check the sources: dependencies between crates, lengths, links and generated files.
     Tidy,
-    /// How long our files and functions are: a mirror, not a gate.
+    /// Show the longest files and functions.
     Measure,
 }
 
@@ -73,7 +76,7 @@ fn main() -> std::process::ExitCode {
     match run(Arguments::parse().chore) {
         Ok(()) => std::process::ExitCode::SUCCESS,
         Err(error) => {
-            // The chain of what was attempted; where in our code it came up helps nobody who runs a chore.
+            // Prints the chain of contexts without a backtrace, which would not help the person who ran the command.
             eprintln!("error: {error:#}");
             std::process::ExitCode::FAILURE
         }
@@ -88,11 +91,23 @@ fn run(chore: Chore) -> Result<()> {
         Chore::Kubernetes(arguments) => kubernetes::run(&arguments),
         Chore::Images(arguments) => images::run(&arguments),
         Chore::Dist(arguments) => dist::run(&arguments),
+        Chore::Docs(arguments) => docs::run(&arguments),
         Chore::Demo(arguments) => demo::run(&arguments),
         Chore::Bench(arguments) => bench::run(&arguments),
         Chore::Test(arguments) => test::run(&arguments),
         Chore::Long(arguments) => long::run(&arguments),
         Chore::Tidy => tidy::run(),
         Chore::Measure => measure::run(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_lines_in_the_pages_parse() {
+        ottla_harness::pages::check_commands("cargo xtask", |words| Arguments::try_parse_from(words).map(drop))
+            .unwrap();
     }
 }
