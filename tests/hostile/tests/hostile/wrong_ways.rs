@@ -84,8 +84,8 @@ fn out_of_order() -> usize {
     let mut gate = Gate::start("SASL_PLAINTEXT", "");
     let right = "\0alice\0pencil";
     gate.admits(by("PLAIN", right));
-    gate.rejects("a message without a handshake", "wrong time", |connection| say(connection, right));
-    gate.rejects("a second handshake", "wrong time", |connection| {
+    gate.rejects("a message without a handshake", "out of order", |connection| say(connection, right));
+    gate.rejects("a second handshake", "out of order", |connection| {
         connection.ask(&handshake("SCRAM-SHA-256", 1)).unwrap();
         by("PLAIN", right)(connection)
     });
@@ -101,7 +101,7 @@ fn out_of_order() -> usize {
     });
     gate.rejects("a huge message", "a request must have", by("PLAIN", &"a".repeat(600_000)));
     for mechanism in ["", "plain", "PLAIN ", "ANONYMOUS", "EXTERNAL", "SCRAM-SHA-1", "OAUTHBEARER", "GSSAPI"] {
-        gate.rejects(&format!("the mechanism {mechanism:?}"), "the listener has", by(mechanism, right));
+        gate.rejects(&format!("the mechanism {mechanism:?}"), "the listener supports only", by(mechanism, right));
     }
     gate.close()
 }
