@@ -7,20 +7,20 @@ mod scripted;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use ottla_client::{Admin, ClientError, Consumer, GroupConsumer, GroupSettings, NewRecord, NewTopic, Producer, Start};
-use ottla_records::{BatchBuilder, BatchOptions};
+use ottla_records::{BatchBuilder, BatchHeader, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_wire::fetch_response::{EpochEndOffset, FetchResponse, FetchableTopicResponse, PartitionData};
 use ottla_wire::metadata_response::{
     MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
-use ottla_wire::produce_response::{ProduceResponse, TopicProduceResponse};
+use ottla_wire::produce_response::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
 use ottla_wire::{
     ApiKey, ErrorCode, FetchRequest, FindCoordinatorResponse, HeartbeatResponse, InitProducerIdResponse,
-    JoinGroupResponse, Records, SyncGroupResponse,
+    JoinGroupResponse, ProduceRequest, Records, SyncGroupResponse,
 };
 use scripted::Asked;
 use tokio::sync::{Notify, mpsc};
@@ -176,6 +176,39 @@ async fn producers_and_consumers_wait_for_their_throttle_time() {
     for client in ["producer", "consumer"] {
         let (first, second) = (next().await, next().await);
         assert!(first + THROTTLE <= second, "the {client} waited {:?}", second - first);
+    }
+}
+
+/// The failed batch may have been written. The broker would then discard other records with its sequence number.
+#[tokio::test]
+async fn a_producer_does_not_reuse_the_sequence_numbers_of_a_failed_send() {
+    let (port, next_id) = (Arc::new(AtomicU16::new(0)), Arc::new(AtomicI64::new(1)));
+    let (known, (arrived, mut arrivals)) = (Arc::clone(&port), mpsc::unbounded_channel());
+    let leader = scripted::broker(move |asked| match asked.api {
+        ApiKey::Metadata => metadata(asked, &known),
+        ApiKey::InitProducerId => {
+            let producer_id = next_id.fetch_add(1, Ordering::Relaxed);
+            asked.answer(&InitProducerIdResponse { producer_id, ..Default::default() })
+        }
+        ApiKey::Produce => {
+            let request: ProduceRequest<'_> = asked.read();
+            let topic = request.topic_data.iter().next().unwrap();
+            let records = topic.partition_data.iter().next().unwrap().records;
+            let Some(Records::Bytes(bytes)) = records else { panic!("the request has no batch") };
+            let header = BatchHeader::parse(bytes).unwrap();
+            arrived.send((header.producer_id.0, header.base_sequence.0)).ok()?;
+            let error_code = if header.base_sequence.0 == 1 { ErrorCode::UnknownServerError.code() } else { 0 };
+            let partition_responses = vec![PartitionProduceResponse { error_code, ..Default::default() }].into();
+            let topic = TopicProduceResponse { partition_responses, ..Default::default() };
+            asked.answer(&ProduceResponse { responses: vec![topic].into(), ..Default::default() })
+        }
+        api => panic!("{api:?}"),
+    });
+    port.store(leader.await, Ordering::Relaxed);
+    let mut producer = Producer::connect(&bootstrap(port.load(Ordering::Relaxed)), Default::default()).await.unwrap();
+    for (id_and_sequence, succeeds) in [((1, 0), true), ((1, 1), false), ((2, 0), true)] {
+        let sent = producer.send("flights", &[NewRecord::default()]).await;
+        assert_eq!((arrivals.try_recv().unwrap(), sent.is_ok()), (id_and_sequence, succeeds), "{sent:?}");
     }
 }
 
