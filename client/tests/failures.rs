@@ -13,14 +13,16 @@ use std::time::{Duration, Instant};
 use ottla_client::{Admin, ClientError, Consumer, GroupConsumer, GroupSettings, NewRecord, NewTopic, Producer, Start};
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
+use ottla_wire::consumer_protocol_assignment::{ConsumerProtocolAssignment, TopicPartition};
 use ottla_wire::fetch_response::{EpochEndOffset, FetchResponse, FetchableTopicResponse, PartitionData};
 use ottla_wire::metadata_response::{
     MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
+use ottla_wire::offset_fetch_response::{OffsetFetchResponse, OffsetFetchResponsePartition, OffsetFetchResponseTopic};
 use ottla_wire::produce_response::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
 use ottla_wire::{
     ApiKey, ErrorCode, FetchRequest, FindCoordinatorResponse, HeartbeatResponse, InitProducerIdResponse,
-    JoinGroupResponse, ProduceRequest, Records, SyncGroupResponse,
+    JoinGroupResponse, Message, OffsetFetchRequest, ProduceRequest, Records, SyncGroupResponse, Writer,
 };
 use scripted::Asked;
 use tokio::sync::{Notify, mpsc};
@@ -264,6 +266,64 @@ async fn check_truncation(end_offset: i64, resumed: i64) {
         values.extend(records.into_iter().map(|record| String::from_utf8(record.value.unwrap()).unwrap()));
     }
     assert_eq!(values, ["kept", "lost", "lost", "new"]);
+}
+
+/// Answers that the member is assigned the only partition of `flights`.
+fn assignment(asked: &Asked) -> Option<Vec<u8>> {
+    let topic = TopicPartition { topic: "flights".into(), partitions: vec![0].into() };
+    let assignment = ConsumerProtocolAssignment { assigned_partitions: vec![topic].into(), user_data: None };
+    let mut writer = Writer::new();
+    writer.int16(0);
+    assignment.write(&mut writer, 0).unwrap();
+    asked.answer(&SyncGroupResponse { assignment: writer.into_bytes().into(), ..Default::default() })
+}
+
+/// Offset 3 is committed. A transaction that commits offset 7 ends after the member's first request for offsets.
+#[tokio::test]
+async fn a_member_waits_for_the_offsets_of_an_open_transaction() {
+    let (port, is_open) = (Arc::new(AtomicU16::new(0)), Arc::new(AtomicBool::new(true)));
+    let known = Arc::clone(&port);
+    let broker = scripted::broker(move |asked| match asked.api {
+        ApiKey::Metadata => metadata(asked, &known),
+        ApiKey::FindCoordinator => {
+            let port = known.load(Ordering::Relaxed).into();
+            asked.answer(&FindCoordinatorResponse { host: HOST.into(), port, ..Default::default() })
+        }
+        ApiKey::JoinGroup => asked.answer(&JoinGroupResponse { member_id: "member".into(), ..Default::default() }),
+        ApiKey::SyncGroup => assignment(asked),
+        ApiKey::Heartbeat => asked.answer(&HeartbeatResponse::default()),
+        ApiKey::OffsetFetch => {
+            let request: OffsetFetchRequest<'_> = asked.read();
+            let (committed_offset, error_code) = match (is_open.swap(false, Ordering::Relaxed), request.require_stable)
+            {
+                (true, true) => (-1, ErrorCode::UnstableOffsetCommit.code()),
+                (true, false) => (3, 0),
+                (false, _) => (7, 0),
+            };
+            let partition = OffsetFetchResponsePartition { committed_offset, error_code, ..Default::default() };
+            let topic = OffsetFetchResponseTopic { name: "flights".into(), partitions: vec![partition].into() };
+            asked.answer(&OffsetFetchResponse { topics: vec![topic].into(), ..Default::default() })
+        }
+        ApiKey::Fetch => {
+            let request: FetchRequest<'_> = asked.read();
+            let wanted = request.topics.iter().next()?;
+            let offset = wanted.partitions.iter().next()?.fetch_offset;
+            let records = (offset <= 7).then(|| batch(offset, 3, "value"))?;
+            let partition = PartitionData { records: Some(Records::Bytes(&records)), ..Default::default() };
+            let partitions = vec![partition].into();
+            let topic = FetchableTopicResponse { topic: "flights".into(), partitions, ..Default::default() };
+            asked.answer(&FetchResponse { responses: vec![topic].into(), ..Default::default() })
+        }
+        api => panic!("{api:?}"),
+    });
+    port.store(broker.await, Ordering::Relaxed);
+    let bootstrap = bootstrap(port.load(Ordering::Relaxed));
+    let mut member = GroupConsumer::join(&bootstrap, GroupSettings::default(), "readers", &["flights"]);
+    let mut records = Vec::new();
+    while records.is_empty() {
+        records = tokio::time::timeout(DEADLINE, member.next()).await.expect("records in time").unwrap();
+    }
+    assert_eq!(records[0].offset, Offset(7));
 }
 
 #[tokio::test]
