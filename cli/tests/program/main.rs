@@ -10,5 +10,7 @@ mod groups;
 mod local;
 mod reassign;
 mod records;
+#[path = "../../../client/tests/scripted/mod.rs"]
+mod scripted;
 mod shell;
 mod transactions;

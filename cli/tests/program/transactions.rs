@@ -2,14 +2,23 @@
 
 use std::io::Write;
 use std::process::Stdio;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, AtomicU16, Ordering};
 
 use ottla_client::socket::{Bounds, Socket};
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_test_cluster::{Cluster, PATIENCE, Shape};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_wire::describe_producers_response::{
+    DescribeProducersResponse, PartitionResponse, ProducerState, TopicResponse,
+};
+use ottla_wire::metadata_response::{
+    MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+};
 use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use ottla_wire::{ProduceResponse, Records};
+use ottla_wire::{ApiKey, ListTransactionsResponse, MetadataRequest, ProduceResponse, Records};
 
+use crate::scripted::{self, Asked};
 use crate::shell::Shell;
 
 const COMMITTED: &str = "ottla consume a --isolation-level read_committed";
@@ -101,4 +110,39 @@ async fn a_hanging_transaction_is_found_and_aborted_by_the_command_that_is_sugge
     shell.run(&shell.run("ottla transactions find-hanging 2>&1 | sed -n 's/^to abort: //p'"));
     assert_eq!(shell.run(&format!("{COMMITTED} -n 2")), "before\nafter\n");
     assert_eq!(shell.cells("ottla transactions find-hanging", "topic"), "");
+}
+
+/// Answers that each requested topic has one partition, which the broker at this port leads.
+fn metadata(asked: &Asked, port: u16) -> Option<Vec<u8>> {
+    let request: MetadataRequest<'_> = asked.read();
+    let broker =
+        MetadataResponseBroker { node_id: 1, host: "127.0.0.1".into(), port: port.into(), ..Default::default() };
+    let mut topics = Vec::new();
+    for topic in request.topics.iter().flatten() {
+        let partitions = vec![MetadataResponsePartition { leader_id: 1, ..Default::default() }].into();
+        topics.push(MetadataResponseTopic { name: topic.name, partitions, ..Default::default() });
+    }
+    asked.answer(&MetadataResponse { brokers: vec![broker].into(), topics: topics.into(), ..Default::default() })
+}
+
+/// The scripted broker needs its own thread, because the shell blocks this one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn nothing_is_aborted_if_the_producer_begins_another_transaction_meanwhile() {
+    let (port, next_start) = (Arc::new(AtomicU16::new(0)), Arc::new(AtomicI64::new(5)));
+    let known = Arc::clone(&port);
+    let broker = scripted::broker(move |asked| match asked.api {
+        ApiKey::Metadata => metadata(asked, known.load(Ordering::Relaxed)),
+        ApiKey::ListTransactions => asked.answer(&ListTransactionsResponse::default()),
+        ApiKey::DescribeProducers => {
+            let current_txn_start_offset = next_start.fetch_add(2, Ordering::Relaxed);
+            let producer = ProducerState { producer_id: 4711, current_txn_start_offset, ..Default::default() };
+            let partition = PartitionResponse { active_producers: vec![producer].into(), ..Default::default() };
+            let topic = TopicResponse { name: "a".into(), partitions: vec![partition].into() };
+            asked.answer(&DescribeProducersResponse { topics: vec![topic].into(), ..Default::default() })
+        }
+        api => panic!("{api:?}"),
+    });
+    port.store(broker.await, Ordering::Relaxed);
+    let shell = Shell::new(&format!("127.0.0.1:{}", port.load(Ordering::Relaxed)));
+    shell.fails("ottla transactions abort a --partition 0 --start-offset 5", "has written to a-0 meanwhile");
 }
