@@ -81,3 +81,24 @@ pub(crate) fn known(cluster: &str, listener: &Listener, world: &World) -> BTreeS
     let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
     pods.filter_map(|(_, pod)| of_pod(listener, pod).map(str::to_owned)).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_a_preference_the_most_widely_reachable_address_is_advertised() {
+        let mut addresses = BTreeMap::new();
+        assert_eq!(choose(names::MACHINE_ADDRESS, &addresses), None);
+        for (kind, address) in [
+            ("Hostname", "machine"),
+            ("InternalIP", "10.0.0.1"),
+            ("InternalDNS", "machine.internal"),
+            ("ExternalIP", "192.0.2.1"),
+            ("ExternalDNS", "machine.example.com"),
+        ] {
+            addresses.insert(kind.to_owned(), address.to_owned());
+            assert_eq!(choose(names::MACHINE_ADDRESS, &addresses).as_deref(), Some(address));
+        }
+    }
+}
