@@ -329,3 +329,28 @@ fn resource_reference(kafka: &Kafka) -> ObjectReference {
 fn api(context: &Context, namespace: &str, kind: ObjectKind) -> Api<DynamicObject> {
     kubernetes::objects(&context.client, namespace, kind)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake_api::{NAMESPACE, Server};
+
+    #[tokio::test]
+    async fn a_secret_that_changed_after_the_plan_read_it_is_not_overwritten() {
+        let object = |metadata: Value, key: &str| Object {
+            key: ObjectKind::Secret.named("keys"),
+            body: json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {"key": key}}),
+        };
+        let metadata = |version: &str| json!({"name": "keys", "uid": "uid-keys", "resourceVersion": version});
+        let (stale, current) = (object(metadata("1"), "old"), object(metadata("2"), "theirs"));
+        let action = Action::Apply(object(json!({"name": "keys"}), "ours"));
+        let server = Server::start().await;
+        let context = server.context();
+        server.state().secrets.insert("keys".to_owned(), current.body.clone());
+
+        assert!(secret(&context, NAMESPACE, &action, Some(&stale)).await.unwrap_err().is_conflict());
+        assert_eq!(server.state().secrets["keys"], current.body);
+        secret(&context, NAMESPACE, &action, Some(&current)).await.unwrap();
+        assert_eq!(server.state().secrets["keys"]["data"]["key"], "ours");
+    }
+}

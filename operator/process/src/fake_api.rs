@@ -241,6 +241,11 @@ impl State {
             ("GET", ["secrets", name]) => self.secrets.get(*name).cloned(),
             // Server-side apply of a single manager, which owns everything.
             ("PATCH", ["secrets", name]) => {
+                let version = &body["metadata"]["resourceVersion"];
+                let is_stale = |stored: &Value| stored["metadata"]["resourceVersion"] != *version;
+                if !version.is_null() && self.secrets.get(*name).is_some_and(is_stale) {
+                    return conflict();
+                }
                 let mut secret = body.clone();
                 secret["metadata"]["uid"] = json!(format!("uid-{name}"));
                 self.secrets.insert((*name).to_owned(), secret.clone());
