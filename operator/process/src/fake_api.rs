@@ -44,6 +44,8 @@ pub(crate) struct State {
     pub(crate) requests: BTreeMap<String, usize>,
     /// Overrides for the metadata of the Kafka resource, the CRD and the namespace, by kind.
     pub(crate) metadata: BTreeMap<&'static str, Value>,
+    /// Whether a list with a limit has only one item per page. Real servers may also return fewer than the limit.
+    pub(crate) has_short_pages: bool,
     /// All watch events so far, one line each.
     events: Vec<String>,
     version: u64,
@@ -106,7 +108,12 @@ impl Server {
             ["namespaces", namespace, rest @ ..] if !rest.is_empty() => (Some(*namespace), rest),
             path => (None, path),
         };
-        let answer = self.state().answer(&method, namespace, path, &body);
+        let mut answer = self.state().answer(&method, namespace, path, &body);
+        let query = uri.query().unwrap_or_default();
+        let is_paged = self.state().has_short_pages && query.contains("limit=");
+        if is_paged && let Some(list) = &mut answer {
+            keep_page(list, query);
+        }
         self.changed.notify_waiters();
         let (status, body) = match answer {
             Some(answer) if answer["kind"] == "Status" => (StatusCode::CONFLICT, answer),
@@ -259,6 +266,16 @@ impl State {
             }
             other => panic!("{other:?} is not asked for here"),
         }
+    }
+}
+
+/// Reduces a list to one item. The continue token is the index of that item.
+fn keep_page(list: &mut Value, query: &str) {
+    let index = query.split('&').find_map(|part| part.strip_prefix("continue=")?.parse::<usize>().ok()).unwrap_or(0);
+    let items = list["items"].as_array().unwrap().clone();
+    list["items"] = items.get(index).cloned().into_iter().collect();
+    if index + 1 < items.len() {
+        list["metadata"]["continue"] = json!((index + 1).to_string());
     }
 }
 

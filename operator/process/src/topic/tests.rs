@@ -271,6 +271,23 @@ async fn a_record_takes_no_entries_of_its_predecessor() {
 }
 
 #[tokio::test]
+async fn a_topic_stays_if_a_resource_on_a_later_page_of_the_list_claims_it() {
+    let server = Server::start().await;
+    server.state().has_short_pages = true;
+    server.state().apply("first", &json!({"spec": {}}));
+    server.state().apply("second", &json!({"spec": {"topicName": "claimed"}}));
+    let context = server.context();
+    let cluster = (NAMESPACE.to_owned(), "my-cluster".to_owned());
+    let origin = Origin::read(&context, &cluster, NAMESPACE).await.unwrap().unwrap();
+    let mut record = Record::load(&context, cluster.clone(), origin).await.unwrap();
+    let taken = ["claimed", "unclaimed"].map(|name| (name, name, Control::Take(Default::default())));
+    record.write(&context, taken).await.unwrap();
+    let gone: Vec<_> = record.entries().map(|(uid, entry)| departure::recorded(&cluster, uid, entry)).collect();
+    let orphans = departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap();
+    assert_eq!(orphans.iter().map(|orphan| orphan.topic.as_str()).collect::<Vec<_>>(), ["unclaimed"]);
+}
+
+#[tokio::test]
 async fn topics_stay_when_their_namespace_cluster_or_crd_is_deleted() {
     let ending = || json!({"deletionTimestamp": "2026-01-01T00:00:00Z"});
     for (kind, metadata) in [
