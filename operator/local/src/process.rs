@@ -284,3 +284,56 @@ async fn is_healthy(address: &str, path: &str, patience: Duration) -> bool {
     };
     matches!(timeout(patience, ask).await, Ok(Ok(true)))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use tokio::io::{AsyncBufReadExt, BufReader};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Returns the keeper of a node that is only probed and never started.
+    fn keeper(health: &str, liveness: Liveness) -> Keeper {
+        let node = json!({
+            "pod": "", "cluster": "", "stateful_set": "", "configuration": "", "certificates": {},
+            "certificates_folder": "", "format": [], "options": [], "environment": {}, "volumes": [],
+            "health": health, "liveness": liveness, "rack_label": null, "document": {},
+        });
+        Keeper {
+            program: Program { path: PathBuf::new(), arguments: Vec::new() },
+            folder: PathBuf::new(),
+            recipes: watch::channel(Recipe { node: serde_json::from_value(node).unwrap(), rack: None }).1,
+            standings: watch::channel(Standing::default()).0,
+            changed: Arc::default(),
+        }
+    }
+
+    /// Answers liveness probes with these statuses, and is never ready. Returns at the first probe after the last status.
+    async fn answer_probes(listener: &TcpListener, statuses: &mut impl Iterator<Item = u16>) {
+        loop {
+            let mut stream = BufReader::new(listener.accept().await.unwrap().0);
+            let mut line = String::new();
+            stream.read_line(&mut line).await.unwrap();
+            let status = if line.contains("/healthz") { statuses.next() } else { Some(503) };
+            let Some(status) = status else { return };
+            // A readiness probe may have timed out.
+            let _ = stream.write_all(format!("HTTP/1.1 {status}\r\n\r\n").as_bytes()).await;
+        }
+    }
+
+    #[tokio::test]
+    async fn a_node_is_dead_after_consecutive_failed_liveness_probes_once_it_has_started() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let health = listener.local_addr().unwrap().to_string();
+        let liveness = Liveness { period_s: 0, timeout_s: 60, failures_max: 2 };
+        let keeper = keeper(&health, liveness);
+        // The node starts slowly, recovers from one failure, and then fails twice.
+        let mut statuses = [503, 503, 200, 503, 200, 503, 503].into_iter();
+        tokio::select! {
+            () = keeper.watch(&health, liveness) => {}
+            () = answer_probes(&listener, &mut statuses) => panic!("the node still counts as alive"),
+        }
+        assert_eq!(statuses.len(), 0, "the node was given up too early");
+    }
+}
