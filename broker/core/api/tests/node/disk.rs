@@ -93,6 +93,21 @@ fn the_oldest_segments_go_when_a_log_is_larger_than_it_may_be() {
 }
 
 #[test]
+fn the_records_of_internal_topics_cannot_be_deleted() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1");
+    crate::transactions::client::create_coordinators(&mut world);
+    for name in ["__consumer_offsets", "__transaction_state"] {
+        let partition = DeleteRecordsPartition { partition_index: 0, offset: -1 };
+        let topic = DeleteRecordsTopic { name: name.into(), partitions: vec![partition].into() };
+        let bytes = world.ask(&DeleteRecordsRequest { topics: vec![topic].into(), timeout_ms: 1000 }, 2);
+        let response = read::<DeleteRecordsResponse<'_>>(&bytes, 2);
+        let partition = response.topics.iter().next().unwrap().partitions.iter().next().unwrap();
+        assert_eq!(ErrorCode::from_code(partition.error_code), ErrorCode::InvalidTopicException, "{name}");
+    }
+}
+
+#[test]
 fn deleted_records_stay_deleted_and_their_segments_go() {
     let folder = tempfile::tempdir().unwrap();
     let delete = |world: &mut World, offset: i64| {
