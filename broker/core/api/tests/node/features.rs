@@ -75,3 +75,14 @@ fn every_served_feature_can_be_raised_once_the_nodes_run_this_version() {
         assert!(update(&mut world, feature, feature.served + 1, UPGRADE).is_err());
     }
 }
+
+#[test]
+fn the_epoch_of_the_finalized_features_is_the_offset_of_the_last_metadata_record() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    let (client_software_name, client_software_version) = ("a".into(), "1".into());
+    let bytes =
+        world.ask(&ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() }, 4);
+    let epoch = read::<ApiVersionsResponse<'_>>(&bytes, 4).finalized_features_epoch;
+    assert_eq!(epoch, world.node.image().end.0 - 1);
+}
