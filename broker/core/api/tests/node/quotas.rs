@@ -194,6 +194,18 @@ fn a_batch_larger_than_the_burst_is_delivered_and_paid_for_afterwards() {
     assert_eq!(fetch(&mut world, 1), 1);
 }
 
+#[test]
+fn fetch_responses_without_records_count_towards_the_byte_rate() {
+    let (_folder, mut world) = world_with("user consumer_byte_rate=100");
+    let mut poll = || {
+        assert_eq!(values(&reply(world.fetch("flights", 0, (0, -1), 0))), Ok(vec![]));
+        world.mute_ms
+    };
+    assert_eq!(poll(), HELD_MS);
+    // The burst is 1,000 bytes, and each response has more than 50.
+    assert!((0..30).any(|_| HELD_MS < poll()));
+}
+
 /// Sends a request that appears to take `millis`, by advancing the clock past its arrival time.
 fn ask_slowly<'a>(world: &mut World, request: &impl Message<'a>, version: i16, millis: u64) {
     world.runtime.pass(world.now.instant + Duration::from_millis(millis));
