@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ottla_waiting::{Disk, Work};
 use ottla_wire::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
@@ -217,6 +218,20 @@ fn a_replica_that_could_not_take_an_answer_is_told_again_what_is_committed() {
     let outdated = racks.world.late(outdated).unwrap();
     racks.remove_replica_3();
     assert_eq!(told_next(&mut racks, outdated, (1, 0)), Some((-1, 1)));
+}
+
+/// The replica's log may diverge from the leader's, and it would treat its own records as committed.
+#[test]
+fn a_replica_is_not_told_what_is_committed_before_its_log_is_checked() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut racks = Racks::new(folder.path(), "broker.session.timeout.ms=3600000");
+    racks.commit("a");
+    assert_eq!(told(&reply(racks.consume(0, ""))), Some((-1, 1)));
+    racks.world.runtime.hang(Disk(1), Work::Serve, true);
+    // The follower's log extends beyond the leader's, but the leader cannot read its own log in time.
+    let waiting = later(&racks.replicate_in(2, 5, (0, 0), (0, -1)));
+    racks.world.pass(6000);
+    assert_eq!(told(&racks.world.late(waiting).unwrap()), Some((-1, 0)));
 }
 
 #[test]
