@@ -345,6 +345,14 @@ mod tests {
     }
 
     #[test]
+    fn a_delayed_fetch_from_before_a_restart_commits_nothing() {
+        let mut followers = leading();
+        fetch(&mut followers, node(2, 2), 12, 20, 1);
+        fetch(&mut followers, node(2, 1), 20, 20, 2);
+        assert_eq!(followers.committed(Offset(20), 2), Some(Offset(12)));
+    }
+
+    #[test]
     fn a_replica_that_was_removed_while_it_joined_holds_nothing_back() {
         let mut followers = leading();
         fetch(&mut followers, node(2, 1), 20, 20, 1);
