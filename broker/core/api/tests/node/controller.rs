@@ -3,15 +3,18 @@
 use std::sync::Arc;
 
 use ottla_api::{Listener, ListenerRole};
-use ottla_vocabulary::Uuid;
+use ottla_node::controller::ActiveController;
+use ottla_quorum::Event;
+use ottla_vocabulary::{Duration, Uuid};
 use ottla_wire::broker_registration_request::{Feature, Listener as Told};
+use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{
-    BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse, ErrorCode,
-    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+    BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
+    CreateTopicsRequest, ErrorCode, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 
-use crate::world::{World, read};
+use crate::world::{World, later, read};
 
 /// The minimum segment size, which also limits the size of a batch.
 const SMALL: &str = "metadata.log.segment.bytes=8388608";
@@ -131,4 +134,30 @@ fn a_leader_that_may_lack_records_is_counted_as_unclean_and_one_that_was_killed_
     std::fs::remove_file(folder.path().join(".ottla_lives")).unwrap();
     let world = World::new(folder.path(), "");
     assert_eq!(world.node.measure().quorum.unclean_elections, 3);
+}
+
+/// Between two terms of this node, another leader may have committed different records at the decision's offsets.
+#[test]
+fn a_decision_that_is_uncommitted_when_its_term_ends_is_never_acknowledged() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    world.stall_metadata(true);
+    let topic =
+        CreatableTopic { name: "flights".into(), num_partitions: 1, replication_factor: 1, ..Default::default() };
+    later(&world.send(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 1000, validate_only: false }, 7));
+    // A decision without records depends on all earlier ones.
+    let deciding = world.runtime.start(world.node.controller.ask(|controller, _, now| controller.append(&[], now)));
+    world.runtime.run();
+    let saw = deciding.take().flatten().unwrap().unwrap();
+    for terms_ended in 1..=2 {
+        drop(world.node.controller.ask(|controller, config, now| controller.on_event(config, Event::Resign, now)));
+        world.runtime.run();
+        world.stall_metadata(false);
+        world.pass(5000);
+        assert_eq!(world.node.controller.active(), ActiveController::Here, "the only voter is elected again");
+        let node = Arc::clone(&world.node);
+        let waiting = world.runtime.start(async move { node.takes_effect(Ok(saw), Duration::from_secs(1)).await });
+        world.runtime.run();
+        assert_eq!(waiting.take(), Some(Err(ErrorCode::NotController)), "after {terms_ended} terms");
+    }
 }
