@@ -155,3 +155,46 @@ impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
         self.broker.disks.runtime().spawn(Box::pin(finished));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use ottla_disk::Disk;
+    use ottla_records::{BatchBuilder, BatchOptions, Decompressor, Header, batches};
+    use ottla_vocabulary::{Duration, Principal, Timestamp};
+    use ottla_wire::{TransactionLogValue, TransactionRecordValue};
+
+    use super::*;
+
+    /// The key of the transactional id `a`.
+    const KEY: &[u8] = &[0, 0, 0, 1, b'a'];
+
+    const SETTINGS: Settings = Settings {
+        timeout_check_interval: Duration::ZERO,
+        id_expiration: Duration::ZERO,
+        id_expiration_check_interval: Duration::ZERO,
+        marker_wait: Duration::ZERO,
+        bytes_max: IDS_BYTES_MAX,
+    };
+
+    #[test]
+    fn a_loaded_id_belongs_to_the_owner_in_its_header() {
+        let value = TransactionRecordValue::from(TransactionLogValue::default()).to_bytes(0).unwrap();
+        let value = Some(value.as_slice());
+        let header = Header { key: Record::OWNER_HEADER, value: Some(b"User:alice".as_slice()) };
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.push(Timestamp(0), Some(KEY), value, &[header]);
+        let bytes = builder.finish().unwrap();
+        let (batch, mut decompressor) = (batches(&bytes).next().unwrap().unwrap(), Decompressor::new());
+        let headers = batch.records(&mut decompressor, 1000).unwrap().next().unwrap().unwrap().headers;
+
+        let context = Context::<Disk> { broker: Weak::new(), settings: SETTINGS, gauges: Arc::default() };
+        let mut loaded = HostedShard::<Disk>::empty(&context);
+        let entry = Entry::Record { offset: Offset::ZERO, producer: None, key: KEY, value, headers };
+        assert_eq!(loaded.load(entry).unwrap(), Kind::Known);
+
+        let record = Record::from_bytes(KEY, value).unwrap().unwrap();
+        let mut expected = Shard::<()>::new(SETTINGS);
+        expected.replay(Offset::ZERO, &Record { owner: Some(Principal::new("User", "alice")), ..record });
+        assert_eq!(loaded.table(), expected.table());
+    }
+}
