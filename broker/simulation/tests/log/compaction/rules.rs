@@ -363,3 +363,17 @@ fn the_snapshot_of_a_clean_shutdown_is_removed_with_its_segment() {
     table.compact();
     assert_eq!(disk.facts(&snapshot), Ok(None));
 }
+
+#[test]
+fn the_transaction_index_of_a_compacted_segment_survives_a_power_loss() {
+    let mut table = Table::new(settings());
+    table.put(Transactional(1), "a=1");
+    table.end(1, false, true);
+    assert_eq!(table.again(), "[1-1 Abort]");
+    let aborted = table.log.aborted_transactions(Offset(0), Offset(9)).unwrap();
+    assert_eq!(aborted.len(), 1);
+    for seed in 0..32 {
+        let mut after = table.reopen(&table.disk.after_power_loss(seed)).unwrap();
+        assert_eq!(after.log.aborted_transactions(Offset(0), Offset(9)).unwrap(), aborted, "seed {seed}");
+    }
+}
