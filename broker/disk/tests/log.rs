@@ -2,10 +2,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by it")]
 
+use std::io::IoSlice;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{CompactionLimits, CompactionSettings, Log, ReadError};
+use ottla_commit_log::{CompactionLimits, CompactionSettings, Files, Log, LogFile, ReadError};
 use ottla_commit_log::{LogDirectory, LogSettings, NewBatch, Origin, ReadLimits};
 use ottla_disk::Disk;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, Codec, Compression, Decompressor, batches};
@@ -200,4 +201,23 @@ fn the_space_of_a_discarded_output_is_freed_with_the_pass_and_not_under_the_lock
     assert!(is_open());
     drop(pass);
     assert!(!is_open());
+}
+
+#[test]
+fn a_file_is_read_from_the_disk_after_its_cached_pages_are_dropped() {
+    // The usual temporary folder may be a tmpfs, which has no disk behind it.
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let disk = Disk::new(16);
+    let file = disk.create(&folder.path().join("file")).unwrap();
+    file.write_at(0, &[IoSlice::new(&[7; 4096])]).unwrap();
+    file.sync().unwrap();
+    // Reads the file, and returns the number of bytes that this thread has read from disks so far.
+    let read_and_count = || {
+        assert_eq!(file.read_at(0, &mut [0; 4096]), Ok(4096));
+        let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+        counters.lines().find_map(|line| line.strip_prefix("read_bytes: ")).unwrap().parse::<u64>().unwrap()
+    };
+    let before = read_and_count();
+    file.forget_cached().unwrap();
+    assert!(before < read_and_count(), "the read did not reach a disk; the target directory must be on one");
 }
