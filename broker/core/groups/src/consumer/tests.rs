@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_metadata::Metadata;
 use ottla_replicated::Machine;
 use ottla_vocabulary::{GroupId, Offset, Uuid};
-use ottla_wire::{PartitionRecord, TopicRecord};
+use ottla_wire::{MetadataRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord};
 
 use super::change::Change;
 use super::*;
@@ -76,6 +76,28 @@ fn topics_are_hashed_as_kafka_hashes_them() {
     shard.cluster.update(&Arc::new(metadata.image().clone()), true);
     let group = &shard.consumers[&GroupId::new("groups-g")];
     assert_eq!(shard.cluster.hash(&group.subscribed_topics()), group.epoch().topics_hash);
+}
+
+#[test]
+fn a_broker_that_moves_to_another_rack_changes_the_hash_of_its_topics() {
+    let (mut metadata, mut cluster) = (Metadata::default(), Cluster::default());
+    // Applies a record, and returns the new hash if groups are told to compute it again.
+    let mut apply = |record: MetadataRecord<'static>| {
+        let end = metadata.image().end;
+        metadata.replay(end, &record).unwrap();
+        metadata.advance(end.next(), metadata.image().epoch);
+        cluster.update(&Arc::new(metadata.image().clone()), true);
+        cluster.partitions_changed_since(end).then(|| cluster.hash(&["t"].into()))
+    };
+    let broker =
+        |rack: &'static str| RegisterBrokerRecord { broker_id: 1, rack: Some(rack.into()), ..Default::default() };
+    let topic_id = Uuid([7; 16]);
+    apply(broker("east").into());
+    apply(TopicRecord { name: "t".into(), topic_id }.into());
+    let partition = PartitionRecord { partition_id: 0, topic_id, replicas: vec![1].into(), ..Default::default() };
+    let before = apply(partition.into()).unwrap();
+    let after = apply(broker("west").into());
+    assert!(after.is_some_and(|after| after != before), "{before} became {after:?}");
 }
 
 #[test]
