@@ -247,8 +247,12 @@ async fn in_time<T>(taking: impl Future<Output = io::Result<T>>) -> io::Result<T
 
 #[cfg(test)]
 mod tests {
+    use std::os::fd::BorrowedFd;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
     use super::*;
-    use ottla_commit_log::{Files, LogFile};
+    use ottla_commit_log::{FileError, Files, LogFile};
     use ottla_waiting::Disk;
     use tokio::io::AsyncReadExt;
 
@@ -302,6 +306,60 @@ mod tests {
                 let (_, read) = tokio::join!(sending, far.read_to_end(&mut received));
                 read.unwrap();
                 assert!(received == expected, "{length} {}", far.form());
+            }
+        }
+    }
+
+    /// A file that is never in the page cache. Counts the bytes of its blocking reads.
+    #[derive(Clone, Debug)]
+    struct Uncached {
+        file: ottla_disk::OpenFile,
+        read_bytes: Arc<AtomicUsize>,
+    }
+
+    impl Descriptor for Uncached {
+        fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
+            self.read_bytes.fetch_add(buffer.len(), Ordering::Relaxed);
+            self.file.read_at(position, buffer)
+        }
+
+        fn read_cached(&self, _position: u64, _buffer: &mut [u8]) -> Result<Option<usize>, FileError> {
+            Ok(None)
+        }
+
+        fn sync(&self) -> Result<(), FileError> {
+            self.file.sync()
+        }
+    }
+
+    impl AsFd for Uncached {
+        fn as_fd(&self) -> BorrowedFd<'_> {
+            self.file.as_fd()
+        }
+    }
+
+    #[tokio::test]
+    async fn spans_that_are_not_cached_are_read_before_they_are_sent() {
+        let folder = tempfile::tempdir().unwrap();
+        let disk = ottla_disk::Disk::new(16);
+        let file = disk.create(&folder.path().join("file")).unwrap();
+        let content = vec![7; 100_000];
+        file.write_at(0, &[io::IoSlice::new(&content)]).unwrap();
+        for length in [100u32, 100_000] {
+            for (mut near, mut far) in both_pairs().await {
+                let read_bytes = Arc::new(AtomicUsize::new(0));
+                let descriptor = Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) };
+                let splice = Splice { at: 0, descriptor, position: 0, length, disk: Disk(1) };
+                let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
+                let sending = async move {
+                    send(&mut near, &disks(), reply).await.unwrap();
+                    near.close().await;
+                };
+                let mut received = Vec::new();
+                let (_, read) = tokio::join!(sending, far.read_to_end(&mut received));
+                read.unwrap();
+                assert!(received == content[..length as usize], "{length} {}", far.form());
+                assert_eq!(read_bytes.load(Ordering::Relaxed), length as usize, "{}", far.form());
             }
         }
     }
