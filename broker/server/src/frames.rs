@@ -460,6 +460,23 @@ mod tests {
         assert_eq!((pool.budget.available_permits(), pool.overdraft.available_permits()), (4 << 10, 1));
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn time_spent_waiting_for_memory_does_not_count_against_the_peer() {
+        let pool = Pool::new(0);
+        let overdraft = pool.overdraft.try_acquire().unwrap();
+        let (mut near, mut far) = tokio::io::duplex(8192);
+        let send = async {
+            near.write_all(&claim(4096)).await.unwrap();
+            tokio::time::sleep(FRAME_TIME_MAX * 2 / 3).await;
+            drop(overdraft);
+            tokio::time::sleep(FRAME_TIME_MAX * 2 / 3).await;
+            near.write_all(&[0; 4096]).await.unwrap();
+        };
+        let mut frames = frames_of(&pool);
+        let (frame, ()) = tokio::join!(frames.next(&mut far), send);
+        assert!(frame.is_ok(), "{frame:?}");
+    }
+
     #[tokio::test]
     async fn every_large_frame_counts_while_it_is_in_work() {
         let pool = Pool::new(4 << 20);
