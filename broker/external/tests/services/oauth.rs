@@ -28,6 +28,18 @@ async fn the_first_token_of_a_new_key_is_accepted_and_a_withdrawn_key_is_not() {
 }
 
 #[tokio::test]
+async fn a_fresh_token_is_accepted_by_a_node_whose_clock_is_slightly_behind() {
+    let (provider, issued) = (Provider::start(None), now());
+    let services = start(&by_keys(&provider, "")).await.unwrap();
+    let token = Secret::new(provider.key.sign(&with(claims("alice"), &json!({"nbf": issued}))));
+    for (seconds_behind, is_accepted) in [(0, true), (1, true), (30, true), (31, false)] {
+        let clock = Timestamp((issued - seconds_behind) * 1000);
+        let result = services.authenticate("CLIENTS", SaslMechanism::OAuthBearer, (None, &token), clock).await;
+        assert_eq!(result.is_ok(), is_accepted, "{seconds_behind} s behind");
+    }
+}
+
+#[tokio::test]
 async fn forged_key_ids_share_a_download() {
     let provider = Provider::start(None);
     let services = start(&by_keys(&provider, "")).await.unwrap();
