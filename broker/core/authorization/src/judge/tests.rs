@@ -109,6 +109,24 @@ fn resources_without_rules_can_be_open() {
 }
 
 #[test]
+fn a_resource_stays_closed_until_its_last_rule_is_removed() {
+    let (nobody, bob) = (BTreeSet::new(), Principal::new("User", "bob"));
+    let (address, topic) = ("10.0.0.1".parse().expect("an address"), Resource::Topic("secrets"));
+    for texts in [
+        ["alice +Read Topic secrets", "carol +Write Topic secrets"],
+        ["alice +Read Topic secret…", "carol +Write Topic secret…"],
+        ["alice +Read Topic *", "carol +Write Topic *"],
+    ] {
+        let mut rules = rules(&texts);
+        for (removed, is_open) in [(1, false), (2, true)] {
+            assert!(rules.remove(Uuid([removed; 16])).is_some());
+            let verdict = rules.judge(settings(&nobody, true), &bob, address, Operation::Read, topic);
+            assert_eq!(verdict, Verdict::Default { allows: is_open }, "{texts:?} without {removed} of them");
+        }
+    }
+}
+
+#[test]
 fn the_right_to_any_topic_needs_one_that_no_rule_takes_back() {
     let nobody = BTreeSet::new();
     let alice = Principal::new("User", "alice");
