@@ -42,7 +42,7 @@ async fn a_client_logs_in_and_renews_its_login_before_it_ends() {
     for (mechanism, expected) in [
         (SaslMechanism::Plain, "Authentication failed: Invalid username or password"),
         (SaslMechanism::Scram(ScramMechanism::Sha256), "invalid credentials with SASL mechanism SCRAM-SHA-256"),
-        (SaslMechanism::Scram(ScramMechanism::Sha512), "does not have SCRAM-SHA-512 enabled, but"),
+        (SaslMechanism::Scram(ScramMechanism::Sha512), "does not have SCRAM-SHA-512 enabled, only PLAIN"),
     ] {
         let refusal = Admin::connect(&bootstrap, settings(mechanism, "guess")).await.unwrap_err();
         assert!(matches!(refusal, ClientError::Login { .. }) && !refusal.is_retriable(), "{refusal}");
