@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::ids;
 use crate::document::Place;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Pool, Storage, Volume, VolumeSource};
@@ -29,7 +30,7 @@ pub(super) fn read(
         refuse_forgotten(&wanted, place, subject, world, &names::pool(cluster, pool), findings);
         return Some((wanted, BTreeSet::new()));
     };
-    Some(match why_refused(&present, &wanted) {
+    Some(match why_refused(&as_claimed(&present, world, cluster, pool), &wanted) {
         None => merge(&present, wanted, &narrow::volumes_in_use(cluster, pool, world)),
         Some(why) => {
             let message = format!(
@@ -50,6 +51,26 @@ fn remembered(world: &World, cluster: &str, pool: &str) -> Option<Storage> {
     let read =
         |body: &Value| Storage::from_value(&serde_json::from_str(world::annotation(body, names::STORAGE)?).ok()?);
     [stateful_set, config].into_iter().flatten().filter(|body| world::is_marked_ours(body, cluster)).find_map(read)
+}
+
+/// Returns the remembered storage with each size lowered to that of the volume's largest claim. A size that no claim
+/// has reached, because Kubernetes rejected the expansion, can then be taken back.
+fn as_claimed(remembered: &Storage, world: &World, cluster: &str, pool: &str) -> Storage {
+    let nodes = ids::started(cluster, pool, world);
+    let mut storage = remembered.clone();
+    for volume in &mut storage.volumes {
+        let name = names::volume(volume.id);
+        let VolumeSource::Claim { size, .. } = &mut volume.source else { continue };
+        let claims = nodes
+            .iter()
+            .filter_map(|node| world.named(ObjectKind::PersistentVolumeClaim, &names::claim(&name, &node.pod)));
+        if let Some(largest) = claims.filter_map(world::claimed).reduce(quantity::larger)
+            && quantity::parse(largest) < quantity::parse(size)
+        {
+            largest.clone_into(size);
+        }
+    }
+    storage
 }
 
 /// Refuses storage that omits a volume with data, for a recreated or adopted cluster. A node without that volume would

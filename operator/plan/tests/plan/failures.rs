@@ -38,6 +38,25 @@ fn a_claim_that_cannot_grow_delays_nothing_else() {
 }
 
 #[test]
+fn an_expansion_that_failed_can_be_reverted() {
+    let (mut namespace, kafka) = built(&smallest());
+    let claim = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
+    namespace.refused.insert(claim.clone(), "the storage class does not support resize".to_owned());
+    let mut kafka = with(&kafka, "/kafka/storage/size", json!("20Gi"));
+    for _ in 0..4 {
+        namespace.reconcile(&mut kafka, &mut []);
+    }
+    assert_eq!(conditions(&kafka.status, "PvcResizingWarning").len(), 1);
+
+    let mut kafka = with(&kafka, "/kafka/storage/size", json!("10Gi"));
+    // Any further attempt to expand the claim would now succeed.
+    namespace.refused.clear();
+    namespace.converge(&mut kafka, &mut []);
+    assert_eq!(ottla_plan::world::claimed(namespace.world.get(&claim).unwrap()), Some("10Gi"));
+    assert_eq!(messages(&kafka.status), [""; 0]);
+}
+
+#[test]
 fn what_depends_on_a_refused_object_waits_and_is_named_with_it() {
     let (mut namespace, mut kafka) = (Namespace::default(), smallest());
     let policy = ObjectKind::NetworkPolicy.named("my-cluster-network-policy-kafka");
