@@ -24,6 +24,7 @@ use crate::object::{Object, ObjectKind};
 use crate::orphans;
 use crate::ownership;
 use crate::plan::{Action, Plan, Wait};
+use crate::pool_size;
 use crate::question::Inquiry;
 use crate::quotas;
 use crate::racks;
@@ -70,6 +71,9 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         Some(cluster) => decide(kafka, cluster, inquiry, settings, now, &mut findings),
         None => Plan::default(),
     };
+    if let Some(cluster) = &cluster {
+        pool_size::check(cluster, pools, &decided.objects, &mut findings);
+    }
     let mut renewal = None;
     if !findings.refusals.is_empty() {
         // The running cluster is left as it is.

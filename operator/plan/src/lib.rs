@@ -54,6 +54,7 @@ mod orphans;
 mod ownership;
 pub mod placement;
 pub mod plan;
+mod pool_size;
 pub mod progress;
 mod quantity;
 pub mod question;

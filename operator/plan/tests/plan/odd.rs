@@ -205,6 +205,17 @@ fn a_cluster_with_too_many_nodes_is_refused_without_planning_them() {
     }
 }
 
+/// The configuration of each node lists all controllers, so these need more than 150 * 150 * 50 bytes.
+#[test]
+fn a_pool_whose_files_exceed_a_config_map_is_refused() {
+    let pools = [pool("a", 150, &json!(["controller"])), pool("b", 1, &json!(["broker"]))];
+    let plan = plan_kafka(&pooled(), &pools, &World::default(), &Settings::default(), NOW);
+    let expected = "spec.replicas of KafkaNodePool a is 150, and ConfigMap my-cluster-a-config would exceed Kubernetes' \
+                    limit of 1 MiB: split the pool into several smaller KafkaNodePools";
+    assert_eq!(state(&plan.status), "NotReady InvalidResourceException");
+    assert_eq!(messages(&plan.pool_statuses["a"])[0], expected);
+}
+
 #[test]
 fn numbers_of_nodes_and_ids_stop_at_what_a_node_id_can_be() {
     let plan = |pools: &[KafkaNodePool]| plan_kafka(&pooled(), pools, &World::default(), &Settings::default(), NOW);

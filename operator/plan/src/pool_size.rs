@@ -1,0 +1,61 @@
+//! Refuses pools that are too large for Kubernetes. The files of all nodes of a pool share one ConfigMap and one
+//! Secret, whose sizes are known only after rendering. The limit on the number of nodes is in `validate`.
+
+use ottla_crds::KafkaNodePool;
+use serde_json::Value;
+
+use crate::finding::{Findings, Reason, Subject};
+use crate::model::Cluster;
+use crate::names;
+use crate::object::{Object, ObjectKind};
+
+/// The API server rejects a ConfigMap or Secret whose values are larger in total.
+const DATA_BYTES_MAX: usize = 1024 * 1024;
+
+/// Refuses each pool whose ConfigMap or Secret the API server would reject. `resources` are the cluster's pools.
+pub(crate) fn check(cluster: &Cluster, resources: &[&KafkaNodePool], objects: &[Object], findings: &mut Findings) {
+    if cluster.ground.machine().is_some() {
+        return;
+    }
+    // Nodes that are leaving still have their files, and a refusal would stop them from leaving.
+    for pool in cluster.pools.iter().filter(|pool| pool.nodes.len() <= pool.wanted) {
+        let keys = [
+            ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, &pool.name)),
+            ObjectKind::Secret.named(names::pool_certificates(&cluster.name, &pool.name)),
+        ];
+        let mut of_pool = objects.iter().filter(|object| keys.contains(&object.key));
+        let Some(object) = of_pool.find(|object| DATA_BYTES_MAX < data_bytes(object)) else { continue };
+        let (subject, field) = match resources {
+            [] => (Subject::Kafka, "spec.kafka.replicas".to_owned()),
+            _ => (Subject::Pool(pool.name.clone()), format!("spec.replicas of KafkaNodePool {}", pool.name)),
+        };
+        // The exact size is left out: it varies with each new certificate, and the status would never settle.
+        let message = format!(
+            "{field} is {}, and {} would exceed Kubernetes' limit of 1 MiB: split the pool into several smaller KafkaNodePools",
+            pool.wanted, object.key
+        );
+        findings.refuse_as(&subject, Reason::InvalidResource, message);
+    }
+}
+
+/// Returns the total size of an object's values as the API server counts it: for a Secret, after decoding base64.
+fn data_bytes(object: &Object) -> usize {
+    let values = object.body["data"].as_object().into_iter().flat_map(|data| data.values()).filter_map(Value::as_str);
+    match object.key.kind {
+        ObjectKind::Secret => values.map(|text| text.trim_end_matches('=').len() * 3 / 4).sum(),
+        _ => values.map(str::len).sum(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn the_values_of_a_secret_count_as_decoded() {
+        let body = json!({"data": {"one": "YQ==", "two": "YWI=", "three": "YWJj"}});
+        let bytes = |kind: ObjectKind| data_bytes(&Object { key: kind.named("a"), body: body.clone() });
+        assert_eq!([ObjectKind::Secret, ObjectKind::ConfigMap].map(bytes), [6, 12]);
+    }
+}
