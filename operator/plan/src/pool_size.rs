@@ -2,7 +2,6 @@
 //! Secret, whose sizes are known only after rendering. The limit on the number of nodes is in `validate`.
 
 use ottla_crds::KafkaNodePool;
-use serde_json::Value;
 
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
@@ -40,7 +39,7 @@ pub(crate) fn check(cluster: &Cluster, resources: &[&KafkaNodePool], objects: &[
 
 /// Returns the total size of an object's values as the API server counts it: for a Secret, after decoding base64.
 fn data_bytes(object: &Object) -> usize {
-    let values = object.body["data"].as_object().into_iter().flat_map(|data| data.values()).filter_map(Value::as_str);
+    let values = object.body["data"].as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str());
     match object.key.kind {
         ObjectKind::Secret => values.map(|text| text.trim_end_matches('=').len() * 3 / 4).sum(),
         _ => values.map(str::len).sum(),
