@@ -208,6 +208,11 @@ fn read_pool(
     let mut labels = inherited(&kafka.metadata, settings);
     labels.extend(inherited(&resource.metadata, settings));
     let (storage, leaving) = storage.unwrap_or_else(|| (storage::none(), BTreeSet::new()));
+    // As in Strimzi before 1.0, a pool's resources replace those of the Kafka resource as a whole.
+    let resources = match spec.field("resources") {
+        own if own.is_present() => template::resources(&own, &subject, findings),
+        _ => template::resources(&part.field("resources").enter(), &Subject::Kafka, findings),
+    };
     let mut pool = Pool {
         name: name.to_owned(),
         inherited_labels: labels,
@@ -220,7 +225,7 @@ fn read_pool(
         storage,
         leaving,
         removed: BTreeSet::new(),
-        resources: template::resources(&spec.field("resources"), &subject, findings),
+        resources,
         templates: template::of_pool(
             &part.field("template"),
             Some(&spec.field("template").enter()),

@@ -8,7 +8,7 @@ const NO_LISTENER: &str = "no listener of the cluster uses it";
 /// Reasons why fields that users may rely on have no effect. The longest matching path prefix wins.
 const REASONS: &[(&str, &str)] = &[
     ("spec.kafka.storage.overrides", "storage classes of single brokers are given by node pools"),
-    ("spec.kafka.resources", "set resources in each KafkaNodePool instead"),
+    ("spec.kafka.resources", "every KafkaNodePool sets its own resources"),
     ("spec.kafka.authorization", "this type of authorization does not use it"),
     ("spec.kafka.listeners", "this kind of listener does not use it"),
     ("spec.kafka.template.externalBootstrapService", NO_LISTENER),

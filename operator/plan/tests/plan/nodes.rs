@@ -57,6 +57,21 @@ fn a_pool_that_grows_into_taken_ids_records_other_ids_first() {
 }
 
 #[test]
+fn a_pool_without_resources_inherits_those_of_the_kafka() {
+    let (inherited, own) = (json!({"limits": {"memory": "2Gi"}}), json!({"requests": {"cpu": "2"}}));
+    let kafka = with(&pooled(), "/kafka/resources", inherited.clone());
+    let mut pools = [pool("a", 1, &json!(["controller"])), pool("b", 1, &json!(["broker"]))];
+    pools[1].spec["resources"] = own.clone();
+    let plan = Namespace::default().plan(&kafka, &pools);
+    for (name, expected) in [("my-cluster-a", inherited), ("my-cluster-b", own)] {
+        let set = plan.objects.iter().find(|object| object.key == ObjectKind::StatefulSet.named(name)).unwrap();
+        assert_eq!(set.body["spec"]["template"]["spec"]["containers"][0]["resources"], expected, "{name}");
+    }
+    let said = messages(&plan.status);
+    assert!(!said.iter().any(|message| message.contains("spec.kafka.resources")), "{said:#?}");
+}
+
+#[test]
 fn a_cluster_is_founded_once_and_by_one_controller() {
     let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", 2, &json!(["broker"]))];
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
