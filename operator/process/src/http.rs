@@ -2,6 +2,7 @@
 //!
 //! Serves `/healthy`, `/ready` and `/metrics`, and the aliases that Kubernetes' own components use. It is read-only.
 
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,11 +17,12 @@ use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
 
 use crate::metrics::Metrics;
 
-/// Enough for probes and a few scrapers. Further connections wait.
+/// Enough for probes and a few scrapers. At this limit a new connection replaces the oldest: if it had to wait, idle
+/// connections could make the liveness probe time out, and Kubernetes would kill the operator.
 const CONNECTIONS_MAX: usize = 32;
 /// A connection that sends no request within this time is closed.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -48,10 +50,9 @@ pub(crate) async fn serve(
 ) -> Result<std::net::SocketAddr> {
     let listener = TcpListener::bind(address).await.with_context(|| format!("listen on {address}"))?;
     let bound = listener.local_addr().context("get the listener's address")?;
-    let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     tokio::spawn(async move {
+        let mut open = VecDeque::<JoinHandle<()>>::new();
         loop {
-            let Ok(permit) = Arc::clone(&connections).acquire_owned().await else { return };
             let stream = match listener.accept().await {
                 Ok((stream, _)) => stream,
                 Err(error) => {
@@ -61,8 +62,16 @@ pub(crate) async fn serve(
                     continue;
                 }
             };
+            open.retain(|task| !task.is_finished());
+            if CONNECTIONS_MAX <= open.len()
+                && let Some(oldest) = open.pop_front()
+            {
+                oldest.abort();
+                // Wait for its socket to be closed, so that a flood cannot use up the file descriptors.
+                let _ = oldest.await;
+            }
             let (metrics, readiness) = (Arc::clone(&metrics), readiness.clone());
-            tokio::spawn(async move {
+            open.push_back(tokio::spawn(async move {
                 let answer = service_fn(move |request: Request<Incoming>| {
                     let response = answer(request.uri().path(), &metrics, &readiness);
                     async move { Ok::<_, Infallible>(response) }
@@ -72,8 +81,7 @@ pub(crate) async fn serve(
                 if let Err(error) = server.serve_connection(TokioIo::new(stream), answer).await {
                     tracing::debug!(%error, "an HTTP connection failed");
                 }
-                drop(permit);
-            });
+            }));
         }
     });
     Ok(bound)
@@ -93,4 +101,30 @@ fn answer(path: &str, metrics: &Metrics, readiness: &Readiness) -> Response<Full
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, hyper::header::HeaderValue::from_static(content_type));
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn idle_connections_keep_no_probe_waiting() {
+        let address =
+            serve("127.0.0.1:0".parse().unwrap(), Arc::new(Metrics::new()), Readiness::default()).await.unwrap();
+        // If each held its place until its timeout, the probe would wait for three timeouts.
+        let mut idle = Vec::new();
+        for _ in 0..3 * CONNECTIONS_MAX {
+            idle.push(TcpStream::connect(address).await.unwrap());
+        }
+        let mut probe = TcpStream::connect(address).await.unwrap();
+        probe.write_all(b"GET /healthy HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").await.unwrap();
+        let mut text = String::new();
+        let read = tokio::time::timeout(2 * HEADER_TIMEOUT, probe.read_to_string(&mut text)).await;
+        read.expect("the probe is answered").unwrap();
+        assert!(text.starts_with("HTTP/1.1 200 OK"), "{text}");
+        drop(idle);
+    }
 }
