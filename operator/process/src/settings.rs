@@ -77,7 +77,7 @@ impl Settings {
             Some(other) => bail!("OTTLA_LOG_FORMAT is {other:?} and must be text or json"),
         };
         Ok(Settings {
-            scope: scope(variables.text("STRIMZI_NAMESPACE").as_deref()),
+            scope: scope(variables.text("STRIMZI_NAMESPACE").as_deref())?,
             selector: variables.text("STRIMZI_CUSTOM_RESOURCE_SELECTOR"),
             full_interval: Duration::from_millis(variables.millis("STRIMZI_FULL_RECONCILIATION_INTERVAL_MS", 120_000)?),
             operation_timeout: Duration::from_millis(variables.millis("STRIMZI_OPERATION_TIMEOUT_MS", 300_000)?),
@@ -184,11 +184,14 @@ impl Variables<'_> {
     }
 }
 
-fn scope(namespaces: Option<&str>) -> Scope {
+fn scope(namespaces: Option<&str>) -> Result<Scope> {
     match namespaces {
-        Some("*") => Scope::All,
-        Some(list) => Scope::Some(words(list)),
-        None => Scope::Some(Vec::new()),
+        Some("*") => Ok(Scope::All),
+        Some(list) if list.contains('*') => {
+            bail!("STRIMZI_NAMESPACE is {list:?} and must be a list of namespaces, or * alone")
+        }
+        Some(list) => Ok(Scope::Some(words(list))),
+        None => Ok(Scope::Some(Vec::new())),
     }
 }
 
@@ -253,6 +256,7 @@ mod tests {
             (WATCHED_NAMESPACES, "1", "true or false"),
             ("STRIMZI_LABELS_EXCLUSION_PATTERN", "team/(", "a regular expression"),
             (IGNORED_USERS, "team-(", "a regular expression"),
+            ("STRIMZI_NAMESPACE", "a,*", "* alone"),
             ("OTTLA_LOG_FORMAT", "xml", "text or json"),
             ("OTTLA_HTTP_ADDRESS", "8080", "address:port"),
         ] {
