@@ -21,7 +21,7 @@ struct Entry {
     own: Value,
     /// The fields that the plan applied last. The next apply replaces all of them.
     applied: Value,
-    /// The object as last read from a manifest; null if it is in none.
+    /// The object as last read from a manifest; null if it was never in one.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     manifest: Value,
 }
@@ -72,6 +72,12 @@ impl Objects {
             entry.applied = old.applied;
         }
         Ok(())
+    }
+
+    /// Removes the objects that came from a manifest and are no longer listed. Keeps those that a plan has applied: a
+    /// manifest may only have annotated a generated Secret, whose keys exist nowhere else.
+    pub(crate) fn remove_unlisted(&mut self, is_listed: impl Fn(&ObjectKey) -> bool) {
+        self.0.retain(|key, entry| entry.manifest.is_null() || !entry.applied.is_null() || is_listed(key));
     }
 
     /// Changes the fields that the plan does not own.

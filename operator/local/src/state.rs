@@ -55,6 +55,20 @@ impl State {
         Ok(())
     }
 
+    /// Imports the Secrets and ConfigMaps of the manifests, each with its namespace, and removes those that are no
+    /// longer in the manifests.
+    pub(crate) fn import(&mut self, objects: &[(String, Object)]) -> Result<(), random::Unavailable> {
+        for (home, object) in objects {
+            self.namespaces.entry(home.clone()).or_default().objects.bring(&object.key, object.body.clone())?;
+        }
+        for (name, namespace) in &mut self.namespaces {
+            namespace
+                .objects
+                .remove_unlisted(|key| objects.iter().any(|(home, object)| home == name && object.key == *key));
+        }
+        Ok(())
+    }
+
     /// Writes the status of a resource.
     pub(crate) fn report<K: Marker>(&mut self, resource: &mut CustomResource<K>, status: Value) {
         if let Some(record) = self.resources.get_mut(&key(resource)) {
@@ -122,4 +136,41 @@ impl Namespace {
 
 fn key<K: Marker>(resource: &CustomResource<K>) -> String {
     format!("{} {}/{}", K::NAME, resource.namespace(), resource.name())
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_plan::Action;
+    use serde_json::json;
+
+    use super::*;
+
+    fn secret(name: &str) -> Object {
+        Object { key: ObjectKind::Secret.named(name), body: json!({"metadata": {"name": name}}) }
+    }
+
+    fn stored(state: &State, namespace: &str) -> Vec<String> {
+        state.namespaces[namespace].objects.iter().map(|object| object.key.name).collect()
+    }
+
+    #[test]
+    fn a_secret_that_leaves_the_manifests_is_removed_unless_a_plan_wrote_it() {
+        let listed = |home: &str, name: &str| (home.to_owned(), secret(name));
+        let mut state = State::default();
+        let objects = &mut state.namespaces.entry("a".to_owned()).or_default().objects;
+        objects.create(secret("created").key, json!({})).unwrap();
+        for name in ["annotated", "generated"] {
+            objects.carry_out(&Action::Apply(secret(name))).unwrap();
+        }
+        state
+            .import(&[listed("a", "annotated"), listed("a", "kept"), listed("a", "removed"), listed("b", "kept")])
+            .unwrap();
+        assert_eq!(stored(&state, "b"), ["kept"]);
+
+        // The manifests may also change between two runs.
+        let mut state: State = serde_json::from_str(&serde_json::to_string(&state).unwrap()).unwrap();
+        state.import(&[listed("a", "kept")]).unwrap();
+        assert_eq!(stored(&state, "a"), ["annotated", "created", "generated", "kept"]);
+        assert!(stored(&state, "b").is_empty());
+    }
 }

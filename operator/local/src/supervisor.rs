@@ -179,10 +179,7 @@ impl Supervisor {
         for access in &mut manifests.accesses {
             self.state.identify(access)?;
         }
-        for (namespace, object) in &manifests.objects {
-            let objects = &mut self.state.namespaces.entry(namespace.clone()).or_default().objects;
-            objects.bring(&object.key, object.body.clone())?;
-        }
+        self.state.import(&manifests.objects)?;
         topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
         self.topics.make_due();
         users::report_unserved(&mut manifests.users, &manifests.kafkas, &mut self.state);
