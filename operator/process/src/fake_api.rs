@@ -40,6 +40,8 @@ pub(crate) struct State {
     pub(crate) configs: BTreeMap<String, Value>,
     /// Secrets by name.
     pub(crate) secrets: BTreeMap<String, Value>,
+    /// The name of a Secret that must not be read.
+    pub(crate) forbidden_secret: Option<&'static str>,
     /// Requests by method and kind, such as `PATCH kafkatopics/status`.
     pub(crate) requests: BTreeMap<String, usize>,
     /// Overrides for the metadata of the Kafka resource, the CRD and the namespace, by kind.
@@ -116,6 +118,7 @@ impl Server {
         }
         self.changed.notify_waiters();
         let (status, body) = match answer {
+            Some(answer) if answer["code"] == 403 => (StatusCode::FORBIDDEN, answer),
             Some(answer) if answer["kind"] == "Status" => (StatusCode::CONFLICT, answer),
             Some(answer) => (StatusCode::OK, answer),
             None => (
@@ -245,6 +248,7 @@ impl State {
                 Some(config.clone())
             }
             ("DELETE", ["configmaps", name]) => self.configs.remove(*name),
+            ("GET", ["secrets", name]) if self.forbidden_secret == Some(*name) => forbidden(),
             ("GET", ["secrets", name]) => self.secrets.get(*name).cloned(),
             // Server-side apply of a single manager, which owns everything.
             ("PATCH", ["secrets", name]) => {
@@ -281,6 +285,10 @@ fn keep_page(list: &mut Value, query: &str) {
 
 fn conflict() -> Option<Value> {
     Some(json!({"kind": "Status", "status": "Failure", "code": 409, "reason": "Conflict"}))
+}
+
+fn forbidden() -> Option<Value> {
+    Some(json!({"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "forbidden"}))
 }
 
 /// Applies a JSON merge patch.

@@ -8,7 +8,7 @@
 use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
 use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka, KafkaNodePool};
+use ottla_crds::{CustomResource, Kafka, KafkaNodePool, KafkaUser};
 pub(crate) use ottla_plan::not_ready;
 use ottla_plan::{Plan, REFUSED};
 use serde_json::{Value, json};
@@ -54,6 +54,15 @@ pub(crate) async fn denied(client: &Client, kafka: &Kafka, error: &Error) -> Res
     planned.insert("phase".to_owned(), json!("Blocked"));
     planned.insert("observedGeneration".to_owned(), json!(kafka.metadata.generation.unwrap_or(0)));
     status(client, kafka, &not_ready(&Value::Object(planned), &kafka.status, REFUSED, &why, now())).await
+}
+
+/// Marks a KafkaUser as not ready if the API server denied reading one of its Secrets. The user stays unchanged on the
+/// brokers.
+pub(crate) async fn user_denied(client: &Client, user: &KafkaUser, error: &Error) -> Result<(), Error> {
+    let Some(why) = error.denial() else { return Ok(()) };
+    let mut planned = user.status.as_object().cloned().unwrap_or_default();
+    planned.insert("observedGeneration".to_owned(), json!(user.metadata.generation.unwrap_or(0)));
+    status(client, user, &not_ready(&Value::Object(planned), &user.status, REFUSED, &why, now())).await
 }
 
 /// Writes the status of a resource, unless it is unchanged.

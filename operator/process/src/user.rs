@@ -253,7 +253,10 @@ impl Users {
         let _permit = self.context.writes.acquire().await;
         let user = &task.user;
         let done = match (task.secrets, outcome) {
-            (Err(error), _) => Err(error),
+            (Err(error), _) => {
+                let written = report::user_denied(&self.context.client, user, &error).await;
+                written.and(Err(error))
+            }
             (Ok(_), Outcome::Refused(error)) => {
                 let status = user_failed(user, &error.to_string(), now());
                 let written = report::status(&self.context.client, user, &status).await;

@@ -151,6 +151,20 @@ async fn a_refusal_is_reported_on_the_affected_user_only() {
 }
 
 #[tokio::test]
+async fn a_user_whose_secret_cannot_be_read_is_told_so() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    server.state().forbidden_secret = Some("alice");
+    server.state().apply("alice", &spec("scram-sha-512"));
+    operate(&server, &broker, server.until(|state| state.resources["alice"]["status"].is_object())).await;
+    let status = server.state().resources["alice"]["status"].clone();
+    let condition = &status["conditions"][0];
+    assert_eq!((&condition["type"], &condition["reason"]), (&json!("NotReady"), &json!(REFUSED)));
+    assert!(condition["message"].as_str().unwrap().ends_with("alice in a: forbidden"), "{status}");
+    assert_eq!(status["observedGeneration"], 1);
+    assert!(broker.state().passwords.is_empty());
+}
+
+#[tokio::test]
 async fn users_of_a_cluster_that_manages_none_are_told_so() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     server.state().apply("alice", &spec("tls"));
