@@ -62,7 +62,7 @@ pub(crate) async fn run(
         controller =
             controller.watches_stream_with(owned, |object| wake::cluster_of(&object), kubernetes::resource(kind));
     }
-    let watched = Watched::new(pools, objects, failures);
+    let watched = Watched::new(pools, objects, failures, context.settings.full_interval);
     let kafkas = Arc::new(Kafkas { context, watched, last_key_turn: Mutex::new(Instant::now()) });
     let results = controller.run(reconcile, |_, _: &Infallible, _| Action::await_change(), Arc::clone(&kafkas));
     wake::drive(results, |namespace, name| {

@@ -32,16 +32,18 @@ const DISTRUST: Duration = Duration::from_secs(120);
 /// after etcd is restored from a backup, it resumes from a resource version in the future.
 const UNREAD_MAX: Duration = Duration::from_secs(600);
 
-/// How long Secrets and routes are cached after a pass has read them. Neither is watched, Secrets because the
-/// permission to watch them exposes all of them. This is shorter than the default full reconciliation interval, so each
-/// full reconciliation sees annotations that users have set.
-const SECRETS_KEPT: Duration = Duration::from_secs(100);
+/// The longest time that Secrets and routes are cached after a pass has read them. Neither is watched, Secrets because
+/// the permission to watch them exposes all of them.
+const SECRETS_KEPT_MAX: Duration = Duration::from_secs(100);
 
 /// The cached clusters of one namespace, or of all.
 pub(crate) struct Watched {
     pools: Store<PoolGlimpse>,
     objects: Vec<(ObjectKind, Store<ObjectGlimpse>)>,
     failures: Failures,
+    /// How long Secrets and routes are cached. This is shorter than the full reconciliation interval, so each full
+    /// reconciliation sees annotations that users have set.
+    secrets_kept: Duration,
     passes: Mutex<BTreeMap<Key, Pass>>,
 }
 
@@ -61,8 +63,10 @@ impl Watched {
         pools: Store<PoolGlimpse>,
         objects: Vec<(ObjectKind, Store<ObjectGlimpse>)>,
         failures: Failures,
+        full_interval: Duration,
     ) -> Watched {
-        Watched { pools, objects, failures, passes: Mutex::default() }
+        let secrets_kept = SECRETS_KEPT_MAX.min(full_interval / 6 * 5);
+        Watched { pools, objects, failures, secrets_kept, passes: Mutex::default() }
     }
 
     /// Returns a Kafka resource with its pools and objects, if the cache can be trusted. It is not trusted again until
@@ -71,7 +75,7 @@ impl Watched {
         let (expected, secrets) = {
             let mut passes = self.passes();
             let last = passes.get_mut(&key(kafka))?;
-            last.secrets.take_if(|(read_at, _)| SECRETS_KEPT <= read_at.elapsed());
+            last.secrets.take_if(|(read_at, _)| self.secrets_kept <= read_at.elapsed());
             let secrets = last.secrets.iter().flat_map(|(_, secrets)| secrets).cloned().collect::<Vec<_>>();
             (last.left.take().filter(|_| last.read_at.elapsed() < UNREAD_MAX)?, secrets)
         };
@@ -254,7 +258,12 @@ mod tests {
         let (pools, mut pool_writer) = reflector::store::<PoolGlimpse>();
         let mut writer = Writer::<ObjectGlimpse>::new(kubernetes::resource(ObjectKind::ConfigMap));
         let failures = Failures::default();
-        let watched = Watched::new(pools, vec![(ObjectKind::ConfigMap, writer.as_reader())], failures.clone());
+        let watched = Watched::new(
+            pools,
+            vec![(ObjectKind::ConfigMap, writer.as_reader())],
+            failures.clone(),
+            Duration::from_secs(3600),
+        );
         let kafka: KafkaGlimpse = resource("b", &json!({}));
         let object = |kind: ObjectKind, name: &str| Object { key: kind.named(name), body: json!({}) };
         let plan = Plan { objects: vec![object(ObjectKind::ConfigMap, "x")], ..Plan::default() };
@@ -292,7 +301,7 @@ mod tests {
         watched.read(&kafka);
         watched.expect(&kafka, &plan, &world);
         assert_eq!(names_seen().as_deref(), Some("x s"));
-        tokio::time::advance(SECRETS_KEPT).await;
+        tokio::time::advance(SECRETS_KEPT_MAX).await;
         assert_eq!(names_seen().as_deref(), Some("x"));
         let action = Action::Apply(object(ObjectKind::Secret, "s"));
         watched.read(&kafka);
@@ -301,6 +310,23 @@ mod tests {
 
         writer.apply_watcher_event(&Event::Delete(resource("x", &json!({}))));
         assert_eq!(names_seen(), None, "it was deleted, or is no longer marked as ours");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn secrets_are_read_again_within_a_short_interval() {
+        let (pools, mut writer) = reflector::store::<PoolGlimpse>();
+        writer.apply_watcher_event(&Event::InitDone);
+        let interval = Duration::from_secs(10);
+        let watched = Watched::new(pools, Vec::new(), Failures::default(), interval);
+        let kafka: KafkaGlimpse = resource("b", &json!({}));
+        let (key, mut world) = (ObjectKind::Secret.named("s"), World::default());
+        world.insert(Object { key: key.clone(), body: json!({}) });
+        watched.read(&kafka);
+        for is_cached in [true, false] {
+            watched.expect(&kafka, &Plan::default(), &world);
+            tokio::time::advance(interval / 2).await;
+            assert_eq!(watched.observed(&kafka).unwrap().world.get(&key).is_some(), is_cached);
+        }
     }
 
     #[test]
