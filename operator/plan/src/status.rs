@@ -89,8 +89,7 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     status.insert("readyBrokers".to_owned(), json!(format!("{ready}/{all}")));
     // A warning that is already the reason for `NotReady` is not repeated.
     conditions.extend(of_warnings.into_iter().filter(|warning| warning["reason"] != json!(state.reason)));
-    // A recovering cluster may become ready again before all work is done.
-    if is_settled || (!state.is_ready && phase != RECOVERING) {
+    if is_observed(report, &state) {
         status.insert("observedGeneration".to_owned(), json!(report.kafka.metadata.generation.unwrap_or(0)));
     }
     if let Some(cluster) = report.cluster {
@@ -101,6 +100,11 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     }
     status.insert("conditions".to_owned(), dated(conditions, old, report.now));
     Value::Object(status)
+}
+
+/// Returns whether a status may set `observedGeneration`. A recovering cluster may be ready before all work is done.
+fn is_observed(report: &Report<'_>, state: &State) -> bool {
+    (report.actions.is_empty() && report.waits.is_empty()) || (!state.is_ready && phase(report, state) != RECOVERING)
 }
 
 /// Returns a short description of the cluster's state for the `Phase` column.
@@ -250,7 +254,11 @@ pub(crate) fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMa
         let mut conditions = state_conditions(&state);
         conditions.extend(warnings(&report.findings.warnings, &subject));
         status.insert("conditions".to_owned(), dated(conditions, &pool.status, report.now));
-        status.insert("observedGeneration".to_owned(), json!(pool.metadata.generation.unwrap_or(0)));
+        // A new pool gets 0, because `kubectl wait` ignores a missing field.
+        let observed = status.entry("observedGeneration").or_insert_with(|| json!(0));
+        if is_observed(report, &state) {
+            *observed = json!(pool.metadata.generation.unwrap_or(0));
+        }
         let checked = report.cluster.and_then(|cluster| {
             cluster.pools.iter().find(|checked| checked.name == pool.name()).map(|checked| (cluster, checked))
         });

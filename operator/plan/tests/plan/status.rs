@@ -4,7 +4,7 @@ use ottla_crds::Kafka;
 use ottla_plan::ObjectKind;
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, built, messages, smallest, state, with, write};
+use crate::support::{Namespace, built, built_of, messages, pool, smallest, state, with, write};
 
 fn columns(kafka: &Kafka) -> (&str, &str) {
     (kafka.status["phase"].as_str().unwrap(), kafka.status["readyBrokers"].as_str().unwrap())
@@ -58,6 +58,18 @@ fn a_cluster_is_ready_again_when_its_pod_is_back_although_a_scale_down_goes_on()
     namespace.reconcile(&mut kafka, &mut []);
     assert_eq!((state(&kafka.status).as_str(), &kafka.status["conditions"][1]["type"]), ("Ready", &json!("Scaling")));
     assert_ne!(kafka.status["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
+}
+
+#[test]
+fn a_scaled_pool_is_ready_at_its_generation_only_when_the_scaling_is_done() {
+    let mut pools = [pool("a", 3, &json!(["controller", "broker"]))];
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    pools[0].spec["replicas"] = json!(2);
+    pools[0].metadata.generation = Some(2);
+    for plan in namespace.converge(&mut kafka, &mut pools) {
+        let status = &plan.pool_statuses["a"];
+        assert_eq!(state(status) == "Ready" && status["observedGeneration"] == 2, plan.is_settled(), "{plan}");
+    }
 }
 
 #[test]
