@@ -77,7 +77,8 @@ impl OttlaBroker {
     ) -> Result<OttlaBroker> {
         std::fs::create_dir_all(folder).with_context(|| format!("make {}", folder.display()))?;
         let mut process = Process::start("ottla-broker", command, &folder.join("broker.log"))?;
-        process.wait_for_port(broker, Duration::from_secs(20))?;
+        // The broker binds this port last. Connections to the others wait in their backlogs until it serves.
+        process.wait_for_port(http, Duration::from_secs(20))?;
         Ok(OttlaBroker {
             bootstrap: format!("127.0.0.1:{broker}"),
             controller: format!("127.0.0.1:{controller}"),

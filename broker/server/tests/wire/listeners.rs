@@ -76,11 +76,8 @@ fn launch(folder: &Path, fixed: &str, old: u16, http: u16) -> Logging {
 #[tokio::test(flavor = "multi_thread")]
 async fn listeners_come_and_go_and_one_that_cannot_be_bound_harms_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    let taken = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-    let [old, new] = taken.each_ref().map(|socket| socket.local_addr().unwrap().port());
-    let [listen, controller, http] = free_ports();
-    let [old_socket, new_socket] = taken;
-    drop(old_socket);
+    let [listen, controller, http, old, new] = ottla_harness::ports::free().unwrap();
+    let new_socket = std::net::TcpListener::bind(("127.0.0.1", new)).unwrap();
     let fixed = format!("PLAINTEXT://127.0.0.1:{listen},CONTROLLER://127.0.0.1:{controller}");
     let broker = launch(folder.path(), &fixed, old, http);
     let (mut admin, mut leaving) = (connect(listen).await, connect(old).await);

@@ -35,8 +35,7 @@ fn levels() -> &'static Levels {
 }
 
 fn free_ports() -> [u16; 3] {
-    let sockets: Vec<_> = (0..3).map(|_| std::net::TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-    [0, 1, 2].map(|place: usize| sockets[place].local_addr().unwrap().port())
+    ottla_harness::ports::free().unwrap()
 }
 
 struct Broker {
@@ -335,14 +334,8 @@ impl Logging {
         command.args(["--controller-listen", &controller.to_string()]).arg("--data-dir").arg(folder.join("data"));
         command.args(more).stderr(std::fs::File::create(&log).unwrap());
         let broker = Logging { _process: Process(command.spawn().unwrap()), listen, http, log };
-        let deadline = deadline();
-        loop {
-            match TcpStream::connect(listen).await {
-                Ok(client) => return (broker, client),
-                Err(error) => assert!(std::time::Instant::now() < deadline, "{error}"),
-            }
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
+        broker.wait_for("serving").await;
+        (broker, TcpStream::connect(listen).await.unwrap())
     }
 
     fn lines(&self) -> String {
