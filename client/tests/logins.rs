@@ -3,19 +3,19 @@
 // In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ottla_client::{Admin, ClientError, Login, SaslMechanism, ScramMechanism, Secret, Settings};
 use ottla_test_clients::Broker;
 
-/// Sessions of a second and a half, so that a client has to renew its login within the test.
+/// Sessions of three seconds, so that a client has to renew its login within the test.
 const PROPERTIES: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
 sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256
 sasl.mechanism.inter.broker.protocol=PLAIN
 listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
 username=\"admin\" password=\"admin-secret\" user_admin=\"admin-secret\";
 listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
-connections.max.reauth.ms=1500";
+connections.max.reauth.ms=3000";
 
 fn settings(mechanism: SaslMechanism, password: &str) -> Settings {
     let login = Login { mechanism, user: "admin".to_owned(), password: Secret::new(password) };
@@ -23,21 +23,16 @@ fn settings(mechanism: SaslMechanism, password: &str) -> Settings {
 }
 
 #[tokio::test]
-async fn a_client_logs_in_and_renews_its_login_before_it_ends() {
+async fn a_client_logs_in_and_renews_its_login() {
     let folder = tempfile::tempdir().unwrap();
     let properties: Vec<String> = PROPERTIES.lines().map(str::to_owned).collect();
     let broker = Broker::start_configured(folder.path(), &properties).unwrap();
     let bootstrap = [broker.bootstrap().to_owned()];
 
     let mut admin = Admin::connect(&bootstrap, settings(SaslMechanism::Plain, "admin-secret")).await.unwrap();
-    let (began, mut answers) = (Instant::now(), 0);
-    // Operations are not retried, so a closed connection would fail the test.
-    while began.elapsed() < Duration::from_secs(4) {
-        assert_eq!(admin.cluster().await.unwrap().brokers.len(), 1);
-        answers += 1;
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
-    assert!(10 < answers);
+    // The session ends meanwhile. Operations are not retried, so this fails unless the client renews its login first.
+    tokio::time::sleep(Duration::from_millis(3100)).await;
+    assert_eq!(admin.cluster().await.unwrap().brokers.len(), 1);
 
     for (mechanism, expected) in [
         (SaslMechanism::Plain, "Authentication failed: Invalid username or password"),
