@@ -36,7 +36,7 @@ pub(crate) struct Session<F: Files> {
     /// The metadata offset at which the partitions were looked up. Topics and permissions may change when it does.
     looked_up_at: Offset,
     /// The follower for which they were looked up.
-    follower: Option<NodeId>,
+    follower: Option<Follower>,
 }
 
 /// One partition of a session.
@@ -227,9 +227,9 @@ impl<F: Files> Session<F> {
         is_throttled: bool,
         find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
     ) -> Progress {
-        let follower = limits.follower.map(|follower| follower.node);
-        if std::mem::replace(&mut self.follower, follower) != follower {
-            // A different reader may be entitled to different data.
+        if std::mem::replace(&mut self.follower, limits.follower) != limits.follower {
+            // A different reader may be entitled to different data. And a follower with a new broker epoch can rejoin
+            // the ISR of a partition only after a read has reported that epoch, even if the partition is idle.
             for (key, position) in &mut self.positions {
                 position.let_go();
                 if !std::mem::replace(&mut position.is_queued, true) {

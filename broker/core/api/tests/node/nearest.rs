@@ -76,6 +76,11 @@ impl Racks {
         self.fetch(offset, (-1, -1), request, 17)
     }
 
+    /// Fetches as a consumer that does not wait.
+    fn consume_now(&mut self, offset: i64) -> Came {
+        self.fetch(offset, (-1, -1), FetchRequest::default(), 17)
+    }
+
     /// Fetches as another broker's replica, in its own session.
     pub(crate) fn replicate(&mut self, id: i32, offset: i64, session: (i32, i32)) -> Came {
         self.replicate_in(id, offset, (0, -1), session)
@@ -218,6 +223,26 @@ fn a_replica_that_could_not_take_an_answer_is_told_again_what_is_committed() {
     let outdated = racks.world.late(outdated).unwrap();
     racks.remove_replica_3();
     assert_eq!(told_next(&mut racks, outdated, (1, 0)), Some((-1, 1)));
+}
+
+#[test]
+fn a_new_broker_epoch_in_a_session_reaches_the_partitions_that_the_request_does_not_list() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut racks = Racks::new(folder.path(), "");
+    assert!(matches!(racks.world.send_batch("flights", &batch(&["a"], None), 1), Came::Reply(_)));
+    drop(racks.replicate(2, 0, (0, -1)));
+    drop(racks.replicate(3, 1, (0, -1)));
+    // The leader ignores the progress of a follower that has no broker epoch yet.
+    let replica_epoch = std::mem::replace(&mut racks.epochs[0], -1);
+    let first = later(&racks.replicate(2, 1, (0, 0)));
+    racks.world.pass(600);
+    let session_id = read::<FetchResponse<'_>>(&racks.world.late(first).unwrap(), 17).session_id;
+    assert_eq!(told(&reply(racks.consume_now(0))), Some((-1, 0)));
+
+    let replica_state = ReplicaState { replica_id: 2, replica_epoch };
+    let request = FetchRequest { replica_state, session_id, session_epoch: 1, ..FetchRequest::default() };
+    drop(racks.world.send(&request, 17));
+    assert_eq!(told(&reply(racks.consume_now(0))), Some((-1, 1)));
 }
 
 /// The replica's log may diverge from the leader's, and it would treat its own records as committed.
