@@ -16,7 +16,7 @@ use crate::error::ClientError;
 pub struct BrokerSetting {
     /// The value; `None` if it is unset or sensitive.
     pub value: Option<String>,
-    /// Whether it was set dynamically, for this broker or cluster-wide.
+    /// True if the value was set dynamically, for this broker or cluster-wide.
     pub is_dynamic: bool,
 }
 

@@ -182,7 +182,7 @@ pub struct ObservedDirectory {
 pub struct Setting {
     /// Its value, or `None` if it is unset and has no default.
     pub value: Option<String>,
-    /// Whether it was set at run time rather than read from a file.
+    /// True if the value was set at run time rather than read from a file.
     pub is_dynamic: bool,
 }
 

@@ -24,7 +24,7 @@ const REPORTER: &str = "strimzi.io/cluster-operator";
 /// How many topics and users are written at a time: enough to keep an API server busy without being throttled by it.
 pub(crate) const WRITES_MAX: usize = 16;
 
-/// How many users of all clusters are processed at a time. Each takes tens of kilobytes with its Secret and its plan.
+/// The limit on users being processed at once, across all clusters. Each needs tens of kilobytes for its Secret and plan.
 /// This is four full batches, so that a cluster with unresponsive brokers does not hold up the others.
 pub(crate) const USERS_MAX: u32 = 800;
 

@@ -14,7 +14,7 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 /// The reserve: enough for a three-node cluster with its two authorities and the operator's own certificate.
 const RESERVE: [(KeySize, usize); 3] = [(KeySize::Elliptic, 6), (KeySize::Node, 4), (KeySize::Authority, 2)];
-/// How many clusters may wait for keys. Each occupies a reconciliation slot, and this is half of those slots.
+/// The limit on clusters waiting for keys. Each holds a reconciliation slot, so this leaves half of the slots free.
 const WAITING_MAX: usize = 4;
 /// The delay after a failure of the random source. An immediate retry would spin.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);

@@ -62,7 +62,7 @@ pub(crate) struct Segment<F: Files> {
     used: bool,
     /// Whether a failed lookup has already rebuilt the indexes or found a corrupt batch. Repeating that cannot help.
     was_checked: bool,
-    /// Whether a rebuild of the indexes failed halfway, so that they lack entries.
+    /// True if an index rebuild failed partway and left the indexes incomplete.
     is_half_indexed: bool,
     /// The number of failed writes that were truncated away. Until the file is synced, a power failure can restore
     /// them.

@@ -54,7 +54,7 @@ pub struct PartitionChange<'a> {
     pub directories: Vec<(NodeId, Uuid)>,
     /// The target replicas and their reassignment.
     pub assignment: Assignment,
-    /// Whether the leader has recovered from an unclean election.
+    /// The leader's recovery state after an unclean election.
     pub recovery: LeaderRecovery,
     elr: Vec<NodeId>,
 }

@@ -5,7 +5,7 @@ use ottla_wire::{Array, PartitionChangeRecord, PartitionRecord};
 
 use super::features::Features;
 
-/// Whether the leader has recovered from an unclean election.
+/// The leader's recovery state after an unclean election.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum LeaderRecovery {
     /// The leader was elected cleanly, or has recovered since.
@@ -49,7 +49,7 @@ pub struct Partition {
     pub adding: Vec<NodeId>,
     /// The leader; `None` if no replica can lead.
     pub leader: Option<NodeId>,
-    /// Whether the leader has recovered from an unclean election.
+    /// The leader's recovery state after an unclean election.
     pub recovery: LeaderRecovery,
     /// Incremented with each leader change.
     pub leader_epoch: LeaderEpoch,

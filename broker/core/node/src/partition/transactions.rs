@@ -29,7 +29,7 @@ const GUARD_LIFETIME: Duration = Duration::from_secs(600);
 pub struct Marker {
     /// The producer whose transaction ends.
     pub producer: Producer,
-    /// Whether it commits or aborts.
+    /// The transaction's outcome: commit or abort.
     pub outcome: Outcome,
     /// Fences the markers of earlier coordinators.
     pub coordinator_epoch: i32,
