@@ -19,7 +19,11 @@ use crate::options::LogFormat;
 
 /// The names of our loggers, and Kafka's name for the audit log. Other names are rejected, as Kafka rejects unknown
 /// loggers.
-const LOGGERS: &[&str] = &["ottla_server", "ottla_api", "ottla_node", "ottla_disk", AUDIT];
+const LOGGERS: &[&str] = &["ottla_server", "ottla_api", NODE, "ottla_disk", AUDIT];
+/// The logger that also stands for the components of a node.
+const NODE: &str = "ottla_node";
+/// The targets of those components. Each has the level of [`NODE`], unless it is given its own.
+const COMPONENTS: &[&str] = &["ottla_controller", "ottla_coordinators", "ottla_peers", "ottla_replicas"];
 /// The logger for authorization: denied requests at INFO, allowed ones at DEBUG.
 pub(crate) const AUDIT: &str = "kafka.authorizer.logger";
 /// Kafka's name for the root logger.
@@ -49,7 +53,7 @@ pub fn start(levels: &str, format: LogFormat) -> Result<Levels> {
     let mut state: BTreeMap<String, LevelFilter> =
         targets.iter().map(|(target, level)| (target.to_owned(), level)).collect();
     state.insert(ROOT.to_owned(), initial);
-    let (filter, reload) = reload::Layer::new(targets);
+    let (filter, reload) = reload::Layer::new(with_components(targets));
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
     let lines = match format {
         LogFormat::Text => lines.boxed(),
@@ -72,8 +76,8 @@ impl Loggers for Levels {
     }
 
     fn check(&self, logger: &str, level: Option<&str>) -> Result<(), String> {
-        let known =
-            logger == ROOT || LOGGERS.iter().any(|own| logger == *own || logger.starts_with(&format!("{own}::")));
+        let known = logger == ROOT
+            || LOGGERS.iter().chain(COMPONENTS).any(|own| logger == *own || logger.starts_with(&format!("{own}::")));
         if !known {
             return Err(format!("Logger {logger} does not exist!"));
         }
@@ -92,8 +96,16 @@ impl Loggers for Levels {
         let root = state.get(ROOT).copied().unwrap_or(self.initial);
         let others = state.iter().filter(|(name, _)| *name != ROOT).map(|(name, level)| (name.clone(), *level));
         let targets = Targets::new().with_default(root).with_targets(others);
-        self.reload.reload(targets).map_err(|error| format!("change the log levels: {error}"))
+        self.reload.reload(with_components(targets)).map_err(|error| format!("change the log levels: {error}"))
     }
+}
+
+/// Extends the level of [`NODE`] to the components that have none of their own.
+fn with_components(targets: Targets) -> Targets {
+    let level_of = |name: &str| targets.iter().find(|(target, _)| *target == name).map(|(_, level)| level);
+    let Some(level) = level_of(NODE) else { return targets };
+    let inheriting: Vec<_> = COMPONENTS.iter().filter(|name| level_of(name).is_none()).collect();
+    targets.with_targets(inheriting.into_iter().map(|name| (*name, level)))
 }
 
 fn level_of(logger: &str, word: &str) -> Result<LevelFilter, String> {
@@ -124,6 +136,14 @@ fn kafka_word(level: LevelFilter) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_level_of_the_node_applies_to_components_without_their_own() {
+        let targets = with_components("info,ottla_node=debug,ottla_controller=warn".parse().unwrap());
+        assert!(targets.would_enable("ottla_replicas::fetcher", &tracing::Level::DEBUG));
+        assert!(!targets.would_enable("ottla_controller::lead", &tracing::Level::INFO));
+        assert!(!targets.would_enable("ottla_api", &tracing::Level::DEBUG));
+    }
 
     #[test]
     fn levels_change_and_go_back() {

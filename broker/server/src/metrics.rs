@@ -1,7 +1,7 @@
 //! Renders a node's metrics in Prometheus' text format, under the names that Strimzi's JMX rules produce and its
 //! dashboards and alerts query.
 //!
-//! The node does the measuring (`ottla_node::measure`), and the shell counts connections. JVM metrics (heap, garbage
+//! The node does the measuring (`ottla_node::metrics`), and the shell counts connections. JVM metrics (heap, garbage
 //! collection, thread pools) have no equivalent and are not faked; the process's memory is reported instead. The
 //! traffic between voters (`kafka_server_raftchannelmetrics_*`, `…_raftmetrics_fetch_records_rate`) is not reported
 //! either: a dashboard then shows "no data", whereas a constant 0 would look like a stalled quorum.
@@ -20,8 +20,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use ottla_node::measure::QuorumMeasures;
-use ottla_node::{Measures, Stage};
+use ottla_controller::QuorumMetrics;
+use ottla_node::{NodeMetrics, Stage};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -56,7 +56,7 @@ struct Reading {
 }
 
 impl Reading {
-    fn take(runtime: &Handle, quorum: &QuorumMeasures) -> Reading {
+    fn take(runtime: &Handle, quorum: &QuorumMetrics) -> Reading {
         let runtime = runtime.metrics();
         let threads = 0..runtime.num_workers();
         Reading {
@@ -77,7 +77,7 @@ impl Exposition {
 
     /// Starts reporting on the node and its listeners.
     pub(crate) fn on_open(&self, shell: Arc<Shell>, listeners: watch::Receiver<Vec<Arc<Served>>>) {
-        let last = Mutex::new(Reading::take(&self.runtime, &shell.node.measure().quorum));
+        let last = Mutex::new(Reading::take(&self.runtime, &shell.node.metrics().quorum));
         let open = self.open.set(Open { shell, listeners, last });
         debug_assert!(open.is_ok(), "a process has one node");
     }
@@ -92,7 +92,9 @@ impl Answers for Exposition {
             return Standing::Failed(failure);
         }
         match open.shell.node.stage() {
-            Stage::Running if open.shell.node.is_joining() => Standing::Busy("starting: joining the metadata quorum"),
+            Stage::Running if open.shell.node.controller.is_joining() => {
+                Standing::Busy("starting: joining the metadata quorum")
+            }
             Stage::Running => Standing::Ready,
             Stage::NotRunning | Stage::Starting => {
                 Standing::Busy("starting: registering with the controller and catching up with the metadata")
@@ -117,7 +119,7 @@ impl Answers for Exposition {
 
 impl Open {
     fn render(&self, page: &mut Page, runtime: &Handle) {
-        let measures = self.shell.node.measure();
+        let measures = self.shell.node.metrics();
         partitions::render(page, &measures);
         cleaner::render(page, &measures.cleaner);
         transactions::render(page, &measures);
@@ -133,7 +135,7 @@ impl Open {
         telemetry::render(page, node.telemetry(), now);
     }
 
-    fn sockets(&self, page: &mut Page, measures: &Measures) {
+    fn sockets(&self, page: &mut Page, measures: &NodeMetrics) {
         let traffic = &self.shell.traffic;
         page.family("kafka_server_socket_server_metrics_connection_count", "gauge", "Open connections.");
         // In Kafka each network thread serves one listener. Our threads serve all listeners, and are reported together

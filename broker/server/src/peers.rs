@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use ottla_config::{BrokerConfig, SecurityProtocol};
-use ottla_node::network::{Address, Exchanged, Link, Lost, Network};
+use ottla_peers::network::{Address, Exchanged, Link, Lost, Network};
 use ottla_sasl::{LoginError, Next, PendingLogin};
 use ottla_vocabulary::Login;
 use ottla_waiting::BoxFuture;

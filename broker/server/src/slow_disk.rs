@@ -10,8 +10,8 @@ use ottla_api::{Answer, Apis, Hooks, Listener, ListenerRole, Peer};
 use ottla_commit_log::{Descriptor, Entry, Facts, FileError, Files, LogFile};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::{DirectoryLock, Disk, Handle, OpenFile};
-use ottla_node::network::Alone;
 use ottla_node::{Node, Setup, format_if_new};
+use ottla_peers::network::Alone;
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_vocabulary::{Principal, Timestamp};
 use ottla_waiting::{Runtime, Soon};
@@ -365,11 +365,11 @@ fn a_pending_sync_is_shared_and_blocks_no_other_request() {
         assert!(broker.is_answered(&produce(healthy, batch), 9).await, "the other disk syncs");
         assert!(broker.is_answered(&list(slow), 8).await, "the partition itself is not locked meanwhile");
         assert!(unsynced.iter().all(|request| !request.is_finished()), "nothing is acknowledged that is not synced");
-        assert!(0 < broker.apis.node().measure().waiting_produces, "metrics tell of it");
+        assert!(0 < broker.apis.node().metrics().waiting_produces, "metrics tell of it");
         broker.disk.set(Hangs::Nothing);
         for request in unsynced {
             assert!(tokio::time::timeout(SOON, request).await.is_ok_and(|answered| answered.unwrap()));
         }
-        assert_eq!(broker.apis.node().measure().waiting_produces, 0);
+        assert_eq!(broker.apis.node().metrics().waiting_produces, 0);
     });
 }

@@ -288,7 +288,7 @@ impl Cluster {
 
     /// Returns the nodes that consider themselves the active controller.
     pub fn active(&self) -> Vec<usize> {
-        let is_active = |place: &usize| self.node(*place).is_some_and(|node| node.measure_quorum().is_active);
+        let is_active = |place: &usize| self.node(*place).is_some_and(|node| node.controller.metrics().is_active);
         (0..self.len()).filter(is_active).collect()
     }
 
@@ -306,7 +306,7 @@ impl Cluster {
     pub fn describe(&self, place: usize) -> String {
         let id = self.members[place].id;
         let Some(node) = self.node(place) else { return format!("node {id} without a process") };
-        let (stage, quorum, end) = (node.stage(), node.measure_quorum(), node.image().end);
+        let (stage, quorum, end) = (node.stage(), node.controller.metrics(), node.image().end);
         format!("node {id}: {stage:?}, knows the metadata up to {end}, {quorum:?}")
     }
 

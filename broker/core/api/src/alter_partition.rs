@@ -1,10 +1,10 @@
 //! AlterPartition: a leader asks the controller to change the ISR. Needs ClusterAction on the cluster.
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_metadata::image::LeaderRecovery;
-use ottla_node::controller::Controller;
 use ottla_vocabulary::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId};
 use ottla_wire::alter_partition_response::{PartitionData, TopicData};
 use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, Budget, ErrorCode};
@@ -57,13 +57,13 @@ pub(crate) fn handle<F: Files>(
         }
     }
     let leader = (NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
-    let (altered, saw) = controller.alter_partitions(context.view.config, leader, &asked, context.now);
+    let (altered, commit_point) = controller.alter_partitions(context.view.config, leader, &asked, context.now);
     let reply = match altered {
         Ok(altered) => head.encode(&answer(head.throttle(), &asked, altered))?,
         Err(Refusal { code, .. }) => head.encode(&refuse(code))?,
     };
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(saw, timeout, reply, move |code| head.encode(&refuse(code))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| head.encode(&refuse(code))))
 }
 
 fn answer(throttle_time_ms: i32, asked: &[InSync], altered: Vec<Altered>) -> AlterPartitionResponse<'static> {

@@ -1,9 +1,9 @@
 //! AlterPartitionReassignments (KIP-455): starts or cancels reassignments. Needs Alter on the cluster.
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::reassign::{Reassignment, decide_reassign};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
-use ottla_node::controller::Controller;
 use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_wire::alter_partition_reassignments_response::{ReassignablePartitionResponse, ReassignableTopicResponse};
 use ottla_wire::{AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, Budget, ErrorCode};
@@ -65,9 +65,9 @@ pub(crate) fn handle<F: Files>(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, &asked, &Ok(decision.reply))?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &asked, &Err(Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &asked, &Err(Refusal::of(code)))))
 }
 
 /// Encodes the response. `decided` holds the results of all partitions in order, or the refusal of the whole request.

@@ -38,7 +38,9 @@ pub(crate) fn handle<'a, F: Files>(
     for ((topic, index), path) in wanted {
         let moved = match TopicName::new(&topic) {
             _ if !is_allowed => Err(ErrorCode::ClusterAuthorizationFailed),
-            Ok(name) if 0 <= index => apis.node.relocate(&TopicPartition::new(name, PartitionIndex(index)), &path),
+            Ok(name) if 0 <= index => {
+                apis.node.replicas.relocate(&TopicPartition::new(name, PartitionIndex(index)), &path)
+            }
             Err(_) if TopicName::LENGTH_MAX < topic.len() => Err(ErrorCode::InvalidTopicException),
             _ => Err(ErrorCode::UnknownTopicOrPartition),
         };

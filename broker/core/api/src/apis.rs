@@ -10,9 +10,9 @@ use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_node::Node;
-use ottla_node::backlog::Backlog;
 use ottla_vocabulary::Now;
 use ottla_waiting::Soon;
+use ottla_waiting::backlog::Backlog;
 
 use crate::answer::{Answer, Answered, DescriptorOf, Failure, now};
 use crate::audit::{Audit, NoAudit};
@@ -151,7 +151,7 @@ impl<F: Files> Apis<F> {
     pub fn on_closed(&self, peer: &Peer) {
         if peer.listener.role == ListenerRole::Controller {
             let way = peer.address;
-            drop(self.node.controller.ask(move |controller, _, now| controller.on_connection_closed(way, now)));
+            drop(self.node.controller.submit(move |controller, _, now| controller.on_connection_closed(way, now)));
         }
     }
 

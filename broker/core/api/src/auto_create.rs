@@ -7,12 +7,11 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
+use ottla_controller::{Controller, Replied};
+use ottla_coordinators::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::decide_create_topics;
-use ottla_node::controller::{Controller, Replied};
-use ottla_node::coordinator::OFFSETS_TOPIC;
-use ottla_node::peers::PeerAnswer;
-use ottla_node::transactions::TRANSACTIONS_TOPIC;
+use ottla_peers::PeerAnswer;
 use ottla_quotas::Kind;
 use ottla_vocabulary::{Now, TopicName};
 use ottla_waiting::{Lock, Rank};
@@ -153,7 +152,7 @@ pub(crate) fn create_soon<F: Files>(apis: &Apis<F>, mut topics: Vec<CreatableTop
             response.topics.iter().for_each(|topic| log_failure(&topic));
             Ok(Ok(()))
         };
-        if let Err(code) = asking.ask_active(request, decide, read).await {
+        if let Err(code) = asking.controller.call_active(request, decide, read).await {
             tracing::warn!("cannot auto-create topics: {}", code.name());
         }
         drop(reservation);

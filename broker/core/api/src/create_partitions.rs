@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_partitions::decide_create_partitions;
-use ottla_node::controller::Controller;
 use ottla_wire::create_partitions_response::CreatePartitionsTopicResult;
 use ottla_wire::{Budget, CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
 
@@ -56,9 +56,9 @@ pub(crate) fn handle<F: Files>(
     let head = mutations.head();
     let names: Vec<String> = topics.into_iter().map(|topic| topic.name.into_owned()).collect();
     let reply = encode(head, &names, &refused, &decision.reply)?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &names, &refused, &Err(Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &names, &refused, &Err(Refusal::of(code)))))
 }
 
 /// Encodes the response. `decided` holds the result for each of `names`, or one refusal for all of them.

@@ -6,10 +6,9 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use ottla_commit_log::Files;
+use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::{decide_create_topics, refused};
-use ottla_node::METADATA_TOPIC;
-use ottla_node::controller::Controller;
 use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::{Budget, CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
@@ -87,9 +86,9 @@ pub(crate) fn handle<F: Files>(
     let head = mutations.head();
     let names: Vec<Cow<'static, str>> = decided.iter().map(|topic| topic.name.clone()).collect();
     let reply = encode(head, results.iter().cloned().chain(decided).collect())?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(saw, timeout, reply, move |code| {
+    Ok(Decided::once(commit_point, timeout, reply, move |code| {
         let late = names.iter().map(|name| refused(name, Refusal::of(code)));
         encode(head, results.into_iter().chain(late).collect())
     }))

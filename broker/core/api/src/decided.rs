@@ -5,9 +5,9 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::backlog::Waiting;
-use ottla_node::controller::{ActiveController, Saw};
+use ottla_controller::{ActiveController, CommitPoint};
 use ottla_vocabulary::Duration;
+use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{Soon, Wanted};
 use ottla_wire::ErrorCode;
 
@@ -28,7 +28,7 @@ pub(crate) enum Decided<F: Files> {
 
 /// The reply for a decision that takes effect, and a fallback for one that does not.
 pub(crate) struct Depending {
-    saw: Result<Saw, ErrorCode>,
+    commit_point: Result<CommitPoint, ErrorCode>,
     /// How long the client waits.
     timeout: Duration,
     reply: Encoded,
@@ -44,12 +44,12 @@ impl<F: Files> From<Encoded> for Decided<F> {
 impl<F: Files> Decided<F> {
     /// Replies once a decision takes effect. `otherwise` builds the reply if that fails or takes longer than `timeout`.
     pub(crate) fn once(
-        saw: Result<Saw, ErrorCode>,
+        commit_point: Result<CommitPoint, ErrorCode>,
         timeout: Duration,
         reply: Encoded,
         otherwise: impl FnOnce(ErrorCode) -> Result<Encoded, Failure> + Send + 'static,
     ) -> Decided<F> {
-        Decided::Depends(Depending { saw, timeout, reply, otherwise: Box::new(otherwise) })
+        Decided::Depends(Depending { commit_point, timeout, reply, otherwise: Box::new(otherwise) })
     }
 }
 
@@ -78,7 +78,7 @@ impl<F: Files> Apis<F> {
         // A request that the client abandons while it is queued is not decided.
         let (wanted, frame) = Wanted::new(frame);
         let (deciding, head) = (Arc::clone(&self), late.head);
-        let decided = self.node.controller.ask(move |controller, _, now| {
+        let decided = self.node.controller.submit(move |controller, _, now| {
             let frame = frame.take()?;
             let known = deciding.known();
             let context = late.context(now, known.view(&deciding));
@@ -95,8 +95,8 @@ impl<F: Files> Apis<F> {
     }
 
     async fn conclude(&self, head: Head, depending: Depending) -> Answer<DescriptorOf<F>> {
-        let Depending { saw, timeout, reply, otherwise } = depending;
-        match self.node.takes_effect(saw, timeout).await {
+        let Depending { commit_point, timeout, reply, otherwise } = depending;
+        match self.node.wait_until_visible(commit_point, timeout).await {
             Ok(()) => reply.into(),
             Err(code) => otherwise(code).map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),
         }

@@ -9,12 +9,12 @@ pub(crate) mod login;
 use std::collections::BTreeSet;
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::Outcome;
 use ottla_metadata::decide::tokens::{
     NewToken, TokenChange, decide_create_token, decide_expire_token, decide_renew_token,
 };
 use ottla_metadata::image::Token;
-use ottla_node::controller::Controller;
 use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Principal, Timestamp};
 use ottla_wire::describe_delegation_token_response::{DescribedDelegationToken, DescribedDelegationTokenRenewer};
@@ -133,8 +133,10 @@ fn conclude<F: Files, T: 'static>(
 ) -> Result<Decided<F>, Failure> {
     let (head, decision) = (context.head, decision.ok_or(Failure::NoController)?);
     let reply = encode(head, decision.reply.map_err(|refusal| refusal.code))?;
-    let saw = controller.append(&decision.records, context.now);
-    Ok(Decided::once(saw, context.view.config.network.request_timeout, reply, move |code| encode(head, Err(code))))
+    let commit_point = controller.append(&decision.records, context.now);
+    Ok(Decided::once(commit_point, context.view.config.network.request_timeout, reply, move |code| {
+        encode(head, Err(code))
+    }))
 }
 
 fn created(head: Head, result: Result<(Token, Vec<u8>), ErrorCode>) -> Result<Encoded, Failure> {

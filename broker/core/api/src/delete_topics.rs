@@ -5,10 +5,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::Image;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::delete_topics::decide_delete_topics;
-use ottla_node::controller::Controller;
 use ottla_vocabulary::{TopicId, Uuid};
 use ottla_wire::delete_topics_response::DeletableTopicResult;
 use ottla_wire::{Budget, DeleteTopicsRequest, DeleteTopicsResponse, ErrorCode};
@@ -53,9 +53,9 @@ pub(crate) fn handle<F: Files>(
 
     let head = mutations.head();
     let reply = encode(head, &topics, &decision.reply)?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &topics, &Err(Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &topics, &Err(Refusal::of(code)))))
 }
 
 /// Looks up and authorizes the requested topics.

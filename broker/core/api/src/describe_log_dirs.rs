@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::measure::DirectoryMeasures;
+use ottla_replicas::metrics::DirectoryMetrics;
 use ottla_vocabulary::{PartitionIndex, TopicName};
 use ottla_wire::describe_log_dirs_response::{DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic};
 use ottla_wire::{Budget, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
@@ -41,11 +41,11 @@ pub(crate) fn handle<'a, F: Files>(
         }
     }
     let node = Arc::clone(&apis.node);
-    let measured = async move { node.measure_directories(asked.as_ref()).await };
+    let measured = async move { node.replicas.describe_directories(asked.as_ref()).await };
     Ok(apis.answer_later(context, measured, answer))
 }
 
-fn answer(context: &Context<'_>, directories: Vec<DirectoryMeasures>) -> Result<Encoded, Failure> {
+fn answer(context: &Context<'_>, directories: Vec<DirectoryMetrics>) -> Result<Encoded, Failure> {
     let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
     let results = directories.into_iter().map(|directory| {
         let topics = directory.logs.into_iter().map(|(name, logs)| {

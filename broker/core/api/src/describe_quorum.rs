@@ -3,9 +3,8 @@
 use std::borrow::Cow;
 
 use ottla_commit_log::Files;
+use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::Image;
-use ottla_node::METADATA_TOPIC;
-use ottla_node::controller::Controller;
 use ottla_quorum::{Description, ReplicaState as Replica};
 use ottla_vocabulary::Uuid;
 use ottla_wire::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};

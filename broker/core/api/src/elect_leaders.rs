@@ -2,10 +2,10 @@
 //! Alter on the cluster.
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::elect::{Elections, decide_elect_leaders};
 use ottla_metadata::decide::leadership::Election;
-use ottla_node::controller::Controller;
 use ottla_vocabulary::PartitionIndex;
 use ottla_wire::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use ottla_wire::{Budget, ElectLeadersRequest, ElectLeadersResponse, ErrorCode};
@@ -62,9 +62,11 @@ pub(crate) fn handle<F: Files>(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, ErrorCode::None, decision.reply)?;
-    let saw = controller.append_independent(&decision.records, context.now);
+    let commit_point = controller.append_independent(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(saw, timeout, reply, move |code| refuse(head, &Refusal::of(code), &named.unwrap_or_default())))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| {
+        refuse(head, &Refusal::of(code), &named.unwrap_or_default())
+    }))
 }
 
 /// Builds the response to a request that is refused as a whole. The error is repeated for each partition.

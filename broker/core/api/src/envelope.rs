@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::controller::ActiveController;
+use ottla_controller::ActiveController;
 use ottla_vocabulary::{Duration, Principal, Secret};
 use ottla_waiting::{Soon, before};
 use ottla_wire::{
@@ -88,7 +88,7 @@ pub(crate) fn forward<F: Files>(
                             node.runtime().sleep_until(node.runtime().now().instant + DEPOSED_GRACE).await;
                         };
                         let envelope = wrap(&late.peer, &frame);
-                        let asked = before(deposed, node.controller.ask_other(&address, &envelope, timeout)).await;
+                        let asked = before(deposed, node.controller.forward(&address, &envelope, timeout)).await;
                         let Some(answer) = asked else { continue };
                         match answer.and_then(|answer| Ok(unwrap_response(&answer.read()?, late.head))) {
                             Ok(Some(answer)) => return answer,

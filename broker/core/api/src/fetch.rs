@@ -8,15 +8,17 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_controller::{Controller, METADATA_DISK, METADATA_TOPIC, METADATA_TOPIC_ID, MetadataFetch, MetadataRead};
 use ottla_metadata::image::Partition;
-use ottla_node::fetch_sessions::{
-    BorrowedSession, Limits, Owner, PartitionAnswer, Progress, SessionFields, SessionKind,
-};
-use ottla_node::network::Address;
-use ottla_node::partition::{Follower, Isolation, PartitionRequest, Place, Read, Scope, TopicKey};
+use ottla_peers::network::Address;
 use ottla_quorum::ReplicaKey;
 use ottla_quotas::Kind;
-use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, Uuid};
+use ottla_replicas::fetch_sessions::{
+    BorrowedSession, Limits, Owner, PartitionAnswer, Progress, SessionFields, SessionKind,
+};
+use ottla_replicas::partition::{Follower, Isolation, PartitionRequest, Place, Read, Scope, TopicKey};
+use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, TopicId, Uuid};
 use ottla_waiting::{Soon, before};
 use ottla_wire::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
@@ -258,26 +260,59 @@ pub(crate) fn handle_metadata<F: Files>(
         let (controller, runtime) = (&apis.node.controller, apis.node.runtime());
         loop {
             let (of, bytes_max) = (asked.clone(), fetch.limits.bytes_max);
-            let read = controller.ask(move |controller, config, now| {
-                (controller.fetch(config, replica, &of, bytes_max, now), controller.leader_endpoint())
+            let read = controller.submit(move |controller, config, now| {
+                (read_metadata(controller, config, replica, of, bytes_max, now), controller.leader_endpoint())
             });
-            let Some((mut read, leader)) = read.await else { return Answer::Close(Close::NoController) };
+            let Some((read, leader)) = read.await else { return Answer::Close(Close::NoController) };
             let has_news = has_news(&read.read) || known < read.read.high_watermark;
             // Only replicas read uncommitted records.
             let end = if fetch.is_follower() { asked.offset } else { Offset(i64::MAX) };
-            let news = controller.has_news(end, known.max(read.read.high_watermark));
+            let news = controller.log_changed(end, known.max(read.read.high_watermark));
             let may_wait = !has_news && runtime.now().instant < deadline;
             if may_wait && before(runtime.sleep_until(deadline), news).await.is_some() {
                 continue;
             }
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
-            // The metadata log has no transactions.
-            (read.read.last_stable, read.read.aborted) = (Offset::NONE, Some(Vec::new()));
+
             let reply = answer(&context, 0, vec![read], leader);
             return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);
         }
     })))
+}
+
+/// Reads the metadata log, and converts the result into that of any other partition.
+fn read_metadata<F: Files>(
+    controller: &mut Controller<F>,
+    config: &BrokerConfig,
+    replica: ReplicaKey,
+    asked: PartitionRequest,
+    request_bytes_max: u32,
+    now: Now,
+) -> PartitionAnswer<F> {
+    let PartitionRequest { place, offset, bytes_max, current_epoch, last_fetched_epoch, .. } = asked;
+    let is_metadata = match &place.topic {
+        TopicKey::Id(id) => *id == METADATA_TOPIC_ID.0,
+        TopicKey::Name(name) => name.as_ref() == METADATA_TOPIC,
+    };
+    // The metadata log has no transactions.
+    let empty = |code| Read { aborted: Some(Vec::new()), ..Read::failed(code) };
+    if !is_metadata || place.partition.0 != 0 {
+        return PartitionAnswer { place, read: empty(ErrorCode::UnknownTopicOrPartition), span: None };
+    }
+    let fetch = MetadataFetch { offset, bytes_max, current_epoch, last_fetched_epoch };
+    let fetched = controller.fetch(config, replica, fetch, request_bytes_max, now);
+    let (leader, epoch) = controller.leader_and_epoch();
+    let leader = Some((leader.unwrap_or(NodeId::NONE), epoch));
+    match fetched {
+        Ok(MetadataRead { high_watermark, log_start, diverging, snapshot, span }) => {
+            let length = span.as_ref().map_or(0, |span| span.length);
+            let read =
+                Read { high_watermark, log_start, diverging, snapshot, leader, length, ..empty(ErrorCode::None) };
+            PartitionAnswer { place, read, span: span.map(|span| (METADATA_DISK, span)) }
+        }
+        Err(code) => PartitionAnswer { place, read: Read { leader, ..empty(code) }, span: None },
+    }
 }
 
 /// Returns whether the response must be sent immediately.

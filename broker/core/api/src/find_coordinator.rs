@@ -6,8 +6,7 @@
 use std::borrow::Cow;
 
 use ottla_commit_log::Files;
-use ottla_node::coordinator::OFFSETS_TOPIC;
-use ottla_node::transactions::TRANSACTIONS_TOPIC;
+use ottla_coordinators::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use ottla_vocabulary::TopicName;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_wire::create_topics_request::CreatableTopic;

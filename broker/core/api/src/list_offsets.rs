@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::partition::{Isolation, ListedOffset, OffsetSpec, Partition};
+use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec, Partition};
 use ottla_vocabulary::{LeaderEpoch, PartitionIndex, Timestamp};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_wire::{Budget, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};

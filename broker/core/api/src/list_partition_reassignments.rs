@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::image::{Partition, Topic};
-use ottla_node::controller::Controller;
 use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_wire::list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment};
 use ottla_wire::{Array, Budget, ErrorCode, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse};
@@ -56,8 +56,8 @@ pub(crate) fn handle<F: Files>(
     });
     let reply = encode(head, Ok(found.ok_or(Failure::NoController)?))?;
     // The response may reflect uncommitted state, so it waits for the commit.
-    let saw = controller.append(&[], context.now);
-    Ok(Decided::once(saw, millis(request.timeout_ms), reply, refuse))
+    let commit_point = controller.append(&[], context.now);
+    Ok(Decided::once(commit_point, millis(request.timeout_ms), reply, refuse))
 }
 
 /// Describes the partitions that are being reassigned, grouped by topic.

@@ -8,9 +8,9 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::partition::{Acks, Admission, NotWritten, Written};
-use ottla_node::produce::{Expansion, ProduceOptions};
 use ottla_records::{BatchView, Codec};
+use ottla_replicas::partition::{Acks, Admission, NotWritten, Written};
+use ottla_replicas::produce::{Expansion, ProduceOptions};
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, Soon};
 use ottla_wire::produce_response::{

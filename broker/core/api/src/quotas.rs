@@ -2,9 +2,9 @@
 //! Quotas are enforced in `throttle`.
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::quotas::{Alteration, Results, decide_alter_quotas};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
-use ottla_node::controller::Controller;
 use ottla_quotas::{Entity, Filter, FilterError};
 use ottla_wire::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, Budget, DescribeClientQuotasRequest,
@@ -82,8 +82,8 @@ pub(crate) fn alter<F: Files>(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, &decision.reply)?;
-    let saw = controller.append(&decision.records, context.now);
-    Ok(Decided::once(saw, context.view.config.network.request_timeout, reply, move |code| {
+    let commit_point = controller.append(&decision.records, context.now);
+    Ok(Decided::once(commit_point, context.view.config.network.request_timeout, reply, move |code| {
         // An entity that was already refused keeps its error.
         let results = decision.reply.into_iter().map(|(entity, result)| (entity, result.and(Err(Refusal::of(code)))));
         encode(head, &results.collect())

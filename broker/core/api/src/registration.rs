@@ -3,10 +3,10 @@
 //! node calls it directly instead.
 
 use ottla_commit_log::Files;
+use ottla_controller::{Controller, Replied};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
 use ottla_metadata::decide::producer_ids::ProducerIdBlock;
 use ottla_metadata::decide::{Record, Refusal};
-use ottla_node::controller::{Controller, Replied};
 use ottla_vocabulary::{BrokerEpoch, NodeId};
 use ottla_wire::assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData};
 use ottla_wire::{
@@ -99,10 +99,10 @@ fn reply<F: Files, T: 'static, M: Message<'static> + 'static>(
     if !controller.is_active() {
         return Err(Failure::NoController);
     }
-    let (decided, saw) = ask(controller);
+    let (decided, commit_point) = ask(controller);
     let reply = head.encode(&response(decided))?;
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(saw, timeout, reply, move |code| head.encode(&response(Err(Refusal::of(code))))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| head.encode(&response(Err(Refusal::of(code))))))
 }
 
 /// Builds the BrokerRegistration response.

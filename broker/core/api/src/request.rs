@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::controller::Controller;
+use ottla_controller::Controller;
 use ottla_vocabulary::Now;
 use ottla_wire::{ApiKey, Budget, Message, Reader, RequestHeader, WireError};
 

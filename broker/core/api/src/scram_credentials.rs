@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::scram::{Results, decide_alter_scram_credentials};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
-use ottla_node::controller::Controller;
 use ottla_wire::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use ottla_wire::describe_user_scram_credentials_response::{CredentialInfo, DescribeUserScramCredentialsResult};
 use ottla_wire::{
@@ -110,9 +110,9 @@ pub(crate) fn alter<F: Files>(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, decision.reply.clone())?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(saw, timeout, reply, move |code| {
+    Ok(Decided::once(commit_point, timeout, reply, move |code| {
         // A user that was already refused keeps its error.
         let results = decision.reply.into_iter().map(|(user, result)| (user, result.and(Err(Refusal::of(code)))));
         encode(head, results.collect())

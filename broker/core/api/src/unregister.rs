@@ -2,9 +2,9 @@
 //! cluster.
 
 use ottla_commit_log::Files;
+use ottla_controller::{Controller, Replied};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::unregister::decide_unregister_controller;
-use ottla_node::controller::{Controller, Replied};
 use ottla_vocabulary::NodeId;
 use ottla_wire::{
     ErrorCode, UnregisterBrokerRequest, UnregisterBrokerResponse, UnregisterControllerRequest,
@@ -63,8 +63,8 @@ fn decide<F: Files>(
     if !controller.is_active() {
         return Err(Failure::NoController);
     }
-    let (decided, saw) = ask(controller);
+    let (decided, commit_point) = ask(controller);
     let reply = encode(head, decided.err())?;
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(saw, timeout, reply, move |code| encode(head, Some(Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, Some(Refusal::of(code)))))
 }

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::features::{FeatureUpdate, UpgradeType, decide_update_features};
-use ottla_node::controller::Controller;
 use ottla_wire::update_features_response::UpdatableFeatureResult;
 use ottla_wire::{Budget, ErrorCode, UpdateFeaturesRequest, UpdateFeaturesResponse};
 
@@ -49,9 +49,9 @@ pub(crate) fn handle<F: Files>(
         }),
     });
     let reply = encode(head, &names, refused.as_ref())?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(saw, timeout, reply, move |code| encode(head, &names, Some(&Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &names, Some(&Refusal::of(code)))))
 }
 
 /// Encodes the response. Errors apply to the whole request; per-feature results are sent only on success and before

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::partition::Partition;
+use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, Soon, all};
 use ottla_wire::ErrorCode;
@@ -67,7 +67,7 @@ impl<F: Files> Apis<F> {
             topic.map(|id, index, job| match job {
                 Ok(job) => {
                     let act = act.clone();
-                    self.node.replicas.ask(id, index, move |partition| act(partition, job))
+                    self.node.replicas.with_partition(id, index, move |partition| act(partition, job))
                 }
                 Err(code) => Soon::Now(Err(code)),
             })

@@ -12,8 +12,19 @@ use ottla_config::key::Honoured;
 fn every_honoured_key_with_a_field_is_read() {
     let broker = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut sources = String::new();
-    for folder in ["core/api", "core/commit-log", "core/groups", "core/metadata", "core/node", "core/quorum", "server"]
-    {
+    for folder in [
+        "core/api",
+        "core/commit-log",
+        "core/groups",
+        "core/metadata",
+        "core/peers",
+        "core/controller",
+        "core/replicas",
+        "core/coordinators",
+        "core/node",
+        "core/quorum",
+        "server",
+    ] {
         collect(&broker.join(folder).join("src"), &mut sources);
     }
     let mut unread = Vec::new();

@@ -1,34 +1,27 @@
 //! Opens a node (directories, controller and logs, in dependency order) and closes it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use arc_swap::ArcSwap;
-use ottla_commit_log::files::read_whole;
-use ottla_commit_log::{DirectoryError, FileError, Files, LogSettings};
+use ottla_commit_log::{DirectoryError, FileError, Files};
 use ottla_config::BrokerConfig;
-use ottla_metadata::Image;
-use ottla_metadata::decide::Record;
-use ottla_quorum::ReplicaKey;
+use ottla_controller::{ActiveController, ControllerThread, METADATA_DISK, MetadataLogError};
+use ottla_coordinators::Coordinators;
+use ottla_metadata::Metadata;
+use ottla_peers::network::Network;
+use ottla_peers::{ClusterView, Identity, Peers};
+use ottla_replicas::directory::FoundDirectory;
+use ottla_replicas::fetch_sessions::FetchSessions;
+use ottla_replicas::{Replicas, Volumes};
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
-use ottla_waiting::{Disks, Runtime, Work, before};
+use ottla_waiting::{Disks, Entropy, Lock, Runtime, Work, before, ranks};
 
-use crate::broker::{Broker, Life, Parts, Stage};
+use crate::broker::{Broker, Life, Stage};
 use crate::client_usage::ClientUsage;
-use crate::controller::{ActiveController, Controller, ControllerSetup, ControllerThread, METADATA_DISK, Term};
-use crate::coordinator::{Coordinators, GroupsShared};
-use crate::directories::{FoundDirectory, open_directories};
-use crate::directory::directory_id;
-use crate::entropy::Entropy;
-use crate::fetch_sessions::FetchSessions;
-use crate::metadata_log::MetadataLog;
-use crate::network::Network;
-use crate::node::{Identity, Node, Volumes};
-use crate::peers::Peers;
-use crate::replicas::Replicas;
-use crate::transactions::Transactions;
-use crate::upkeep::keep_up;
+use crate::directories::open_directories;
+use crate::node::Node;
+use crate::telemetry::Telemetry;
 
 /// Why a node cannot start or continue.
 #[derive(Debug, thiserror::Error)]
@@ -78,6 +71,16 @@ pub enum BootError {
     Stopped,
 }
 
+impl From<MetadataLogError> for BootError {
+    fn from(error: MetadataLogError) -> BootError {
+        match error {
+            MetadataLogError::File(error) => BootError::File(error),
+            MetadataLogError::Damaged(path, why) => BootError::Damaged(path, why),
+            MetadataLogError::Unreadable(path) => BootError::Unreadable(path),
+        }
+    }
+}
+
 /// The dependencies and configuration of a node.
 pub struct Setup<F: Files> {
     /// The file system.
@@ -118,20 +121,20 @@ impl<F: Files> Node<F> {
         disks.runtime().spawn(Box::pin(Arc::clone(controller).keep_time()));
         disks.runtime().spawn(Box::pin(Arc::clone(controller).keep_fetching()));
         disks.runtime().spawn(Box::pin(Arc::clone(broker).follow()));
-        disks.runtime().spawn(Box::pin(Arc::clone(broker).keep_snapshots()));
-        if broker.config.load().roles.controller {
-            disks.runtime().spawn(Box::pin(Arc::clone(broker).keep_voting()));
+        disks.runtime().spawn(Box::pin(Arc::clone(controller).keep_snapshots()));
+        if broker.view.config().roles.controller {
+            disks.runtime().spawn(Box::pin(Arc::clone(controller).keep_voting()));
         }
-        for place in 0..node.replicas.directories.len() {
+        for place in 0..node.replicas.directories().len() {
             disks.runtime().spawn(Box::pin(Arc::clone(broker).report_failure(place)));
         }
         for place in node.replicas.opened_directories() {
             disks.runtime().spawn(Box::pin(Arc::clone(broker).watch_disk(place)));
-            let config = Arc::clone(&broker.config);
-            disks.runtime().spawn(Box::pin(keep_up(Arc::clone(&node.replicas), config, place)));
+
+            disks.runtime().spawn(Box::pin(Arc::clone(&node.replicas).maintain(place)));
         }
         // Runs the work that the controller queued while it was opened: syncing its appends and sending its requests.
-        controller.ask(|_, _, _| ()).await;
+        controller.submit(|_, _, _| ()).await;
         Ok(node)
     }
 
@@ -150,25 +153,19 @@ impl<F: Files> Node<F> {
     /// # Errors
     /// When the broker is not unfenced in time, or the metadata log fails.
     pub async fn enter_service(self: &Arc<Self>) -> Result<(), BootError> {
-        let fails = self.controller.term.until(Offset::ZERO, |term, _| term.failure.is_some().then_some(()));
-        match before(fails, self.join_cluster()).await {
-            Some(entered) => entered,
-            None => {
-                let failure = self.controller.term.look(|term| term.failure.clone());
-                Err(BootError::MetadataLog(failure.unwrap_or_default()))
-            }
-        }
+        let entered = before(async { drop(self.controller.fails().await) }, self.join_cluster()).await;
+        entered.unwrap_or_else(|| Err(BootError::MetadataLog(self.controller.failure().unwrap_or_default())))
     }
 
     async fn join_cluster(self: &Arc<Self>) -> Result<(), BootError> {
         let (broker, config) = (&self.broker, self.config());
         if config.roles.controller {
-            self.runtime().spawn(Box::pin(Arc::clone(broker).keep_controller_registered()));
+            self.runtime().spawn(Box::pin(Arc::clone(&self.controller).keep_registered()));
         }
         if !config.roles.broker {
             // Waits for a majority of controllers without a timeout.
             self.controller.is_led().await;
-            self.runtime().spawn(Box::pin(Arc::clone(broker).register_controller()));
+            self.runtime().spawn(Box::pin(Arc::clone(&self.controller).register()));
             broker.change(|life| life.stage = Stage::Running);
             return Ok(());
         }
@@ -180,9 +177,9 @@ impl<F: Files> Node<F> {
         self.replicas.opened().await;
         // This must happen before new topics can reuse the names of folders on disk.
         self.replicas.set_strays_aside();
-        broker.resume_relocations();
+        self.replicas.resume_relocations();
         if config.roles.controller {
-            let registering = Arc::clone(broker).register_controller();
+            let registering = Arc::clone(&self.controller).register();
             match self.controller.active() {
                 ActiveController::Here => {
                     before(broker.disks.sleep(timeout), registering).await.ok_or(BootError::NotTakenIn)?;
@@ -191,8 +188,8 @@ impl<F: Files> Node<F> {
             }
         }
         self.runtime().spawn(Box::pin(Arc::clone(broker).live()));
-        self.runtime().spawn(Box::pin(Arc::clone(broker).keep_in_sync()));
-        self.runtime().spawn(Box::pin(Arc::clone(broker).keep_assigned()));
+        self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).keep_in_sync(Arc::clone(&self.controller))));
+        self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).keep_assigned(Arc::clone(&self.controller))));
         let has_entered = |life: &mut Life, _| (Stage::Running <= life.stage).then_some(life.stage == Stage::Running);
         let enters = broker.life.until(Offset::ZERO, has_entered);
         match before(broker.disks.sleep(timeout), enters).await {
@@ -213,17 +210,13 @@ impl<F: Files> Node<F> {
             self.broker.change(|life| life.stage = life.stage.max(Stage::PendingControlledShutdown));
             let leave = self.broker.life.until(Offset::ZERO, |life, _| life.may_stop.then_some(()));
             // A controller that cannot write its log can neither approve the shutdown nor learn of its successor.
-            let is_hopeless = |term: &mut Term, _| {
-                let is_alone = !matches!(term.active, ActiveController::At(_));
-                (term.failure.is_some() && is_alone).then_some(())
-            };
-            let hopeless = self.controller.term.until(Offset::ZERO, is_hopeless);
-            let deadline = async { before(self.replicas.disks.sleep(leave_max), hopeless).await.unwrap_or_default() };
+            let hopeless = self.controller.is_cut_off();
+            let deadline = async { before(self.broker.disks.sleep(leave_max), hopeless).await.unwrap_or_default() };
             if before(deadline, leave).await.is_none() {
                 tracing::warn!("the controlled shutdown did not complete; stopping anyway");
             }
         }
-        let epoch = self.broker.life.look(|life| life.epoch).unwrap_or(BrokerEpoch(-1));
+        let epoch = self.broker.view.broker_epoch().unwrap_or(BrokerEpoch(-1));
         self.broker.change(|life| life.stage = Stage::ShuttingDown);
         self.controller.resign().await;
         let metadata = self.controller.close().await;
@@ -232,7 +225,7 @@ impl<F: Files> Node<F> {
         }
         // An image that is being published may still open logs, which must be closed too. None is opened after this.
         self.replicas.refuse_more();
-        let (disks, broker) = (self.replicas.disks.clone(), Arc::clone(&self.broker));
+        let (disks, broker) = (self.broker.disks.clone(), Arc::clone(&self.broker));
         disks.later(METADATA_DISK, Work::Arrange, move || broker.replayed.with(|_| ())).await;
         self.replicas.close(epoch, metadata.is_ok()).await.and(metadata)
     }
@@ -251,7 +244,7 @@ fn assemble<F: Files>(
     identity: Identity,
 ) -> Result<Arc<Node<F>>, BootError> {
     let Setup { files, config, seed, volumes, network, .. } = setup;
-    let now = disks.runtime().now();
+
     // If a directory could not be opened, it is unknown how the previous process ended.
     let entropy = Arc::new(Entropy::new(seed));
     let incarnation = entropy.uuid();
@@ -267,87 +260,56 @@ fn assemble<F: Files>(
     let directory = directories.iter_mut().find(|directory| directory.path == metadata_path);
     let directory = directory.and_then(|directory| directory.opened.as_mut().ok());
     let directory = directory.ok_or_else(|| BootError::Unformatted(metadata_path.clone()))?;
-    let log = MetadataLog::open(&files, directory, metadata_settings(&config), now)?;
-    let image = Arc::new(ArcSwap::from_pointee(Image::default()));
-    let controller = ControllerSetup {
-        config: &config,
-        cluster_id: identity.cluster_id.clone(),
-        key: ReplicaKey::new(identity.node_id, directory_id(directory)),
-        log,
-        replayed: Arc::clone(&image),
-        entropy: Arc::clone(&entropy),
-        older_bootstrap: older_bootstrap(&files, &metadata_path)?,
-    };
-    let controller = Controller::open(controller, now)?;
-    let (first_session, slots) = ((entropy.draw() >> 33) as i32, config.network.fetch_session_slots as usize);
-    let (settings, load_bytes) = (group_settings(&config), config.offsets.load_buffer_bytes);
-    let config = Arc::new(ArcSwap::from_pointee(config));
-    let shared =
-        GroupsShared { settings, config: Arc::clone(&config), image: Arc::clone(&image), meters: Arc::default() };
-    let groups = Arc::new(Coordinators::new(shared, load_bytes, disks.clone(), Arc::clone(&entropy)));
-    let replicas = Replicas::new(files, volumes, disks.clone(), identity.node_id, Arc::clone(&entropy), directories);
-    let replicas = Arc::new(replicas);
     let peers = Arc::new(Peers::new(network, disks.clone(), format!("ottla-{}", identity.node_id)));
-    let controller = ControllerThread::new(controller, Arc::clone(&config), peers, disks);
-    let broker = Broker::new(Parts {
-        identity,
-        config,
-        image,
-        incarnation,
+    let view = Arc::new(ClusterView::new(identity, incarnation, config));
+    let config = view.config();
+    let controller = ControllerThread::open(
+        &files,
+        directory,
+        Arc::clone(&view),
+        Arc::clone(&peers),
+        Arc::clone(&entropy),
+        disks.clone(),
+    )?;
+    let (first_session, slots) = ((entropy.draw() >> 33) as i32, config.network.fetch_session_slots as usize);
+    let replicas = Arc::new(Replicas::new(
+        files,
+        volumes,
+        disks.clone(),
+        Arc::clone(&view),
+        Arc::clone(&peers),
+        Arc::clone(&entropy),
+        directories,
+    ));
+    let coordinators = Coordinators::new(
+        Arc::clone(&view),
+        Arc::clone(&replicas),
+        Arc::clone(&controller),
+        &peers,
+        Arc::clone(&entropy),
+        disks.clone(),
+    );
+    let broker = Arc::new(Broker {
+        view,
+        replayed: Lock::new(ranks::REPLAYED, Metadata::default()),
+        life: Life::starting(),
         past_lives,
         controller: Arc::clone(&controller),
         replicas: Arc::clone(&replicas),
-        groups: Arc::clone(&groups),
+        coordinators,
+        telemetry: Telemetry::new(entropy),
+        lifeline: peers.another(),
+        disks,
     });
     Ok(Arc::new(Node {
-        usage: ClientUsage::new(&broker.config.load()),
-        transactions: Transactions::of(Arc::clone(&broker)),
+        usage: ClientUsage::new(&config),
+        groups: Arc::clone(&broker.coordinators.groups),
+        transactions: broker.coordinators.transactions.clone(),
+        producer_ids: Arc::clone(&broker.coordinators.producer_ids),
         broker,
         controller,
         replicas,
-        groups,
         fetch_sessions: Arc::new(FetchSessions::new(slots, first_session)),
         requests: AtomicU64::new(0),
     }))
-}
-
-/// Returns the settings of the group coordinators.
-fn group_settings(config: &BrokerConfig) -> ottla_groups::Settings {
-    ottla_groups::Settings {
-        session_timeout_min: config.groups.session_timeout_min,
-        session_timeout_max: config.groups.session_timeout_max,
-        initial_rebalance_delay: config.groups.initial_rebalance_delay,
-        size_max: config.groups.size_max as usize,
-        record_bytes_max: config.topic_defaults.message_bytes_max as usize,
-        offset_metadata_bytes_max: config.offsets.metadata_bytes_max as usize,
-        commit_timeout: config.offsets.commit_timeout,
-        offsets_retention: config.offsets.retention,
-        offsets_retention_check_interval: config.offsets.retention_check_interval,
-        consumer: config.consumer_groups.clone(),
-    }
-}
-
-/// The bootstrap file that Kafka before 4.4 wrote next to the metadata log, and a sanity limit for its size.
-const BOOTSTRAP: &str = "bootstrap.checkpoint";
-const BOOTSTRAP_BYTES_MAX: u64 = 16 << 20;
-
-fn older_bootstrap<F: Files>(files: &F, directory: &Path) -> Result<Option<Vec<Record>>, BootError> {
-    let path = directory.join(BOOTSTRAP);
-    let Some(bytes) = read_whole(files, &path, BOOTSTRAP_BYTES_MAX)? else { return Ok(None) };
-    match ottla_metadata::bootstrap::read_bootstrap(&bytes) {
-        Ok((records, _)) => Ok(Some(records)),
-        Err(error) => Err(BootError::Damaged(path, error.to_string())),
-    }
-}
-
-fn metadata_settings(config: &BrokerConfig) -> LogSettings {
-    LogSettings {
-        segment_bytes: config.quorum.segment_bytes,
-        segment_ms: i64::try_from(config.quorum.segment_age.as_millis()).unwrap_or(i64::MAX),
-        // Segments are deleted only when a snapshot covers them, not by retention.
-        cleanup_deletes: false,
-        retention_ms: -1,
-        retention_bytes: -1,
-        ..LogSettings::default()
-    }
 }

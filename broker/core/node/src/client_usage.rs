@@ -6,9 +6,7 @@ use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_quotas::{Kind, Limit, Meters, Reading, Totals, Windows};
 use ottla_vocabulary::{Duration, Instant};
-use ottla_waiting::Lock;
-
-use crate::ranks;
+use ottla_waiting::{Lock, ranks};
 
 /// The meters of all kinds of quotas. A client without a quota has no meter and takes no lock.
 #[derive(Debug)]

@@ -8,26 +8,11 @@ use std::path::{Path, PathBuf};
 
 use ottla_commit_log::{DirectoryError, FileError, FileFault, Files, LogDirectory};
 use ottla_config::BrokerConfig;
-use ottla_vocabulary::Duration;
+use ottla_peers::Identity;
+use ottla_replicas::directory::{FoundDirectory, SILENCE_MAX, disk_of};
 use ottla_waiting::{Disks, Work, before};
 
 use crate::boot::{BootError, metadata_directory};
-use crate::directory::disk_of;
-use crate::node::Identity;
-
-/// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
-/// less, even on slow disks. A longer timeout would delay the partitions on all other disks.
-pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(120);
-
-/// A configured log directory.
-#[derive(Debug)]
-pub(crate) struct FoundDirectory<F: Files> {
-    pub(crate) path: PathBuf,
-    /// Whether it is in `log.dirs`, as opposed to holding only the metadata log.
-    pub(crate) keeps_partitions: bool,
-    /// The directory, or why it could not be opened.
-    pub(crate) opened: Result<LogDirectory<F>, String>,
-}
 
 /// Returns the paths of all log directories, including that of the metadata log.
 pub(crate) fn directory_paths(config: &BrokerConfig) -> Vec<PathBuf> {

@@ -11,17 +11,16 @@ use ottla_commit_log::layout::{LOCK, META_PROPERTIES};
 use ottla_commit_log::{Files, LogDirectory, MetaProperties};
 use ottla_config::broker::listeners::Listener;
 use ottla_config::{BrokerConfig, HostPort};
+use ottla_controller::{metadata_partition, own_voter, voters_record};
 use ottla_metadata::SnapshotId;
 use ottla_metadata::bootstrap::{LevelError, bootstrap_records, bootstrap_snapshot, user_records};
 use ottla_quorum::{Endpoint, ReplicaKey, Voter, Voters};
 use ottla_sasl::NewUser;
 use ottla_vocabulary::{NodeId, Now, Offset, Uuid};
+use ottla_waiting::Entropy;
 
 use crate::boot::{BootError, metadata_directory};
-use crate::controller::{own_voter, voters_record};
 use crate::directories::{directory_paths, is_fault_of_disk};
-use crate::entropy::Entropy;
-use crate::metadata_log::metadata_partition;
 
 /// The initial voter set.
 #[derive(Clone, Debug, PartialEq, Eq)]

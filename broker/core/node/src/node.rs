@@ -3,26 +3,24 @@
 //! Each part owns its state: the replicas, the broker with its metadata, the controller, the coordinators, the fetch
 //! sessions and the producer ids. The node only holds them together.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
+use ottla_controller::{CommitPoint, ControllerThread};
+use ottla_coordinators::{GroupCoordinators, ProducerIds, Transactions};
 use ottla_metadata::Image;
-use ottla_vocabulary::{Duration, NodeId, Now, Offset};
-use ottla_waiting::Runtime;
-use ottla_wire::{ErrorCode, Message};
+use ottla_peers::Identity;
+use ottla_replicas::Replicas;
+use ottla_replicas::fetch_sessions::FetchSessions;
+use ottla_vocabulary::{Duration, Offset};
+use ottla_waiting::{Runtime, before};
+use ottla_wire::ErrorCode;
 
 use crate::broker::{Broker, Life, Stage};
 use crate::client_usage::ClientUsage;
-use crate::controller::{Controller, ControllerThread, Replied, Saw};
-use crate::coordinator::Coordinators;
-use crate::fetch_sessions::FetchSessions;
-use crate::peers::{PeerAnswer, Unanswered};
-use crate::replicas::Replicas;
 use crate::telemetry::Telemetry;
-use crate::transactions::Transactions;
 
 /// A node over some [`Files`].
 pub struct Node<F: Files> {
@@ -32,9 +30,11 @@ pub struct Node<F: Files> {
     /// The local partitions.
     pub replicas: Arc<Replicas<F>>,
     /// The coordinators of groups.
-    pub groups: Arc<Coordinators<F>>,
+    pub groups: Arc<GroupCoordinators<F>>,
     /// The coordinators of transactions, and the writes that depend on them.
     pub transactions: Transactions<F>,
+    /// The source of producer ids.
+    pub producer_ids: Arc<ProducerIds<F>>,
     /// The fetch sessions of clients.
     pub fetch_sessions: Arc<FetchSessions<F>>,
     /// The quota usage of each client.
@@ -44,31 +44,19 @@ pub struct Node<F: Files> {
 
 impl<F: Files> core::fmt::Debug for Node<F> {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        f.debug_struct("Node").field("identity", &self.broker.identity).finish_non_exhaustive()
+        f.debug_struct("Node").field("identity", &self.broker.view.identity).finish_non_exhaustive()
     }
 }
-
-/// The identity of a node, which is fixed when it opens.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Identity {
-    /// The cluster id.
-    pub cluster_id: String,
-    /// The node id.
-    pub node_id: NodeId,
-}
-
-/// Returns the size and the free space of a directory's volume, in bytes. May block on the disk.
-pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
 
 impl<F: Files> Node<F> {
     /// Returns this node's identity.
     pub fn identity(&self) -> &Identity {
-        &self.broker.identity
+        &self.broker.view.identity
     }
 
     /// Returns the current configuration.
     pub fn config(&self) -> Arc<BrokerConfig> {
-        self.broker.config.load_full()
+        self.broker.view.config()
     }
 
     /// Waits until the configuration differs from `known`, and returns it.
@@ -79,7 +67,7 @@ impl<F: Files> Node<F> {
 
     /// Returns the published metadata.
     pub fn image(&self) -> Arc<Image> {
-        self.broker.image.load_full()
+        self.broker.view.image()
     }
 
     /// Returns the client telemetry.
@@ -92,28 +80,9 @@ impl<F: Files> Node<F> {
         self.broker.stage()
     }
 
-    /// Returns whether the node's controller has yet to become a voter, as `controller.quorum.auto.join.enable` demands.
-    pub fn is_joining(&self) -> bool {
-        self.broker.life.look(|life| life.is_joining)
-    }
-
     /// Returns the clock and the task executor.
     pub fn runtime(&self) -> &Arc<dyn Runtime> {
-        self.replicas.disks.runtime()
-    }
-
-    /// Sends a request to the active controller and waits until the reply is committed. `decide` handles the request if
-    /// this node's controller is active; `read` decodes the response of a remote one.
-    ///
-    /// # Errors
-    /// The controller's error code, or NETWORK_EXCEPTION if the outcome is unknown.
-    pub async fn ask_active<Request: Message<'static> + Send + Sync + 'static, T: Send + 'static>(
-        &self,
-        request: Request,
-        decide: impl FnOnce(&mut Controller<F>, &BrokerConfig, &Request, Now) -> Replied<T> + Send + 'static,
-        read: impl FnOnce(&PeerAnswer) -> Result<Result<T, ErrorCode>, Unanswered>,
-    ) -> Result<T, ErrorCode> {
-        self.broker.ask_active(request, decide, read).await
+        self.broker.disks.runtime()
     }
 
     /// Counts a request. The request handler calls this once for each.
@@ -131,9 +100,14 @@ impl<F: Files> Node<F> {
     ///
     /// # Errors
     /// Kafka's error code if the decision was not appended, the timeout expires, or this node loses leadership.
-    pub async fn takes_effect(&self, saw: Result<Saw, ErrorCode>, timeout: Duration) -> Result<(), ErrorCode> {
-        let saw = saw?;
-        self.controller.committed(saw, timeout).await?;
-        if self.broker.shows(saw.until, timeout).await { Ok(()) } else { Err(ErrorCode::RequestTimedOut) }
+    pub async fn wait_until_visible(
+        &self,
+        commit_point: Result<CommitPoint, ErrorCode>,
+        timeout: Duration,
+    ) -> Result<(), ErrorCode> {
+        let commit_point = commit_point?;
+        self.controller.committed(commit_point, timeout).await?;
+        let published = self.broker.view.image_reaches(commit_point.until);
+        before(self.broker.disks.sleep(timeout), published).await.ok_or(ErrorCode::RequestTimedOut)
     }
 }

@@ -1,7 +1,7 @@
 //! Reacts to a failed log directory: either the controller is told and moves its leaderships (KIP-858), or the broker
 //! terminates. While a disk merely hangs, the broker hands over its leaderships and later recovers by itself.
 //!
-//! [`crate::directory_health`] detects the failure, and heartbeats ([`crate::broker`]) report it.
+//! The crate `replicas` detects the failure, and heartbeats ([`crate::broker`]) report it.
 
 use std::sync::Arc;
 
@@ -11,7 +11,6 @@ use ottla_waiting::{Work, before};
 
 use crate::boot::metadata_directory;
 use crate::broker::{Broker, Life};
-use crate::controller::Term;
 use crate::node::Node;
 
 /// How long a disk may make no progress before other brokers should lead its partitions.
@@ -23,8 +22,8 @@ impl<F: Files> Broker<F> {
     /// As in Kafka, the broker terminates if it cannot do so in time. It would otherwise remain the leader of
     /// partitions that it cannot write.
     pub(crate) async fn report_failure(self: Arc<Self>, place: usize) {
-        let directory = &self.replicas.directories[place];
-        directory.health.fails().await;
+        let directory = &self.replicas.directories()[place];
+        directory.fails().await;
         self.replicas.forget_lives();
         if let Some(why) = self.fatal_failure() {
             return self.end(why);
@@ -34,8 +33,8 @@ impl<F: Files> Broker<F> {
         self.change(|life| {
             life.offline.insert(id, false);
         });
-        self.life.until(Offset::ZERO, |life, _| life.epoch.map(drop)).await;
-        let timeout = self.config.load().log.dir_failure_timeout;
+        self.view.registered().await;
+        let timeout = self.view.config().log.dir_failure_timeout;
         let told = self.life.until(Offset::ZERO, |life, _| (life.offline.get(&id) == Some(&true)).then_some(()));
         if before(self.disks.sleep(timeout), told).await.is_none() {
             let (directory, millis) = (directory.path.display(), timeout.as_millis());
@@ -47,7 +46,7 @@ impl<F: Files> Broker<F> {
 
     /// Detects when the disk of a log directory hangs, until the task is dropped.
     pub(crate) async fn watch_disk(self: Arc<Self>, place: usize) {
-        let directory = &self.replicas.directories[place];
+        let directory = &self.replicas.directories()[place];
         loop {
             self.disks.sleep(HANGING / 2).await;
             let mut done = self.disks.later(directory.disk, Work::Serve, || ());
@@ -75,30 +74,15 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    /// Returns whether this broker should be fenced because a disk hangs. That is the case if another replica can take
-    /// over a partition on that disk, and no healthy partition depends on this broker alone.
-    pub(crate) fn must_hand_over(&self) -> bool {
-        let hanging = self.life.look(|life| life.hanging.clone());
-        if hanging.is_empty() {
-            return false;
-        }
-        let led = self.replicas.all().into_iter().map(|one| (one.standing().role, one.directory().place));
-        let led: Vec<(bool, bool)> = led
-            .filter(|(role, _)| role.is_leader)
-            .map(|(role, place)| (hanging.contains(&place), 1 < role.in_sync))
-            .collect();
-        led.contains(&(true, true)) && !led.contains(&(false, false))
-    }
-
     /// Returns why the broker cannot continue with its remaining directories, if it cannot.
     fn fatal_failure(&self) -> Option<String> {
-        let (directories, metadata) = (&self.replicas.directories, metadata_directory(&self.config.load()));
+        let (directories, metadata) = (self.replicas.directories(), metadata_directory(&self.view.config()));
         let of_metadata = directories.iter().find(|directory| directory.path == metadata);
-        if let Some(why) = of_metadata.and_then(|directory| directory.health.failure()) {
+        if let Some(why) = of_metadata.and_then(|directory| directory.failure()) {
             return Some(format!("log directory {} failed, which has the metadata log: {why}", metadata.display()));
         }
         let mut kept = directories.iter().filter(|directory| directory.keeps_partitions);
-        let have_failed = kept.all(|directory| directory.health.failure().is_some());
+        let have_failed = kept.all(|directory| directory.failure().is_some());
         have_failed.then(|| "all log directories have failed".to_owned())
     }
 
@@ -115,8 +99,7 @@ impl<F: Files> Node<F> {
     /// node.
     pub async fn fails(&self) -> String {
         let log = async {
-            let why = |term: &mut Term, _| term.failure.clone();
-            let why = self.controller.term.until(Offset::ZERO, why).await;
+            let why = self.controller.fails().await;
             self.broker.end(format!("the metadata log can no longer be written: {why}"));
         };
         let ending = self.broker.life.until(Offset::ZERO, |life: &mut Life, _| life.ending.clone());

@@ -7,11 +7,8 @@ use ottla_metadata::Image;
 use ottla_metadata::image::ResourceType;
 use ottla_telemetry::{Client, Counts, Instances, Push, Series, Subscription, Subscriptions};
 use ottla_vocabulary::{Instant, Uuid};
-use ottla_waiting::Lock;
+use ottla_waiting::{Entropy, Lock, ranks};
 use ottla_wire::{ErrorCode, PushTelemetryRequest};
-
-use crate::entropy::Entropy;
-use crate::ranks;
 
 /// The telemetry of a broker. Matching clients and reading their pushes take no lock.
 #[derive(Debug)]

@@ -4,9 +4,9 @@
 //! ([`Disks`]). Time and threads come from an implementation of [`Runtime`]. The server uses tokio. Tests and the
 //! simulator use [`simulation::Simulated`], which derives every scheduling decision from a seed.
 //!
-//! This crate knows nothing about partitions or requests.
+//! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`runtime`], [`wanted`], [`account`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -24,13 +24,19 @@
 //! ```
 
 pub mod account;
+pub mod backlog;
+mod due;
+mod entropy;
 pub mod lock;
+pub mod ranks;
 pub mod runtime;
 pub mod simulation;
 pub mod wanted;
 pub mod watched;
 
 pub use account::Account;
+pub use due::Due;
+pub use entropy::Entropy;
 pub use lock::{Lock, Rank};
 pub use runtime::{BoxFuture, Disk, Disks, Job, Runtime, Soon, Work, all, before};
 pub use wanted::{Claim, Wanted};

@@ -1,10 +1,10 @@
 //! The metrics of compaction. Kafka's `DeadThreadCount` is left out: no error ends the cleaner.
 
-use ottla_node::cleaner::CleanerMeasures;
+use ottla_replicas::cleaner::CleanerMetrics;
 
 use super::Page;
 
-pub(super) fn render(page: &mut Page, cleaner: &CleanerMeasures) {
+pub(super) fn render(page: &mut Page, cleaner: &CleanerMetrics) {
     let (last, backlogs) = (cleaner.last_pass, cleaner.backlogs.iter().map(|(_, backlog)| backlog));
     let percent = |fraction: f64| (fraction * 100.0) as u64;
     let gauges = [

@@ -1,15 +1,15 @@
 //! The metrics of the cluster's metadata and of the quorum that replicates it.
 
-use ottla_node::Measures;
+use ottla_node::NodeMetrics;
 
 use super::Page;
 
-pub(super) fn render(page: &mut Page, measures: &Measures, node_id: i32) {
+pub(super) fn render(page: &mut Page, measures: &NodeMetrics, node_id: i32) {
     cluster(page, measures);
     quorum(page, measures, node_id);
 }
 
-fn cluster(page: &mut Page, measures: &Measures) {
+fn cluster(page: &mut Page, measures: &NodeMetrics) {
     let cluster = &measures.cluster;
     let gauge = "gauge";
     let active = u8::from(measures.quorum.is_active);
@@ -53,7 +53,7 @@ fn cluster(page: &mut Page, measures: &Measures) {
     );
 }
 
-fn quorum(page: &mut Page, measures: &Measures, node_id: i32) {
+fn quorum(page: &mut Page, measures: &NodeMetrics, node_id: i32) {
     let quorum = &measures.quorum;
     let gauge = "gauge";
     let leader = quorum.leader.map_or(-1, |leader| leader.0);

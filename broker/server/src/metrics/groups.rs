@@ -1,6 +1,6 @@
 //! The metrics of the group coordinators: Kafka's `kafka.server:type=group-coordinator-metrics`.
 
-use ottla_node::coordinator::meters::{Event, Meters};
+use ottla_groups::meters::{Event, Meters};
 
 use super::Page;
 

@@ -1,11 +1,11 @@
 //! The metrics of this broker's partitions: their replication, their logs and their traffic.
 
-use ottla_node::Measures;
-use ottla_node::measure::PartitionMeasures;
+use ottla_node::NodeMetrics;
+use ottla_replicas::metrics::PartitionMetrics;
 
 use super::Page;
 
-pub(super) fn render(page: &mut Page, measures: &Measures) {
+pub(super) fn render(page: &mut Page, measures: &NodeMetrics) {
     partition_counts(page, &measures.partitions);
     let help = "Log directories that are offline.";
     page.single("kafka_log_logmanager_offlinelogdirectorycount", "gauge", help, measures.offline_directories);
@@ -15,16 +15,16 @@ pub(super) fn render(page: &mut Page, measures: &Measures) {
 
 // As in Kafka, only the leader reports on a partition's replicas, because dashboards sum over all brokers.
 
-fn is_under_min_isr(partition: &PartitionMeasures) -> bool {
+fn is_under_min_isr(partition: &PartitionMetrics) -> bool {
     partition.is_leader && partition.in_sync < partition.in_sync_min
 }
 
-fn is_at_min_isr(partition: &PartitionMeasures) -> bool {
+fn is_at_min_isr(partition: &PartitionMetrics) -> bool {
     partition.is_leader && partition.in_sync == partition.in_sync_min
 }
 
-fn partition_counts(page: &mut Page, partitions: &[PartitionMeasures]) {
-    type Test = fn(&PartitionMeasures) -> bool;
+fn partition_counts(page: &mut Page, partitions: &[PartitionMetrics]) {
+    type Test = fn(&PartitionMetrics) -> bool;
     let families: [(&'static str, &str, Test); 6] = [
         ("kafka_server_replicamanager_leadercount", "Partitions that this broker leads.", |one| one.is_leader),
         ("kafka_server_replicamanager_partitioncount", "Partitions with a replica on this broker.", |_| true),
@@ -50,8 +50,8 @@ fn partition_counts(page: &mut Page, partitions: &[PartitionMeasures]) {
     }
 }
 
-fn each_partition(page: &mut Page, partitions: &[PartitionMeasures]) {
-    type Value = fn(&PartitionMeasures) -> i128;
+fn each_partition(page: &mut Page, partitions: &[PartitionMetrics]) {
+    type Value = fn(&PartitionMetrics) -> i128;
     let families: [(&'static str, &str, Value); 6] = [
         ("kafka_cluster_partition_underminisr", "1 on the leader if the ISR is below min.insync.replicas.", |one| {
             i128::from(is_under_min_isr(one))
@@ -75,8 +75,8 @@ fn each_partition(page: &mut Page, partitions: &[PartitionMeasures]) {
     }
 }
 
-fn traffic(page: &mut Page, measures: &Measures) {
-    type Count = fn(&ottla_node::counts::Traffic) -> u64;
+fn traffic(page: &mut Page, measures: &NodeMetrics) {
+    type Count = fn(&ottla_replicas::counts::Traffic) -> u64;
     let families: [(&'static str, &str, Count); 8] = [
         ("kafka_server_brokertopicmetrics_bytesin_total", "Bytes written by producers.", |one| one.bytes_in),
         ("kafka_server_brokertopicmetrics_bytesout_total", "Bytes read by consumers.", |one| one.bytes_out),
@@ -121,7 +121,7 @@ mod tests {
         for (is_leader, in_sync, expected) in
             [(true, 1, [1, 0, 3]), (true, 2, [0, 1, 3]), (false, 1, [0, 0, 0]), (false, 2, [0, 0, 0])]
         {
-            let partition = PartitionMeasures {
+            let partition = PartitionMetrics {
                 topic: TopicName::new("t").unwrap(),
                 index: PartitionIndex(0),
                 is_leader,

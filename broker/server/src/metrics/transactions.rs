@@ -1,10 +1,10 @@
 //! The metrics of transactions and of producer state.
 
-use ottla_node::Measures;
+use ottla_node::NodeMetrics;
 
 use super::Page;
 
-pub(super) fn render(page: &mut Page, measures: &Measures) {
+pub(super) fn render(page: &mut Page, measures: &NodeMetrics) {
     let producers: usize = measures.partitions.iter().map(|partition| partition.producers).sum();
     let help = "Producer ids whose state is kept, summed over the replicas here.";
     page.single("kafka_server_replicamanager_produceridcount", "gauge", help, producers);

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use ottla_config::{BrokerConfig, Properties};
-use ottla_node::network::{Address, Link, Lost, Network};
+use ottla_peers::network::{Address, Link, Lost, Network};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

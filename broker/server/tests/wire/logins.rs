@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ottla_config::{BrokerConfig, Properties};
-use ottla_node::network::{Address, Network};
+use ottla_peers::network::{Address, Network};
 use ottla_server::peers::TcpNetwork;
 use ottla_server::tls::Stores;
 use ottla_wire::create_topics_request::CreatableTopic;

@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_controller::METADATA_TOPIC;
 use ottla_metadata::Image;
 use ottla_metadata::image::{Partition, Resource};
-use ottla_node::{METADATA_TOPIC, Stage};
+use ottla_node::Stage;
 use ottla_vocabulary::{NodeId, Offset, PartitionIndex, TopicId};
 
 use super::committed::{Belief, Committed, Replica};
@@ -124,7 +125,7 @@ impl Agreement {
         if let Some(failure) = node.failure().filter(|_| !member.was_refused()) {
             broken!("node {id} cannot go on, and its disk refused nothing: {failure}");
         }
-        let quorum = node.measure_quorum();
+        let quorum = node.controller.metrics();
         if quorum.is_active {
             let first = *self.leaders.entry(quorum.epoch).or_insert(NodeId(id));
             if first != NodeId(id) {
@@ -153,7 +154,7 @@ impl Agreement {
 
     fn check_metadata_log(&mut self, members: &[Member]) -> Kept {
         let replicas = members.iter().map(|member| {
-            let quorum = member.apis.as_ref().map(|apis| apis.node().measure_quorum());
+            let quorum = member.apis.as_ref().map(|apis| apis.node().controller.metrics());
             let belief = quorum.map(|quorum| Belief {
                 epoch: quorum.epoch,
                 leads: quorum.is_active,
@@ -201,7 +202,7 @@ fn candidates(partition: &Partition) -> impl Iterator<Item = NodeId> {
 /// Returns a node's view of a partition, once the node serves clients.
 fn belief(member: &Member, topic: TopicId, index: PartitionIndex) -> Option<Belief> {
     let node = member.apis.as_ref().filter(|_| member.serves())?.node();
-    let measures = node.measure_partition(topic, index)?;
+    let measures = node.replicas.partition_metrics(topic, index)?;
     Some(Belief {
         epoch: measures.leader_epoch.0,
         leads: measures.is_leader,

@@ -43,7 +43,7 @@ impl Commits {
         let (Some(node), Some(newest)) = (cluster.node(broker), cluster.newest_image()) else { return false };
         let Some(topic) = newest.topics.by_text(OFFSETS) else { return false };
         topic.partitions.iter().all(|(index, partition)| {
-            let known = node.measure_partition(topic.id, *index);
+            let known = node.replicas.partition_metrics(topic.id, *index);
             known.is_none_or(|known| known.leader_epoch == partition.leader_epoch)
         })
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_channel::oneshot;
 use ottla_api::{Answer, DescriptorOf, Listener, ListenerRole, Peer};
-use ottla_node::network::{Address, Exchanged, Link, Lost, Network};
+use ottla_peers::network::{Address, Exchanged, Link, Lost, Network};
 use ottla_vocabulary::{Duration, Instant, NodeId, PartitionIndex, Principal, TopicId};
 use ottla_waiting::simulation::Outcome;
 use ottla_waiting::{BoxFuture, Runtime};
@@ -177,7 +177,7 @@ impl SimulatedNetwork {
         let mutant = self.mutant?;
         if mutant == Mutant::CutToHighWatermark {
             let node = sender.apis.as_ref()?.node();
-            let measure = |topic, partition| node.measure_partition(TopicId(topic), PartitionIndex(partition));
+            let measure = |topic, partition| node.replicas.partition_metrics(TopicId(topic), PartitionIndex(partition));
             let high_watermark = |topic, partition| Some(measure(topic, partition)?.high_watermark.0);
             return self.truncations.answer(packet.from, &packet.frame, high_watermark);
         }

@@ -183,7 +183,7 @@ impl Ledger {
         }
         let end = cluster.agreement.committed_end(partition);
         let node = cluster.node(leader);
-        let known = node.and_then(|node| node.measure_partition(TopicId(topic_id), PartitionIndex(partition)));
+        let known = node.and_then(|node| node.replicas.partition_metrics(TopicId(topic_id), PartitionIndex(partition)));
         // If the leader was replaced, the others learn of its last commits only later.
         if end <= reported.base_offset && known.is_some_and(|known| known.high_watermark.0 <= reported.base_offset) {
             broken!("batch {number} is acknowledged at {place:?}, and the partition is committed up to {end}");
@@ -198,8 +198,9 @@ impl Ledger {
     /// If the offset is below one that is known to be committed.
     pub fn list_end(&mut self, cluster: &mut Cluster, asked: usize, partition: i32) -> Kept<bool> {
         let Some((leader, topic_id)) = Ledger::leader(cluster, asked, partition) else { return Ok(false) };
-        let measure =
-            |cluster: &Cluster| cluster.node(leader)?.measure_partition(TopicId(topic_id), PartitionIndex(partition));
+        let measure = |cluster: &Cluster| {
+            cluster.node(leader)?.replicas.partition_metrics(TopicId(topic_id), PartitionIndex(partition))
+        };
         // A deposed leader that does not know it yet returns a stale offset, as in Kafka.
         let Some(epoch) = measure(cluster).map(|measures| measures.leader_epoch.0) else { return Ok(false) };
         let known =

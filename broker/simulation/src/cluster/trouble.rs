@@ -363,7 +363,7 @@ impl Run {
     fn let_all_vote(&mut self) -> Kept {
         let until = self.cluster.now().instant + Duration::from_secs(60);
         for place in 0..self.scenario.layout.controllers {
-            let votes = |cluster: &Cluster| cluster.node(place).is_some_and(|node| node.measure_quorum().is_voter);
+            let votes = |cluster: &Cluster| cluster.node(place).is_some_and(|node| node.controller.metrics().is_voter);
             while !votes(&self.cluster) {
                 if until <= self.cluster.now().instant {
                     broken!(

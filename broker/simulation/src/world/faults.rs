@@ -99,7 +99,7 @@ impl World {
     /// Returns whether a failure has occurred that only a restart clears.
     pub(crate) fn needs_restart(&self) -> bool {
         let Some(node) = self.node() else { return true };
-        let has_failed = node.measure().partitions.iter().any(|partition| partition.has_failed);
+        let has_failed = node.metrics().partitions.iter().any(|partition| partition.has_failed);
         self.planned_end.is_some()
             || self.scenario.faults.input_output > 0 // a fault may still be planned
             || has_failed

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use ottla_api::{Apis, Hooks};
 use ottla_config::{BrokerConfig, Properties};
-use ottla_node::network::Alone;
 use ottla_node::{BootError, Node, Setup, format_if_new};
+use ottla_peers::network::Alone;
 use ottla_vocabulary::Duration;
 
 use crate::broken;

@@ -28,7 +28,7 @@ fn topic(name: &'static str, broker_ids: Vec<i32>) -> CreatableTopic<'static> {
 fn markers(cluster: &Cluster) -> i64 {
     let node = cluster.node(LEADER).unwrap();
     let topic = node.image().topics.by_text("orders").unwrap().id;
-    node.measure_partition(topic, PartitionIndex(0)).unwrap().log_end.0
+    node.replicas.partition_metrics(topic, PartitionIndex(0)).unwrap().log_end.0
 }
 
 #[test]

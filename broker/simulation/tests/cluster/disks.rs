@@ -79,5 +79,5 @@ fn deleted_records_do_not_come_back_with_another_leader() {
     assert!(cluster.until(20_000, |cluster| leader(cluster, asked) != leads).unwrap());
     let node = cluster.node(leader(&cluster, asked)).unwrap();
     let topic = node.image().topics.by_text("flights").unwrap().id;
-    assert_eq!(node.measure_partition(topic, PartitionIndex(0)).unwrap().log_start, Offset(1));
+    assert_eq!(node.replicas.partition_metrics(topic, PartitionIndex(0)).unwrap().log_start, Offset(1));
 }

@@ -74,7 +74,7 @@ fn a_dead_controller_is_replaced_and_comes_back() {
 }
 
 fn all_vote(cluster: &Cluster) -> bool {
-    (0..cluster.len()).all(|place| cluster.node(place).is_some_and(|node| node.measure_quorum().is_voter))
+    (0..cluster.len()).all(|place| cluster.node(place).is_some_and(|node| node.controller.metrics().is_voter))
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn remove_voter(cluster: &mut Cluster, asked: usize, place: usize) -> ErrorCode 
 }
 
 fn votes(cluster: &Cluster, place: usize) -> bool {
-    cluster.node(place).is_some_and(|node| node.measure_quorum().is_voter)
+    cluster.node(place).is_some_and(|node| node.controller.metrics().is_voter)
 }
 
 #[test]

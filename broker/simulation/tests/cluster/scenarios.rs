@@ -119,7 +119,7 @@ impl Stage {
     }
 
     fn observe(&mut self) {
-        let quorum = |place: usize| Some(self.cluster.node(place)?.measure_quorum());
+        let quorum = |place: usize| Some(self.cluster.node(place)?.controller.metrics());
         let active = (0..4).filter_map(|place| Some((quorum(place).filter(|quorum| quorum.is_active)?.epoch, place)));
         let active = active.max();
         if let Some((epoch, place)) = active.filter(|_| active > self.controller) {
@@ -129,7 +129,8 @@ impl Stage {
         for place in 0..4 {
             let topic = self.cluster.newest_image().and_then(|image| image.topics.by_text(TOPIC));
             let Some(topic) = topic.map(|topic| topic.id) else { break };
-            let measures = self.cluster.node(place).and_then(|node| node.measure_partition(topic, PartitionIndex(0)));
+            let measures =
+                self.cluster.node(place).and_then(|node| node.replicas.partition_metrics(topic, PartitionIndex(0)));
             let Some(end) = measures.map(|measures| measures.log_end.0) else { continue };
             let before = self.log_ends.insert(place, end).unwrap_or(0);
             if end < before {
@@ -210,7 +211,7 @@ impl Stage {
             let stored = self.cluster.stored(place, PARTITION);
             let topic = self.cluster.newest_image().and_then(|image| image.topics.by_text(TOPIC)).unwrap().id;
             let node = self.cluster.node(place);
-            let Some(measures) = node.and_then(|node| node.measure_partition(topic, PartitionIndex(0))) else {
+            let Some(measures) = node.and_then(|node| node.replicas.partition_metrics(topic, PartitionIndex(0))) else {
                 continue;
             };
             let committed = measures.high_watermark.0;
@@ -228,7 +229,7 @@ impl Stage {
 
     fn show_quorum(&mut self) {
         for place in 0..3 {
-            let quorum = self.cluster.node(place).map(|node| node.measure_quorum());
+            let quorum = self.cluster.node(place).map(|node| node.controller.metrics());
             self.happened.push(match quorum {
                 Some(quorum) => {
                     let leader = quorum.leader.map_or("nobody".to_owned(), |leader| format!("node {leader}"));

@@ -5,8 +5,8 @@ use std::path::Path;
 use ottla_commit_log::checkpoint::read_offsets;
 use ottla_commit_log::layout::{CLEANER_OFFSETS, LOG, segment_path};
 use ottla_commit_log::{Files, LogFile};
-use ottla_node::cleaner::CleanerMeasures;
 use ottla_records::{BatchBuilder, BatchOptions};
+use ottla_replicas::cleaner::CleanerMetrics;
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{Offset, PartitionIndex, TopicName, TopicPartition};
 use ottla_waiting::{Disk, Runtime, Work};
@@ -35,12 +35,12 @@ impl World {
     }
 
     pub(crate) fn kilobytes(&self, topic: &str) -> u64 {
-        let measures = self.apis.node().measure();
+        let measures = self.apis.node().metrics();
         measures.partitions.iter().find(|partition| partition.topic.as_str() == topic).unwrap().bytes / 1070
     }
 
-    fn cleaner(&self) -> CleanerMeasures {
-        self.apis.node().measure().cleaner
+    fn cleaner(&self) -> CleanerMetrics {
+        self.apis.node().metrics().cleaner
     }
 
     fn set_for_broker(&self, name: &'static str, value: &'static str) {
@@ -122,7 +122,7 @@ fn a_pass_leaves_the_next_topic_of_its_name_alone() {
     world.runtime.hang(Disk(1), Work::Compact, false);
     world.pass(SURVEYS_MS);
     assert_eq!((world.kilobytes("table"), world.cleaner().passes), (3, 1));
-    assert_eq!(world.apis.node().measure().offline_directories, 0);
+    assert_eq!(world.apis.node().metrics().offline_directories, 0);
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn a_move_to_another_directory_stops_a_running_pass() {
     assert_eq!([1, 2].map(|disk| world.runtime.queued(Disk(disk), Work::Compact)).iter().sum::<usize>(), 1);
     let to = if world.disk.facts(Path::new("/data/table-0")).unwrap().is_some() { "/other" } else { "/data" };
     let name = TopicPartition::new(TopicName::new("table").unwrap(), PartitionIndex(0));
-    world.apis.node().relocate(&name, to).unwrap();
+    world.apis.node().replicas.relocate(&name, to).unwrap();
     world.pass(100);
     hang(false);
     world.pass(1000);

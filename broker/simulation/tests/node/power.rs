@@ -87,7 +87,7 @@ fn records_whose_deletion_was_acknowledged_do_not_come_back() {
     world.send(&DeleteRecordsRequest { topics, timeout_ms: 1000 }, 2).take().expect("it is answered at once");
     for seed in SEEDS {
         let after = World::open(world.disk.after_power_loss(seed));
-        assert_eq!(after.apis.node().measure().partitions[0].log_start.0, 2, "seed {seed}");
+        assert_eq!(after.apis.node().metrics().partitions[0].log_start.0, 2, "seed {seed}");
     }
 }
 

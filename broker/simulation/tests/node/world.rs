@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use ottla_api::{Answer, Apis, Hooks, Listener, ListenerRole, Peer};
 use ottla_config::{BrokerConfig, Properties};
-use ottla_node::network::Alone;
-use ottla_node::{BootError, Node, Setup, Volumes, format_if_new};
+use ottla_node::{BootError, Node, Setup, format_if_new};
+use ottla_peers::network::Alone;
 use ottla_records::{BatchBuilder, BatchOptions};
+use ottla_replicas::Volumes;
 use ottla_simulation::SimulatedDisk;
 use ottla_simulation::disk::SimulatedDescriptor;
 use ottla_vocabulary::{Duration, Principal, ProducerEpoch, ProducerId, Sequence};
@@ -105,7 +106,7 @@ impl World {
 
     /// Returns the log end offset of a topic's partition.
     pub(crate) fn log_end(&self, topic: &str) -> i64 {
-        let measures = self.apis.node().measure();
+        let measures = self.apis.node().metrics();
         measures.partitions.iter().find(|partition| partition.topic.as_str() == topic).unwrap().log_end.0
     }
 }

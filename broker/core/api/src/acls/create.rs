@@ -2,9 +2,9 @@
 
 use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_acls::decide_create_acls;
-use ottla_node::controller::Controller;
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_acls_response::AclCreationResult;
 use ottla_wire::{Budget, CreateAclsRequest, CreateAclsResponse};
@@ -32,9 +32,9 @@ pub(crate) fn handle<F: Files>(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, count, &decision.reply)?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(saw, timeout, reply, move |code| encode(head, count, &Err(Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, count, &Err(Refusal::of(code)))))
 }
 
 fn rule(creation: AclCreation<'_>) -> Rule {

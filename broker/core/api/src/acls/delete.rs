@@ -2,9 +2,9 @@
 
 use ottla_authorization::{Code, Filter, Operation, PatternType, Permission, ResourceType, Rule};
 use ottla_commit_log::Files;
+use ottla_controller::Controller;
 use ottla_metadata::decide::delete_acls::{Selected, decide_delete_acls};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
-use ottla_node::controller::Controller;
 use ottla_wire::delete_acls_request::DeleteAclsFilter;
 use ottla_wire::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use ottla_wire::{Budget, DeleteAclsRequest, DeleteAclsResponse, ErrorCode};
@@ -36,9 +36,9 @@ pub(crate) fn handle<F: Files>(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, count, &decision.reply)?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(saw, timeout, reply, move |code| encode(head, count, &Err(Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, count, &Err(Refusal::of(code)))))
 }
 
 fn filter(filter: DeleteAclsFilter<'_>) -> Filter {

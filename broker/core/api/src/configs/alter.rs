@@ -11,12 +11,12 @@ use std::collections::BTreeSet;
 use ottla_commit_log::Files;
 use ottla_config::dynamic::{Scope, validate_dynamic_configs};
 use ottla_config::{BrokerConfig, Properties};
+use ottla_controller::Controller;
 use ottla_metadata::decide::configs::{
     ConfigChange, Operation as Change, changed_value, decide_alter_configs, decide_incremental_alter_configs,
 };
 use ottla_metadata::decide::{Decision, Refusal};
 use ottla_metadata::image::{Resource, ResourceType, Settings};
-use ottla_node::controller::Controller;
 use ottla_wire::alter_configs_request::AlterableConfig as WholeConfig;
 use ottla_wire::incremental_alter_configs_request::AlterableConfig;
 use ottla_wire::{
@@ -135,9 +135,9 @@ fn conclude<F: Files, T>(
     let head = context.head;
     let tried: Vec<_> = tried.into_iter().map(|(resource, _)| resource).zip(decision.reply).collect();
     let reply = encode(head, &tried, &refused)?;
-    let saw = controller.append(&decision.records, context.now);
+    let commit_point = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(saw, timeout, reply, move |code| {
+    Ok(Decided::once(commit_point, timeout, reply, move |code| {
         let tried: Vec<_> = tried.into_iter().map(|(resource, _)| (resource, Err(Refusal::of(code)))).collect();
         encode(head, &tried, &refused)
     }))

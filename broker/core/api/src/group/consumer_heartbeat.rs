@@ -38,7 +38,7 @@ pub(crate) fn handle<F: Files>(
     let (this, late) = (Arc::clone(apis), Late::of(context));
     let partition = partitions(context.view.image)(&heartbeat.group);
     let reply = async move {
-        let ask = |heartbeat| this.node.groups.ask(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)));
+        let ask = |heartbeat| this.node.groups.handle(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)));
         let reply = ask(heartbeat.clone()).await;
         let Ok(Reply::ConsumerHeartbeat(Answer::Resolve(pattern))) = reply else { return Ok(reply) };
         let image = this.node.image();

@@ -34,7 +34,7 @@ pub(crate) fn handle<F: Files>(
         types: request.types_filter.iter().map(|kind| kind.to_lowercase()).collect(),
     };
     let groups = Arc::clone(&apis.node.groups);
-    let listed = async move { groups.ask_all(Request::List).await };
+    let listed = async move { groups.handle_all(Request::List).await };
     Ok(apis.answer_later(context, listed, move |context, replies| answer(context, &filter, replies)))
 }
 

@@ -22,10 +22,10 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_coordinators::OFFSETS_TOPIC;
 use ottla_groups::{Reply, Request};
 use ottla_metadata::Image;
 use ottla_metadata::image::features::GROUP_VERSION;
-use ottla_node::coordinator::OFFSETS_TOPIC;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{GroupId, PartitionIndex};
 use ottla_wire::{Array, Budget, ErrorCode, WireError};
@@ -50,7 +50,7 @@ impl<F: Files> Apis<F> {
         answer: impl FnOnce(&Context<'_>, GroupReply) -> Result<Encoded, Failure> + Send + 'static,
     ) -> Answered<F> {
         let (groups, partition) = (Arc::clone(&self.node.groups), partitions(context.view.image)(group));
-        Ok(self.answer_later(context, async move { groups.ask(partition, request).await }, answer))
+        Ok(self.answer_later(context, async move { groups.handle(partition, request).await }, answer))
     }
 
     /// Sends requests to the coordinators of several groups, and answers with their replies in the same order. The
@@ -63,7 +63,7 @@ impl<F: Files> Apis<F> {
     ) -> Answered<F> {
         let (groups, partition_of) = (Arc::clone(&self.node.groups), partitions(context.view.image));
         let questions = questions.map(move |(group, request)| (partition_of(&group), request));
-        Ok(self.answer_later(context, async move { groups.ask_each(questions).await }, answer))
+        Ok(self.answer_later(context, async move { groups.handle_each(questions).await }, answer))
     }
 }
 

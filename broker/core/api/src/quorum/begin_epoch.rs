@@ -1,8 +1,7 @@
 //! BeginQuorumEpoch: a newly elected leader announces its epoch.
 
 use ottla_commit_log::Files;
-use ottla_node::METADATA_TOPIC;
-use ottla_node::controller::Controller;
+use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_quorum::{Answer, Event};
 use ottla_vocabulary::{LeaderEpoch, NodeId};
 use ottla_wire::begin_quorum_epoch_response::{NodeEndpoint, PartitionData, TopicData};

@@ -5,8 +5,8 @@
 use std::borrow::Cow;
 
 use ottla_commit_log::Files;
+use ottla_controller::{Controller, VoterChange};
 use ottla_metadata::decide::Refusal;
-use ottla_node::controller::{Controller, VoterChange};
 use ottla_quorum::{Endpoint, ReplicaKey, Voter};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId};
 use ottla_wire::update_raft_voter_response::CurrentLeader;
@@ -45,7 +45,7 @@ pub(crate) fn update<F: Files>(
     request: &UpdateRaftVoterRequest<'_>,
     budget: &mut Budget,
 ) -> Result<Decided<F>, Failure> {
-    let (leader, epoch) = controller.standing();
+    let (leader, epoch) = controller.leader_and_epoch();
     let (host, port) =
         controller.leader_endpoint().map(|(_, address)| (address.host, address.port)).unwrap_or_default();
     let leader_id = leader.unwrap_or(NodeId::NONE).0;
@@ -103,13 +103,13 @@ fn decide<F: Files>(
     if !controller.is_active() {
         return Err(Failure::NoController);
     }
-    let (decided, saw) = controller.change_voters(context.view.config, change, context.now);
+    let (decided, commit_point) = controller.change_voters(context.view.config, change, context.now);
     match (decided, timeout) {
         (Err(refusal), _) => encode(head, Some(&refusal)).map(Decided::from),
-        (Ok(()), None) => encode(head, saw.err().map(Refusal::of).as_ref()).map(Decided::from),
+        (Ok(()), None) => encode(head, commit_point.err().map(Refusal::of).as_ref()).map(Decided::from),
         (Ok(()), Some(timeout)) => {
             let reply = encode(head, None)?;
-            Ok(Decided::once(saw, timeout, reply, move |code| encode(head, Some(&Refusal::of(code)))))
+            Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, Some(&Refusal::of(code)))))
         }
     }
 }

@@ -1,8 +1,7 @@
 //! EndQuorumEpoch: a leader resigns and names its preferred successors.
 
 use ottla_commit_log::Files;
-use ottla_node::METADATA_TOPIC;
-use ottla_node::controller::Controller;
+use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_quorum::{Answer, Event, ReplicaKey};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Uuid};
 use ottla_wire::end_quorum_epoch_response::{NodeEndpoint, PartitionData, TopicData};

@@ -1,9 +1,8 @@
 //! FetchSnapshot: sends a snapshot to a replica whose next offset is no longer in the metadata log (KIP-630).
 
 use ottla_commit_log::Files;
+use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::SnapshotId;
-use ottla_node::METADATA_TOPIC;
-use ottla_node::controller::Controller;
 use ottla_quorum::ReplicaKey;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 use ottla_wire::fetch_snapshot_response::{
@@ -30,7 +29,7 @@ pub(crate) fn handle<F: Files>(
     let Some((name, asked)) = asked else {
         return context.head.encode(&refuse(ErrorCode::InvalidRequest)).map(Decided::from);
     };
-    let (leader, epoch) = controller.standing();
+    let (leader, epoch) = controller.leader_and_epoch();
     let mut partition = PartitionSnapshot {
         index: asked.partition,
         current_leader: LeaderIdAndEpoch { leader_id: leader.unwrap_or(NodeId::NONE).0, leader_epoch: epoch.0 },

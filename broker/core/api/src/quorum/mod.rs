@@ -8,8 +8,8 @@ pub(crate) mod fetch_snapshot;
 pub(crate) mod vote;
 
 use ottla_commit_log::Files;
-use ottla_node::controller::Controller;
-use ottla_node::network::Address;
+use ottla_controller::Controller;
+use ottla_peers::network::Address;
 use ottla_quorum::{Refusal, Standing};
 use ottla_vocabulary::{NodeId, Uuid};
 use ottla_wire::ErrorCode;

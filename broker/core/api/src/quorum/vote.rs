@@ -1,8 +1,7 @@
 //! Vote: a candidate requests a vote or a pre-vote (KIP-996).
 
 use ottla_commit_log::Files;
-use ottla_node::METADATA_TOPIC;
-use ottla_node::controller::Controller;
+use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_quorum::{Answer, Event, LogEnd, ReplicaKey, VoteRequest as Asked};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 use ottla_wire::vote_response::{NodeEndpoint, PartitionData, TopicData};

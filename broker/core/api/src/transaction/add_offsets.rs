@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::coordinator::OFFSETS_TOPIC;
+use ottla_coordinators::OFFSETS_TOPIC;
 use ottla_transactions::{Producer, Reply, Request, TransactionVersion};
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{TopicName, TopicPartition};

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::transactions::Enlistment;
+use ottla_coordinators::Enlistment;
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{PartitionIndex, TopicName, TopicPartition};
 use ottla_waiting::{BoxFuture, all};

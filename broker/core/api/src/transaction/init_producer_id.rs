@@ -30,7 +30,7 @@ pub(crate) fn handle<F: Files>(
     }
     // An idempotent producer always gets a new id, even if it already has one.
     let checked = if may_write(context) { resumes(request) } else { Err(ErrorCode::ClusterAuthorizationFailed) };
-    let id = checked.map_or_else(|code| Soon::Now(Err(code)), |_| apis.node.new_producer_id());
+    let id = checked.map_or_else(|code| Soon::Now(Err(code)), |_| apis.node.producer_ids.next());
     apis.answer_with(context, id, |context, id| answer(context, id.map(|id| Producer::new(id.0, 0))))
 }
 

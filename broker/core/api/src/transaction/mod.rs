@@ -41,7 +41,7 @@ impl<F: Files> Apis<F> {
         };
         let (transactions, id) = (self.node.transactions.clone(), TransactionalId::new(id));
         let client = Some(context.peer.principal.clone());
-        Ok(self.answer_later(context, async move { transactions.ask(&id, request, client).await }, answer))
+        Ok(self.answer_later(context, async move { transactions.handle(&id, request, client).await }, answer))
     }
 }
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_node::partition::Marker;
+use ottla_replicas::partition::Marker;
 use ottla_transactions::{Outcome, Producer, TransactionVersion};
 use ottla_vocabulary::{PartitionIndex, TopicPartition};
 use ottla_wire::write_txn_markers_response::{

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_api::{Listener, ListenerRole};
-use ottla_node::controller::ActiveController;
+use ottla_controller::ActiveController;
 use ottla_quorum::Event;
 use ottla_vocabulary::{Duration, Uuid};
 use ottla_wire::broker_registration_request::{Feature, Listener as Told};
@@ -118,22 +118,22 @@ fn a_registration_that_is_refused_ends_no_session() {
     assert_eq!(other.register(world, many.collect()).0, ErrorCode::PolicyViolation);
     // Its session still times out.
     world.pass(60_000);
-    assert_eq!(world.node.measure().quorum.timed_out_heartbeats, 1);
+    assert_eq!(world.node.metrics().quorum.timed_out_heartbeats, 1);
 }
 
 #[test]
 fn a_leader_that_may_lack_records_is_counted_as_unclean_and_one_that_was_killed_has_all() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
-    assert_eq!((world.create("flights", 3), world.node.measure().quorum.unclean_elections), (0, 0));
+    assert_eq!((world.create("flights", 3), world.node.metrics().quorum.unclean_elections), (0, 0));
     drop(world); // a crash, not a clean stop
     let world = World::new(folder.path(), "");
-    assert_eq!(world.node.measure().quorum.unclean_elections, 0);
+    assert_eq!(world.node.metrics().quorum.unclean_elections, 0);
     drop(world);
     // Simulate a power loss.
     std::fs::remove_file(folder.path().join(".ottla_lives")).unwrap();
     let world = World::new(folder.path(), "");
-    assert_eq!(world.node.measure().quorum.unclean_elections, 3);
+    assert_eq!(world.node.metrics().quorum.unclean_elections, 3);
 }
 
 /// Between two terms of this node, another leader may have committed different records at the decision's offsets.
@@ -146,17 +146,18 @@ fn a_decision_that_is_uncommitted_when_its_term_ends_is_never_acknowledged() {
         CreatableTopic { name: "flights".into(), num_partitions: 1, replication_factor: 1, ..Default::default() };
     later(&world.send(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 1000, validate_only: false }, 7));
     // A decision without records depends on all earlier ones.
-    let deciding = world.runtime.start(world.node.controller.ask(|controller, _, now| controller.append(&[], now)));
+    let deciding = world.runtime.start(world.node.controller.submit(|controller, _, now| controller.append(&[], now)));
     world.runtime.run();
-    let saw = deciding.take().flatten().unwrap().unwrap();
+    let commit_point = deciding.take().flatten().unwrap().unwrap();
     for terms_ended in 1..=2 {
-        drop(world.node.controller.ask(|controller, config, now| controller.on_event(config, Event::Resign, now)));
+        drop(world.node.controller.submit(|controller, config, now| controller.on_event(config, Event::Resign, now)));
         world.runtime.run();
         world.stall_metadata(false);
         world.pass(5000);
         assert_eq!(world.node.controller.active(), ActiveController::Here, "the only voter is elected again");
         let node = Arc::clone(&world.node);
-        let waiting = world.runtime.start(async move { node.takes_effect(Ok(saw), Duration::from_secs(1)).await });
+        let waiting =
+            world.runtime.start(async move { node.wait_until_visible(Ok(commit_point), Duration::from_secs(1)).await });
         world.runtime.run();
         assert_eq!(waiting.take(), Some(Err(ErrorCode::NotController)), "after {terms_ended} terms");
     }

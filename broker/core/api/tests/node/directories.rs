@@ -76,7 +76,7 @@ fn a_directory_that_fails_takes_only_its_own_partitions_out_of_service() {
     let path = |disk: usize| disks.path(NAMES[disk]).display().to_string();
     let expected = [(path(0), ErrorCode::None, 2), (path(1), ErrorCode::KafkaStorageError, 0)];
     assert_eq!(described(&mut world), expected);
-    assert_eq!((world.node.measure().offline_directories, world.node.failure()), (1, None));
+    assert_eq!((world.node.metrics().offline_directories, world.node.failure()), (1, None));
     assert_eq!(world.create("later", 2), 0);
     assert!((0..2).all(|index| disks.path(NAMES[0]).join(format!("later-{index}")).exists()));
     // Periodic work neither hangs nor fails on the broken disk, and the controller was notified in time.

@@ -171,7 +171,7 @@ fn a_throttled_fetch_is_empty_and_its_session_loses_nothing() {
     assert_eq!(fetch(&mut world, 1, (session, 1)), (session, vec![]));
     assert!((2000..2500).contains(&world.mute_ms), "{} ms", world.mute_ms);
     assert_eq!(fetch(&mut world, 1, (0, 0)), (0, vec![]), "a throttled fetch begins no session");
-    assert_eq!(world.node.measure().sessions.0, 1);
+    assert_eq!(world.node.metrics().sessions.0, 1);
 
     world.pass(11_000);
     let unchanged = FetchRequest { max_bytes: 1 << 20, session_id: session, session_epoch: 2, ..Default::default() };

@@ -85,10 +85,10 @@ fn a_fetch_waits_for_records_and_no_longer_than_it_said() {
     assert_eq!(values(&world.late(token).unwrap()).unwrap(), Vec::<String>::new());
 
     let token = later(&world.fetch("flights", 1, (0, -1), 500));
-    assert_eq!(world.node.measure().waiting_fetches, 1);
+    assert_eq!(world.node.metrics().waiting_fetches, 1);
     world.pass(500);
     assert!(world.late(token).is_some());
-    assert_eq!(world.node.measure().waiting_fetches, 0, "nobody waits any more");
+    assert_eq!(world.node.metrics().waiting_fetches, 0, "nobody waits any more");
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn a_fetch_that_is_answered_while_it_begins_to_wait_leaves_nothing_behind() {
     });
     world.runtime.run();
     assert!(answers.iter().all(|answer| answer.take().is_some()));
-    assert_eq!(world.node.measure().waiting_fetches, 0, "each was answered");
+    assert_eq!(world.node.metrics().waiting_fetches, 0, "each was answered");
 }
 
 #[test]
@@ -354,7 +354,7 @@ fn a_malformed_or_unserved_request_closes_the_connection() {
 fn a_stalled_disk_does_not_fence_the_nodes_own_broker() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "broker.session.timeout.ms=9000\nbroker.heartbeat.interval.ms=2000");
-    let fenced = |world: &World| world.node.measure().quorum.timed_out_heartbeats;
+    let fenced = |world: &World| world.node.metrics().quorum.timed_out_heartbeats;
     // The disk stalls, so heartbeat responses wait behind the topic's records.
     world.stall_metadata(true);
     let topic =
@@ -385,7 +385,7 @@ fn a_node_that_is_closed_opens_no_log() {
     segment.set_len(0).unwrap();
     world.stop();
     world.upkeep();
-    assert!(world.node.measure().partitions.is_empty());
+    assert!(world.node.metrics().partitions.is_empty());
 }
 
 #[test]

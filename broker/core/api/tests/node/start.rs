@@ -85,7 +85,7 @@ impl TwoDisks {
         let record = batch(&["b"], None);
         assert_eq!(world.produce(self.topics[0][0], &record, -1), Some((ErrorCode::None, 1)));
         assert_eq!(world.produce(self.topics[1][0], &record, -1), Some((ErrorCode::NotLeaderOrFollower, -1)));
-        assert_eq!(world.node.measure().offline_directories, 1);
+        assert_eq!(world.node.metrics().offline_directories, 1);
         assert_eq!(world.create("later", 2), 0);
         assert_eq!(world.produce("later", &record, -1), Some((ErrorCode::None, 0)), "new partitions avoid the disk");
         world.upkeep();

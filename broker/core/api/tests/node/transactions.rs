@@ -103,7 +103,7 @@ fn a_transaction_ends_even_if_its_last_records_exceed_the_size_limit() {
         let limit = [("max.message.bytes", configs::SET, "70")];
         assert_eq!(configs::alter(&mut world, configs::TOPIC, "__transaction_state", &limit).0, OK);
         assert_eq!(producer.end(&mut world, true), OK);
-        assert_eq!((committed(&mut world).as_str(), world.node.measure().transactions.prepared), ("a", 0));
+        assert_eq!((committed(&mut world).as_str(), world.node.metrics().transactions.prepared), ("a", 0));
     });
 }
 
@@ -127,9 +127,9 @@ fn an_administrator_aborts_a_transaction_that_hangs_for_lack_of_verification() {
     let mut producer = Producer::init(&mut world, "copier", false, 1000);
     assert_eq!(producer.produce(&mut world, "never added"), OK);
     world.pass(1_201_000);
-    assert_eq!((ends(&mut world), world.node.measure().late_transactions), ([0, 1], 1));
+    assert_eq!((ends(&mut world), world.node.metrics().late_transactions), ([0, 1], 1));
     assert_eq!(abort_in_partition(&mut world, &producer, 3), OK);
-    assert_eq!((ends(&mut world), world.node.measure().late_transactions), ([2, 2], 0));
+    assert_eq!((ends(&mut world), world.node.metrics().late_transactions), ([2, 2], 0));
     assert_eq!(abort_in_partition(&mut world, &producer, 2), ErrorCode::TransactionCoordinatorFenced);
 }
 
@@ -216,7 +216,7 @@ fn a_thousand_abandoned_transactions_a_second_leave_bounded_state() {
          producer.id.expiration.check.interval.ms=500",
     );
     let state = |world: &mut World| {
-        let (measures, [last_stable, end]) = (world.node.measure(), ends(world));
+        let (measures, [last_stable, end]) = (world.node.metrics(), ends(world));
         let producers: usize = measures.partitions.iter().map(|partition| partition.producers).sum();
         (measures.transactions.ids, producers, end - last_stable)
     };
@@ -234,5 +234,5 @@ fn a_thousand_abandoned_transactions_a_second_leave_bounded_state() {
     }
     world.pass(4000);
     assert_eq!(state(&mut world), (0, 0, 0));
-    assert_eq!(world.node.measure().transactions.bytes, 0);
+    assert_eq!(world.node.metrics().transactions.bytes, 0);
 }

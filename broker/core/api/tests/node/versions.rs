@@ -184,13 +184,13 @@ fn a_client_without_rights_is_answered_and_changes_nothing() {
     let mut law = Law::begin(folder.path());
     law.guard.allows.store(false, Ordering::Relaxed);
     let before = law.world.node.image();
-    let stored = law.world.node.measure().all;
+    let stored = law.world.node.metrics().all;
     law.run();
     let after = law.world.node.image();
     assert_eq!((after.topics.len(), after.topics.partition_count()), (1, 2));
     assert_eq!(after.topics.by_text("flights"), before.topics.by_text("flights"));
     assert_eq!(after.cluster.brokers.len(), 1);
-    let now = law.world.node.measure().all;
+    let now = law.world.node.metrics().all;
     assert_eq!((now.bytes_in, now.bytes_out), (stored.bytes_in, stored.bytes_out));
 }
 

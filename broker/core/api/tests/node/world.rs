@@ -11,8 +11,8 @@ use ottla_api::{
 use ottla_commit_log::Descriptor;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::Disk;
-use ottla_node::network::Alone;
 use ottla_node::{BootError, Node, Setup, format_if_new};
+use ottla_peers::network::Alone;
 use ottla_records::{BatchBuilder, BatchOptions, batches};
 use ottla_vocabulary::{Duration, Instant, Now, Principal, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
 use ottla_waiting::simulation::{Outcome, Simulated};

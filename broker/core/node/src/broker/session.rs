@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_controller::{Controller, OWN_TIMEOUT};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
+use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, Offset, Uuid};
 use ottla_waiting::before;
 use ottla_wire::broker_registration_request::{Feature, Listener};
@@ -12,9 +14,7 @@ use ottla_wire::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse, ErrorCode,
 };
 
-use super::{Broker, Life, OWN_TIMEOUT, REGISTRATION_BACKOFF, Stage, accepted};
-use crate::controller::Controller;
-use crate::peers::{PeerAnswer, Unanswered};
+use super::{Broker, Life, REGISTRATION_BACKOFF, Stage};
 
 /// The heartbeat interval of a broker that is still fenced at startup. New metadata triggers a heartbeat sooner.
 const STARTING_INTERVAL: Duration = Duration::from_millis(50);
@@ -32,9 +32,9 @@ impl<F: Files> Broker<F> {
                 Ok(epoch) => {
                     told = None;
                     tracing::info!(epoch = epoch.0, "registered with the controller");
-                    self.change(|life| life.epoch = Some(epoch));
+                    self.view.set_broker_epoch(Some(epoch));
                     self.send_heartbeats(epoch).await;
-                    self.change(|life| life.epoch = None);
+                    self.view.set_broker_epoch(None);
                 }
                 Err(code) => {
                     if told.replace(code) != Some(code) {
@@ -51,14 +51,14 @@ impl<F: Files> Broker<F> {
             let response: BrokerRegistrationResponse = answer.read()?;
             Ok(accepted(response.error_code).map(|()| BrokerEpoch(response.broker_epoch)))
         };
-        self.ask_active_over(&self.lifeline, self.registration(), Controller::register_own, read).await
+        self.controller.call_active_over(&self.lifeline, self.registration(), Controller::register_own, read).await
     }
 
     /// Sends heartbeats until the registration is no longer valid.
     async fn send_heartbeats(&self, epoch: BrokerEpoch) {
         let mut told = None;
         loop {
-            let (sent, interval) = (self.now(), self.config.load().session.heartbeat_interval);
+            let (sent, interval) = (self.now(), self.view.config().session.heartbeat_interval);
             let failed = self.life.look(|life| life.offline.len());
             let cordoned = self.cordoned_directories();
             let (request, asked) = (self.heartbeat(epoch), self.controller.active());
@@ -68,8 +68,10 @@ impl<F: Files> Broker<F> {
             // would expire.
             let next = self.disks.runtime().sleep_until(sent + interval);
             let heard = async {
-                let heard =
-                    self.ask_active_over(&self.lifeline, request, Controller::heartbeat, read_heartbeat).await?;
+                let heard = self
+                    .controller
+                    .call_active_over(&self.lifeline, request, Controller::heartbeat, read_heartbeat)
+                    .await?;
                 // The broker must know its leaderships before it reports itself as running.
                 if self.stage() == Stage::Starting && !heard.is_fenced {
                     before(self.disks.sleep(OWN_TIMEOUT), self.wait_until_unfenced()).await;
@@ -114,16 +116,16 @@ impl<F: Files> Broker<F> {
     /// Returns whether the registration is from before `metadata.version` had log directories. Until the broker registers
     /// again, the controller cannot tell which partitions a failed directory had.
     fn registered_without_directories(&self) -> bool {
-        let image = self.image.load();
-        let own = image.cluster.broker(self.identity.node_id);
+        let image = self.view.image();
+        let own = image.cluster.broker(self.view.identity.node_id);
         image.features.metadata_version().has_directories() && own.is_some_and(|own| own.directories.is_empty())
     }
 
     /// Waits until the image shows this broker as unfenced, which implies that it shows its leaderships too.
     async fn wait_until_unfenced(&self) {
         let is_unfenced = |_: &mut Life, _| {
-            let image = self.image.load();
-            image.cluster.broker(self.identity.node_id).is_some_and(|own| !own.fenced).then_some(())
+            let image = self.view.image();
+            image.cluster.broker(self.view.identity.node_id).is_some_and(|own| !own.fenced).then_some(())
         };
         self.life.until(Offset::ZERO, is_unfenced).await;
     }
@@ -147,7 +149,7 @@ impl<F: Files> Broker<F> {
     }
 
     fn registration(&self) -> BrokerRegistrationRequest<'static> {
-        let (config, image) = (self.config.load(), self.image.load());
+        let (config, image) = (self.view.config(), self.view.image());
         let listeners = config.listeners.advertised_broker.iter().map(|listener| Listener {
             name: listener.endpoint.name.clone().into(),
             host: listener.endpoint.host.clone().into(),
@@ -160,12 +162,12 @@ impl<F: Files> Broker<F> {
             max_supported_version: range.max,
         });
         // Directories that failed since startup are included: the next heartbeat takes their replicas offline.
-        let directories = self.replicas.directories.iter().filter(|directory| directory.keeps_partitions);
+        let directories = self.replicas.directories().iter().filter(|directory| directory.keeps_partitions);
         let directories: Vec<Uuid> = directories.filter_map(|directory| directory.id).collect();
         BrokerRegistrationRequest {
             broker_id: config.node_id.0,
-            cluster_id: self.identity.cluster_id.clone().into(),
-            incarnation_id: self.incarnation,
+            cluster_id: self.view.identity.cluster_id.clone().into(),
+            incarnation_id: self.view.incarnation,
             listeners: listeners.collect(),
             features: features.collect(),
             rack: config.rack.clone().map(Into::into),
@@ -179,8 +181,8 @@ impl<F: Files> Broker<F> {
     /// leadership.
     fn former_epoch(&self) -> Option<BrokerEpoch> {
         let past_lives = self.past_lives.as_ref().filter(|_| !self.replicas.has_lost())?;
-        let image = self.image.load();
-        let known = image.cluster.broker(self.identity.node_id);
+        let image = self.view.image();
+        let known = image.cluster.broker(self.view.identity.node_id);
         let is_past = |epoch, incarnation| past_lives.iter().all(|lives| lives.contain(epoch, incarnation));
         match known {
             Some(known) if is_past(known.epoch, known.incarnation) => Some(known.epoch),
@@ -194,13 +196,14 @@ impl<F: Files> Broker<F> {
 
     /// Returns the log directories that must not get new replicas.
     fn cordoned_directories(&self) -> BTreeSet<Uuid> {
-        let config = self.config.load();
-        let cordoned = self.replicas.directories.iter().filter(|one| one.keeps_partitions && one.is_cordoned(&config));
+        let config = self.view.config();
+        let cordoned =
+            self.replicas.directories().iter().filter(|one| one.keeps_partitions && one.is_cordoned(&config));
         cordoned.filter_map(|directory| directory.id).collect()
     }
 
     fn heartbeat(&self, epoch: BrokerEpoch) -> BrokerHeartbeatRequest<'static> {
-        let image = self.image.load();
+        let image = self.view.image();
         let offline: Vec<Uuid> = match image.features.metadata_version().has_directories() {
             true => self.life.look(|life| life.offline.keys().copied().collect()),
             false => Vec::new(),
@@ -209,14 +212,14 @@ impl<F: Files> Broker<F> {
             true => self.cordoned_directories(),
             false => BTreeSet::new(),
         };
-        let known = image.cluster.broker(self.identity.node_id).and_then(|own| own.cordoned.as_ref());
+        let known = image.cluster.broker(self.view.identity.node_id).and_then(|own| own.cordoned.as_ref());
         let known: BTreeSet<Uuid> = known.into_iter().flatten().copied().collect();
         BrokerHeartbeatRequest {
             cordoned_log_dirs: (cordoned != known).then(|| cordoned.into_iter().collect()),
-            broker_id: self.identity.node_id.0,
+            broker_id: self.view.identity.node_id.0,
             broker_epoch: epoch.0,
             current_metadata_offset: image.end.0 - 1,
-            want_fence: self.must_hand_over(),
+            want_fence: self.replicas.must_hand_over(&self.life.look(|life| life.hanging.clone())),
             want_shut_down: Stage::PendingControlledShutdown <= self.stage(),
             offline_log_dirs: offline.into(),
         }
@@ -227,7 +230,7 @@ impl<F: Files> Broker<F> {
     }
 }
 
-fn read_heartbeat(answer: &PeerAnswer) -> Result<Result<HeartbeatReply, ErrorCode>, Unanswered> {
+fn read_heartbeat(answer: &PeerAnswer) -> Result<Result<HeartbeatReply, ErrorCode>, PeerError> {
     let response: BrokerHeartbeatResponse = answer.read()?;
     let reply = HeartbeatReply {
         is_caught_up: response.is_caught_up,

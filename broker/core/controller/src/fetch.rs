@@ -1,0 +1,303 @@
+//! Replicates the metadata log from its leader, as a follower or as an observer.
+//!
+//! One fetch is in flight at a time. The fetch offset of a voter counts towards the high watermark, so a controller
+//! syncs its log before it fetches again. Brokers do not count, and do not wait for the disk.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_metadata::SnapshotId;
+use ottla_peers::network::Address;
+use ottla_peers::{PeerAnswer, PeerError};
+use ottla_quorum::{Event, FetchAnswer, LogEnd, LogView, Refusal, Role};
+use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset};
+use ottla_waiting::{Work, before};
+use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
+
+use crate::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID};
+use crate::outbox::standing_of;
+use crate::thread::TURNS_ONLY;
+use crate::{Controller, ControllerThread, METADATA_DISK, MetadataLogError, VoterHistory, voters_of};
+
+/// How long the leader may hold a fetch without new data, as in Kafka. It must stay well below the fetch timeout, after
+/// which a voter presumes its leader dead.
+const WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// The delay after an error that is unlikely to clear soon.
+const REST: Duration = Duration::from_secs(1);
+
+/// A fetch and its destination.
+pub(crate) struct Fetch {
+    pub(crate) to: Address,
+    pub(crate) end: LogEnd,
+    pub(crate) epoch: LeaderEpoch,
+    request: FetchRequest<'static>,
+}
+
+/// The next step of the fetch loop.
+pub(crate) enum Wanted {
+    Fetch(Box<Fetch>),
+    /// Wait for another leader: this node leads, or is a voter without a known leader.
+    Nothing,
+    /// Wait until the log is synced.
+    Later,
+}
+
+/// What to do after a response.
+pub(crate) enum Next {
+    Fetch,
+    /// Fetch a snapshot, because the leader's log begins later.
+    Snapshot(SnapshotId),
+    /// Retry after this time.
+    Rest(Duration),
+}
+
+impl<F: Files> ControllerThread<F> {
+    /// Fetches until the controller has stopped.
+    pub async fn keep_fetching(self: Arc<Self>) {
+        // Number of consecutive failures.
+        let mut failures = 0;
+        loop {
+            let seen = self.tail.look(|tail| tail.standing);
+            let wanted = self.submit(move |controller, config, _| controller.next_fetch(config, failures)).await;
+            let changed = self.tail.until(TURNS_ONLY, |tail, _| (tail.standing != seen).then_some(()));
+            let fetch = match wanted {
+                Some(Wanted::Fetch(fetch)) => fetch,
+                Some(Wanted::Nothing) => {
+                    changed.await;
+                    continue;
+                }
+                Some(Wanted::Later) => {
+                    self.disks.sleep(self.view.config().quorum.retry_backoff).await;
+                    continue;
+                }
+                None => return, // the controller has stopped
+            };
+            // A fetch from a hanging leader is abandoned as soon as another leader is known.
+            let Some(next) = before(changed, self.fetch(*fetch)).await else { continue };
+            failures = if let Next::Rest(_) = next { failures + 1 } else { 0 };
+            if let Next::Rest(time) = next {
+                self.disks.sleep(time).await;
+            }
+        }
+    }
+
+    async fn fetch(self: &Arc<Self>, fetch: Fetch) -> Next {
+        let (patience, backoff) = {
+            let quorum = &self.view.config().quorum;
+            (quorum.request_timeout, quorum.retry_backoff)
+        };
+        let answer = match self.peers.send(&fetch.to, &fetch.request, patience).await {
+            Ok(answer) => answer,
+            Err(error) => {
+                tracing::debug!(from = %fetch.to, "fetch the metadata log: {error}");
+                if let PeerError::Lost(_) = error {
+                    self.submit(|controller, config, now| controller.on_event(config, Event::LeaderLost, now)).await;
+                }
+                return Next::Rest(backoff);
+            }
+        };
+        let (to, epoch) = (fetch.to.clone(), fetch.epoch);
+        let taken =
+            self.submit(move |controller, config, now| controller.on_fetched(config, &fetch, &answer, now)).await;
+        match taken.unwrap_or(Next::Rest(backoff)) {
+            Next::Snapshot(id) => match self.fetch_snapshot(to, epoch, id).await {
+                Ok(()) => Next::Fetch,
+                Err(error) => {
+                    tracing::warn!("fetch a snapshot of the metadata: {error}");
+                    Next::Rest(backoff)
+                }
+            },
+            next => {
+                // Waits for a pending sync, if there is one: work of the same kind runs in order.
+                self.disks.later(METADATA_DISK, Work::Sync, || ()).await;
+                next
+            }
+        }
+    }
+}
+
+impl<F: Files> Controller<F> {
+    /// Returns the next fetch. After failures, an observer asks other nodes for the leader.
+    pub(crate) fn next_fetch(&mut self, config: &BrokerConfig, failures: usize) -> Wanted {
+        let votes = self.quorum.is_voter();
+        if self.failure.is_some() || self.quorum.is_leader() {
+            return Wanted::Nothing;
+        }
+        if config.roles.controller && self.log.synced_end() < self.log.end_offset() {
+            return Wanted::Later;
+        }
+        let leader = match self.quorum.role() {
+            Role::Follower(follower) if votes || failures == 0 => self.leader_address(follower.leader),
+            _ if votes => return Wanted::Nothing,
+            _ => None,
+        };
+        let Some(to) = leader.or_else(|| self.discovery_target(config, failures)) else { return Wanted::Nothing };
+        let (end, epoch, own) = (self.log.end(), self.quorum.epoch(), self.quorum.own_key());
+        let partition = FetchPartition {
+            partition: 0,
+            current_leader_epoch: epoch.0,
+            fetch_offset: end.offset.0,
+            last_fetched_epoch: end.epoch.0,
+            partition_max_bytes: i32::MAX,
+            replica_directory_id: own.directory,
+            high_watermark: self.quorum.high_watermark().unwrap_or(Offset::NONE).0,
+            ..FetchPartition::default()
+        };
+        let topic = FetchTopic {
+            topic: METADATA_TOPIC.into(),
+            topic_id: METADATA_TOPIC_ID.0,
+            partitions: vec![partition].into(),
+        };
+        let request = FetchRequest {
+            cluster_id: Some(self.cluster_id.clone().into()),
+            replica_state: ReplicaState { replica_id: own.id.0, replica_epoch: -1 },
+            max_wait_ms: WAIT_MAX.as_millis() as i32,
+            max_bytes: i32::try_from(config.quorum.fetch_bytes_max).unwrap_or(i32::MAX),
+            topics: vec![topic].into(),
+            ..FetchRequest::default()
+        };
+        Wanted::Fetch(Box::new(Fetch { to, end, epoch, request }))
+    }
+
+    /// Returns a node that may know the leader, a different one for each attempt.
+    fn discovery_target(&self, config: &BrokerConfig, attempt: usize) -> Option<Address> {
+        let own = self.quorum.own_key().id;
+        let voters = self.quorum.voters().iter().filter(|voter| voter.key.id != own);
+        let voters = voters.filter_map(|voter| self.address_of(voter.key.id));
+        let servers = config.quorum.bootstrap_servers.iter().map(|server| self.address(&server.host, server.port));
+        let mut known: Vec<Address> = voters.chain(servers).collect();
+        known.dedup();
+        (!known.is_empty()).then(|| known.swap_remove(attempt % known.len()))
+    }
+
+    /// Handles the response to a fetch.
+    pub(crate) fn on_fetched(&mut self, config: &BrokerConfig, fetch: &Fetch, answer: &PeerAnswer, now: Now) -> Next {
+        let response: FetchResponse<'_> = match answer.read() {
+            Ok(response) => response,
+            Err(error) => {
+                tracing::warn!(from = %fetch.to, "fetch the metadata log: {error}");
+                return Next::Rest(REST);
+            }
+        };
+        let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let Some(told) = told else {
+            let code = ErrorCode::from_code(response.error_code);
+            tracing::warn!(from = %fetch.to, "the fetch of the metadata log was refused: {}", code.name());
+            return Next::Rest(REST);
+        };
+        let standing = standing_of(told.current_leader.leader_id, told.current_leader.leader_epoch);
+        for node in &response.node_endpoints {
+            if let Some(port) = u16::try_from(node.port).ok().filter(|_| standing.leader == Some(NodeId(node.node_id)))
+            {
+                self.told_leader = Some((NodeId(node.node_id), self.address(&node.host, port)));
+            }
+        }
+        let refusal = Refusal::of_code(told.error_code);
+        let follows = matches!(self.quorum.role(), Role::Follower(follower) if Some(follower.leader) == standing.leader)
+            && self.quorum.epoch() == standing.epoch
+            && self.log.end() == fetch.end
+            && refusal.is_none();
+        if follows
+            && let Some(Records::Bytes(records)) = told.records.filter(|records| !records.is_empty())
+            && let Err(error) = self.append_fetched(config, records, now)
+        {
+            tracing::error!("append to the metadata log: {error}");
+            return Next::Rest(REST);
+        }
+        let (end, epoch) = (Offset(told.snapshot_id.end_offset), LeaderEpoch(told.snapshot_id.epoch));
+        let needs_snapshot = Offset::ZERO < end && LeaderEpoch(0) <= epoch;
+        let high_watermark = Offset(told.high_watermark);
+        // A leader reports a high watermark only once it knows everything that is committed. The local log may be far
+        // behind it.
+        if follows && Offset::ZERO <= high_watermark {
+            self.first_high_watermark.get_or_insert(high_watermark);
+        }
+        // The leader's high watermark is valid here only if the logs agree.
+        let high_watermark =
+            Some(high_watermark).filter(|offset| follows && !needs_snapshot && Offset::ZERO <= *offset);
+        let diverging = told.diverging_epoch;
+        let diverging = LogEnd::new(LeaderEpoch(diverging.epoch), Offset(diverging.end_offset));
+        let answer = FetchAnswer {
+            standing,
+            refusal,
+            high_watermark,
+            diverging: Some(diverging).filter(|diverging| LeaderEpoch(0) <= diverging.epoch),
+        };
+        let known = (self.quorum.epoch(), self.quorum.leader());
+        self.on_event(config, Event::FetchAnswer(answer), now);
+        if follows && needs_snapshot {
+            return Next::Snapshot(SnapshotId { end, epoch });
+        }
+        // Nodes that do not lead respond immediately, so wait before asking again unless a leader was learned.
+        let is_news = known != (self.quorum.epoch(), self.quorum.leader());
+        if refusal.is_some() && !is_news { Next::Rest(config.quorum.retry_backoff) } else { Next::Fetch }
+    }
+
+    /// Appends fetched records. A disk error stops this controller, unless it is transient.
+    fn append_fetched(&mut self, config: &BrokerConfig, records: &[u8], now: Now) -> Result<(), MetadataLogError> {
+        let (mut names_voters, voters, end) = (false, &mut self.voters, self.log.end_offset());
+        let appended = self.log.append_replicated(records, now, &mut |offset, control| {
+            names_voters = true;
+            voters.note(offset, &control);
+        });
+        if let Err(error) = &appended {
+            let may_pass = !matches!(error, MetadataLogError::File(error) if !error.may_pass());
+            if !may_pass || self.log.has_failed() {
+                self.fail(&error.to_string());
+                return appended;
+            }
+        }
+        if names_voters {
+            self.on_voters(config, now);
+        }
+        // Also after a transient error: a controller does not fetch again until all of its log is synced.
+        if end < self.log.end_offset() {
+            self.on_appended(config, now);
+        }
+        appended
+    }
+
+    /// Schedules a sync after an append, or for a broker reports the new log end at once.
+    fn on_appended(&mut self, config: &BrokerConfig, now: Now) {
+        if config.roles.controller {
+            self.unflushed = true;
+        } else {
+            self.on_event(config, Event::Synced { end: self.log.end_offset() }, now);
+        }
+    }
+
+    /// Returns whether this node follows the leader of this epoch.
+    pub(crate) fn follows_in(&self, epoch: LeaderEpoch) -> bool {
+        self.quorum.epoch() == epoch && matches!(self.quorum.role(), Role::Follower(_))
+    }
+
+    /// Restarts the log at the end of a fetched snapshot.
+    pub(crate) fn on_snapshot_fetched(
+        &mut self,
+        config: &BrokerConfig,
+        id: SnapshotId,
+        now: Now,
+    ) -> Result<(), MetadataLogError> {
+        if id.end < self.log.high_watermark() {
+            return Err(MetadataLogError::Damaged(
+                self.log.folder().to_owned(),
+                "the leader's snapshot ends before the high watermark".into(),
+            ));
+        }
+        let bytes = self.log.read_snapshot(id)?.unwrap_or_default();
+        let read = ottla_metadata::snapshot::read_quorum(&bytes);
+        let quorum =
+            read.map_err(|error| MetadataLogError::Damaged(self.log.folder().to_owned(), error.to_string()))?;
+        self.log.continue_after(id, now)?;
+        if let Some(record) = &quorum.voters {
+            let since = Offset(id.end.0 - 1);
+            self.voters = VoterHistory::beginning_with(since, quorum.kraft_version, voters_of(record, since));
+            self.on_voters(config, now);
+        }
+        self.on_appended(config, now);
+        Ok(())
+    }
+}

@@ -1,0 +1,372 @@
+//! The controller: this node's replica of the metadata log and, while it is the leader, the decisions that go into that
+//! log.
+//!
+//! A caller reads the state with [`Controller::decide`] and passes the resulting records to [`Controller::append`].
+//! That replays them immediately, so the next decision sees them, and returns a [`CommitPoint`]: the log position that must be
+//! committed before the reply is sent. The crate `metadata` makes the decisions and `quorum` runs the elections; this
+//! crate turns their output into file writes and requests. It runs on a dedicated thread ([`ControllerThread`]), so a
+//! slow data disk never looks like a dead controller.
+//!
+//! Every node has a controller. On a broker-only node it is an observer, which replicates the log like a follower.
+//!
+//! Reading order: `lead` (the quorum's actions), `append` (writing decisions), `brokers` and `queries` (incoming
+//! requests), `outbox`, `fetch` and `fetch_snapshot` (outgoing requests), `voters` and `membership` (the voter set),
+//! `thread`, `metadata_log` and `snapshot` (files). The rest of the node uses `open`, `replay` (committed records) and
+//! `client` (requests to the active controller), through which `register` and `join` announce this controller.
+
+mod append;
+mod brokers;
+mod client;
+mod fetch;
+mod fetch_snapshot;
+mod join;
+mod lead;
+mod membership;
+mod metadata_log;
+mod metrics;
+mod open;
+mod outbox;
+mod queries;
+mod register;
+mod replay;
+mod snapshot;
+mod snapshot_file;
+mod thread;
+mod voters;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_metadata::decide::place::Random;
+use ottla_metadata::decide::{self, Record};
+use ottla_metadata::token_index::TokenIndex;
+use ottla_metadata::{Metadata, Sessions, SnapshotId};
+use ottla_peers::ClusterView;
+use ottla_peers::network::Address;
+use ottla_quorum::{Quorum, ReplicaKey, Timeouts, Voters};
+use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
+use ottla_waiting::Entropy;
+use ottla_wire::ErrorCode;
+
+pub use self::brokers::Replied;
+pub use self::client::OWN_TIMEOUT;
+pub use self::membership::VoterChange;
+use self::metadata_log::MetadataLog;
+pub use self::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID, MetadataLogError, metadata_partition};
+pub use self::metrics::QuorumMetrics;
+use self::outbox::VoterRequest;
+pub use self::queries::{MetadataFetch, MetadataRead, SnapshotPiece};
+pub use self::thread::{ActiveController, ControllerThread, METADATA_DISK};
+use self::voters::{VoterHistory, static_voters, voters_of};
+pub use self::voters::{own_voter, voters_record};
+
+/// The log position that a decision depends on. Its reply is valid once everything before `until` is committed in the
+/// same term.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CommitPoint {
+    /// The end of the log after the decision.
+    pub until: Offset,
+    /// Which of this node's terms as leader the decision was made in.
+    pub(crate) term: u64,
+}
+
+/// The controller of a node.
+#[derive(Debug)]
+pub struct Controller<F: Files> {
+    cluster_id: String,
+    quorum: Quorum,
+    log: MetadataLog<F>,
+    voters: VoterHistory,
+    /// When this node was last removed from the voters.
+    removed_at: Option<Instant>,
+    /// Set while this node is the leader.
+    leading: Option<Leading>,
+    /// A new leader continues from its image: the committed metadata that this node has replayed.
+    view: Arc<ClusterView>,
+    bootstrap: Vec<Record>,
+    /// The high watermark that this node first learned from a leader, or reached as one.
+    first_high_watermark: Option<Offset>,
+    /// The number of times that this node has lost leadership.
+    term: u64,
+    /// The high watermark when it last lost leadership.
+    resigned_at: Offset,
+    entropy: Arc<Entropy>,
+    /// The name of the controller listener, which determines how connections to controllers are secured.
+    listener: String,
+    /// Queued requests to other voters. Those of an earlier `round` are obsolete.
+    outbox: Vec<VoterRequest>,
+    round: u64,
+    /// The leader's address from a fetch response. An observer may not know the voter set.
+    told_leader: Option<(NodeId, Address)>,
+    /// The last known leader.
+    last_leader: Option<NodeId>,
+    /// The connection of each broker's latest heartbeat.
+    connections: BTreeMap<SocketAddr, NodeId>,
+    /// A flush is in progress.
+    flushing: bool,
+    /// Records were appended since the last flush began.
+    unflushed: bool,
+    /// No flush starts before this time, because the last one failed with a transient error.
+    flushing_rests_until: Option<Instant>,
+    /// Why the last decision was not appended, if it was not. This error replaces its reply.
+    refusal: Option<ErrorCode>,
+    /// No broker is fenced before this time, because the last attempt could not be written.
+    fencing_rests_until: Instant,
+    /// Set when the log can no longer be written. This node must then not lead.
+    failure: Option<String>,
+    /// The number of brokers fenced for an expired session, for metrics.
+    pub(crate) timed_out_heartbeats: u64,
+    /// The number of unclean leader elections, for metrics.
+    unclean_elections: u64,
+    /// The number of syncs of the log, and their total duration.
+    syncs: u64,
+    sync_time: Duration,
+}
+
+/// The state of an active controller. It is dropped with the leadership, because part of it may never be committed.
+#[derive(Debug)]
+struct Leading {
+    /// The metadata, including uncommitted decisions.
+    state: Metadata,
+    /// The heartbeat sessions of brokers.
+    sessions: Sessions,
+    /// When the next preferred leader election is due.
+    balance_at: Option<Instant>,
+    /// When partitions without a leader are checked for an unclean election.
+    unclean_at: Instant,
+    /// When expired delegation tokens are removed next.
+    sweep_at: Option<Instant>,
+    token_index: TokenIndex,
+}
+
+/// The arguments of [`Controller::open`].
+pub(crate) struct ControllerSetup<'a, F: Files> {
+    pub(crate) config: &'a BrokerConfig,
+    pub(crate) cluster_id: String,
+    pub(crate) key: ReplicaKey,
+    pub(crate) log: MetadataLog<F>,
+    pub(crate) view: Arc<ClusterView>,
+    pub(crate) entropy: Arc<Entropy>,
+    /// The records of `bootstrap.checkpoint`, if an older Kafka wrote that file.
+    pub(crate) older_bootstrap: Option<Vec<Record>>,
+}
+
+impl<F: Files> Controller<F> {
+    /// Reads the voter set from the log and joins the quorum. A sole voter is the leader when this returns.
+    pub(crate) fn open(setup: ControllerSetup<'_, F>, now: Now) -> Result<Controller<F>, MetadataLogError> {
+        let ControllerSetup { config, cluster_id, key, mut log, view, entropy, older_bootstrap } = setup;
+        let own = own_voter(config, key);
+        let mut bootstrap = older_bootstrap.unwrap_or_default();
+        let voters = open_voters(&mut log, &mut bootstrap, static_voters(config, &own))?;
+        let timeouts = Timeouts {
+            election: config.quorum.election_timeout,
+            fetch: config.quorum.fetch_timeout,
+            election_backoff_max: config.quorum.election_backoff_max,
+        };
+        let (stored, electorate) = (log.election_state()?, voters.latest().voters.clone());
+        let (quorum, actions) = Quorum::open(own, timeouts, electorate, stored, now, entropy.draw() as u32, &log);
+        let mut controller = Controller {
+            cluster_id,
+            last_leader: quorum.leader(),
+            quorum,
+            first_high_watermark: None,
+            log,
+            voters,
+            removed_at: None,
+            leading: None,
+            view,
+            bootstrap,
+            term: 0,
+            resigned_at: Offset::ZERO,
+            entropy,
+            listener: config.listeners.controller_names.first().cloned().unwrap_or_default(),
+            outbox: Vec::new(),
+            round: 0,
+            told_leader: None,
+            connections: BTreeMap::new(),
+            flushing: false,
+            unflushed: false,
+            flushing_rests_until: None,
+            refusal: None,
+            fencing_rests_until: now.instant,
+            failure: None,
+            timed_out_heartbeats: 0,
+            unclean_elections: 0,
+            syncs: 0,
+            sync_time: Duration::ZERO,
+        };
+        controller.perform(config, actions, now)?;
+        Ok(controller)
+    }
+
+    /// Returns whether this is the active controller.
+    pub fn is_active(&self) -> bool {
+        self.leading.is_some()
+    }
+
+    /// Makes a decision on the state that includes all earlier decisions. Returns `None` unless this node is the
+    /// leader.
+    pub fn decide<T>(
+        &self,
+        config: &BrokerConfig,
+        decide: impl FnOnce(decide::Context<'_>, &mut Random<'_>) -> T,
+    ) -> Option<T> {
+        let leading = self.leading.as_ref()?;
+        Some(decide(self.context(leading, config), &mut || self.entropy.draw()))
+    }
+
+    pub(crate) fn leader(&self) -> Option<NodeId> {
+        self.quorum.leader()
+    }
+
+    pub(crate) fn quorum(&self) -> &Quorum {
+        &self.quorum
+    }
+
+    fn address(&self, host: &str, port: u16) -> Address {
+        Address { listener: self.listener.clone(), host: host.to_owned(), port }
+    }
+
+    /// Returns a voter's address.
+    fn address_of(&self, node: NodeId) -> Option<Address> {
+        let endpoints = &self.quorum.voters().get(node)?.endpoints;
+        let ours = endpoints.iter().find(|endpoint| endpoint.listener == self.listener);
+        ours.or(endpoints.first()).map(|endpoint| self.address(&endpoint.host, endpoint.port))
+    }
+
+    /// Returns the leader's address.
+    fn leader_address(&self, leader: NodeId) -> Option<Address> {
+        let told = self.told_leader.as_ref().filter(|(node, _)| *node == leader).map(|(_, address)| address.clone());
+        self.address_of(leader).or(told)
+    }
+
+    pub(crate) fn log_start(&self) -> Offset {
+        self.log.start_offset()
+    }
+
+    pub(crate) fn log_end(&self) -> Offset {
+        self.log.end_offset()
+    }
+
+    pub(crate) fn log_bytes(&self) -> u64 {
+        self.log.bytes()
+    }
+
+    /// Returns whether this node has everything that the cluster had committed when the node started. Acting on older
+    /// metadata would delete replicas that are still needed.
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.first_high_watermark.is_some_and(|first| first <= self.log.high_watermark())
+    }
+
+    pub(crate) fn high_watermark(&self) -> Offset {
+        self.log.high_watermark()
+    }
+
+    pub(crate) fn bytes_since_snapshot(&self) -> u64 {
+        self.log.bytes_since_snapshot()
+    }
+
+    pub(crate) fn latest_snapshot(&self) -> Option<SnapshotId> {
+        self.log.latest_snapshot_id()
+    }
+
+    pub(crate) fn log_folder(&self) -> PathBuf {
+        self.log.folder().to_owned()
+    }
+
+    /// Returns the quorum state for a snapshot that ends at `end`.
+    pub(crate) fn snapshot_quorum(&self, end: Offset, last_record: Timestamp) -> ottla_metadata::snapshot::Quorum {
+        let electorate = self.voters.as_of(end);
+        // Static voters come from the configuration and are not written.
+        let voters = (0 < electorate.kraft_version).then(|| voters_record(&electorate.voters));
+        ottla_metadata::snapshot::Quorum { last_record, kraft_version: electorate.kraft_version, voters }
+    }
+
+    /// Registers a new local snapshot.
+    pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) {
+        self.voters.forget_before(id.end);
+        if let Err(error) = self.log.on_snapshot(id, now) {
+            tracing::error!("cannot delete the files that a metadata snapshot replaces: {error}");
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Instant> {
+        let sessions = self.leading.as_ref().and_then(|leading| leading.sessions.next_expiry());
+        let sessions = sessions.map(|expiry| expiry.max(self.fencing_rests_until));
+        let balance = self.leading.as_ref().and_then(|leading| leading.balance_at);
+        let sweep = self.leading.as_ref().and_then(|leading| leading.sweep_at);
+        let unclean = self.leading.as_ref().map(|leading| leading.unclean_at);
+        let others = [self.flushing_rests_until, sessions, balance, unclean, sweep];
+        let election = self.quorum.next_timeout().filter(|_| self.failure.is_none());
+        election.into_iter().chain(others.into_iter().flatten()).min()
+    }
+
+    /// Returns the log position that the latest decision depends on, or why it was not appended.
+    fn commit_point(&mut self) -> Result<CommitPoint, ErrorCode> {
+        match self.refusal.take() {
+            Some(code) => Err(code),
+            None if self.failure.is_some() => Err(ErrorCode::NotController),
+            None => Ok(CommitPoint { until: self.log.end_offset(), term: self.term }),
+        }
+    }
+
+    /// Syncs and closes the log.
+    pub(crate) fn close(self, now: Now) -> Result<(), ottla_commit_log::FileError> {
+        self.log.close(now)
+    }
+
+    /// Returns the context for decisions.
+    fn context<'a>(&'a self, leading: &'a Leading, config: &'a BrokerConfig) -> decide::Context<'a> {
+        context_of(&leading.state, config, &self.cluster_id, self.voters.latest().kraft_version)
+    }
+}
+
+fn context_of<'a>(
+    state: &'a Metadata,
+    config: &'a BrokerConfig,
+    cluster_id: &'a str,
+    kraft_version: i16,
+) -> decide::Context<'a> {
+    decide::Context { image: state.image(), config, cluster_id, kraft_version }
+}
+
+/// Reads the voter set from the bootstrap snapshot, the latest snapshot and the log; later sources override earlier
+/// ones, and the configuration is the fallback. The records of the bootstrap snapshot, if any, replace `bootstrap`.
+fn open_voters<F: Files>(
+    log: &mut MetadataLog<F>,
+    bootstrap: &mut Vec<Record>,
+    configured: Voters,
+) -> Result<VoterHistory, MetadataLogError> {
+    let folder = log.folder().to_owned();
+    let damaged = |error: String| MetadataLogError::Damaged(folder.clone(), error);
+    let mut history = VoterHistory::beginning_with(Offset::NONE, 0, configured);
+    if let Some(bytes) = log.read_snapshot(SnapshotId::BOOTSTRAP)? {
+        let (records, quorum) =
+            ottla_metadata::bootstrap::read_bootstrap(&bytes).map_err(|error| damaged(error.to_string()))?;
+        if !records.is_empty() {
+            *bootstrap = records;
+        }
+        if let Some(record) = &quorum.voters {
+            let voters = voters_of(record, Offset::NONE);
+            history = VoterHistory::beginning_with(Offset::NONE, quorum.kraft_version, voters);
+        } else if history.latest().voters.is_empty() {
+            history = VoterHistory::beginning_with(Offset::NONE, quorum.kraft_version, Voters::default());
+        }
+    }
+    let mut from = log.start_offset();
+    if let Some(id) = log.latest_snapshot_id() {
+        let bytes = log.read_snapshot(id)?.unwrap_or_default();
+        let quorum = ottla_metadata::snapshot::read_quorum(&bytes).map_err(|error| damaged(error.to_string()))?;
+        if let Some(record) = &quorum.voters {
+            let since = Offset(id.end.0 - 1);
+            history = VoterHistory::beginning_with(since, quorum.kraft_version, voters_of(record, since));
+        }
+        from = id.end;
+    }
+    log.scan_controls(from, &mut |offset, control| history.note(offset, &control))?;
+    Ok(history)
+}

@@ -1,0 +1,389 @@
+//! The metadata log on disk: the log of `__cluster_metadata-0`, its snapshots, and the file `quorum-state`.
+//!
+//! Appends, reads and replays batches, and provides offsets and epochs to the quorum. The crate `quorum` decides
+//! leadership and commits, and `metadata` interprets the records.
+
+use std::path::{Path, PathBuf};
+
+use ottla_commit_log::files::{Durability, read_whole, replace_whole};
+use ottla_commit_log::{
+    AppendError, FileError, Files, FlushOutcome, FlushWork, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin,
+    ReadLimits, SpanOf,
+};
+use ottla_metadata::log::{Control, LogError, read_controls, replay_batch};
+use ottla_metadata::{Metadata, SnapshotId};
+use ottla_quorum::{ElectionState, LogEnd, LogView};
+use ottla_records::{BatchView, Decompressor, batches};
+use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
+
+use crate::snapshot_file::{SnapshotFile, is_unfinished};
+
+/// The file that holds the quorum's persistent election state.
+const QUORUM_STATE: &str = "quorum-state";
+/// A sanity limit for the size of that file.
+const QUORUM_STATE_BYTES_MAX: u64 = 64 * 1024;
+/// A snapshot is read into memory whole. Real ones are far smaller: about 30 MiB for 200,000 partitions.
+const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;
+/// The size of one read during replay.
+const READ_BYTES: u32 = 1 << 20;
+
+/// How many snapshots are kept.
+const SNAPSHOTS_KEPT: usize = 2;
+
+/// The reserved name of the metadata topic.
+pub const METADATA_TOPIC: &str = "__cluster_metadata";
+
+/// Returns the metadata topic's only partition.
+pub fn metadata_partition() -> TopicPartition {
+    let name = TopicName::new(METADATA_TOPIC).expect("the name keeps Kafka's rules");
+    TopicPartition::new(name, PartitionIndex(0))
+}
+
+/// The id of the metadata topic, the same in every cluster.
+pub const METADATA_TOPIC_ID: TopicId = TopicId(Uuid::ONE);
+
+/// Why the metadata log cannot be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum MetadataLogError {
+    /// A file operation failed.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// A file is damaged.
+    #[error("{} is damaged: {}", .0.display(), .1)]
+    Damaged(PathBuf, String),
+    /// Committed records cannot be read.
+    #[error("cannot read the committed records in {}", .0.display())]
+    Unreadable(PathBuf),
+}
+
+/// The metadata log and its snapshots.
+#[derive(Debug)]
+pub(crate) struct MetadataLog<F: Files> {
+    files: F,
+    folder: PathBuf,
+    log: Log<F>,
+    /// Sorted by end offset, without the bootstrap snapshot.
+    snapshots: Vec<SnapshotId>,
+    /// The bytes appended since the latest snapshot. After a restart it starts at the size of the log.
+    bytes_since_snapshot: u64,
+}
+
+impl<F: Files> MetadataLog<F> {
+    /// Opens the log in a directory, or creates it.
+    pub(crate) fn open(
+        files: &F,
+        directory: &mut LogDirectory<F>,
+        settings: LogSettings,
+        now: Now,
+    ) -> Result<MetadataLog<F>, FileError> {
+        let partition = metadata_partition();
+        let folder = directory.path().join(partition.to_string());
+        let known = directory.partitions().iter().any(|found| found.partition == partition);
+        // This log is truncated without updating the checkpoints, so they must have no entry for it.
+        directory.forget_positions(&partition)?;
+        let mut log = if known {
+            directory.open_log(&partition, settings.into(), now)?.0
+        } else {
+            directory.create_log(&partition, METADATA_TOPIC_ID, settings.into(), now)?
+        };
+        let names = files.list(&folder)?;
+        let mut snapshots: Vec<SnapshotId> =
+            names.iter().filter_map(|entry| SnapshotId::from_file_name(&entry.name)).collect();
+        snapshots.retain(|id| *id != SnapshotId::BOOTSTRAP);
+        snapshots.sort_by_key(|id| (id.end, id.epoch));
+        // The process may have ended after fetching a snapshot but before truncating the log. The log then ends before
+        // the snapshot, or has an uncommitted tail of an older epoch.
+        let last_epoch = log.epochs().latest().map(|latest| latest.epoch);
+        if let Some(latest) = snapshots.last()
+            && (log.log_end() < latest.end || last_epoch.is_some_and(|epoch| epoch < latest.epoch))
+        {
+            log.start_anew_unchecked(latest.end, now)?;
+        }
+        for entry in names.iter().filter(|entry| is_unfinished(&entry.name)) {
+            if let Err(error) = files.remove(&folder.join(&entry.name)) {
+                tracing::warn!("cannot delete an unfinished snapshot: {error}");
+            }
+        }
+        // Fetches and vote requests report the log end, which must therefore survive a power failure.
+        log.flush()?;
+        let bytes_since_snapshot = log.bytes();
+        Ok(MetadataLog { files: files.clone(), folder, log, snapshots, bytes_since_snapshot })
+    }
+
+    pub(crate) fn latest_snapshot_id(&self) -> Option<SnapshotId> {
+        self.snapshots.last().copied()
+    }
+
+    /// Reads a snapshot. Returns `None` if it does not exist.
+    pub(crate) fn read_snapshot(&self, id: SnapshotId) -> Result<Option<Vec<u8>>, FileError> {
+        read_whole(&self.files, &self.folder.join(id.file_name()), SNAPSHOT_BYTES_MAX)
+    }
+
+    /// Begins to write a snapshot that is fetched from the leader.
+    pub(crate) fn begin_snapshot(&self, id: SnapshotId) -> Result<SnapshotFile<F>, FileError> {
+        SnapshotFile::create(&self.files, self.folder.clone(), id)
+    }
+
+    /// Reads a chunk of a snapshot, and returns it with the total length. Returns `None` if the snapshot does not
+    /// exist.
+    pub(crate) fn read_snapshot_piece(
+        &self,
+        id: SnapshotId,
+        position: u64,
+        bytes_max: usize,
+    ) -> Result<Option<(Vec<u8>, u64)>, FileError> {
+        if !self.snapshots.contains(&id) {
+            return Ok(None);
+        }
+        let file = self.files.file(&self.folder.join(id.file_name()));
+        let length = file.length()?;
+        let left = usize::try_from(length.saturating_sub(position)).unwrap_or(usize::MAX);
+        let mut piece = vec![0; left.min(bytes_max)];
+        let read = file.read_at(position, &mut piece)?;
+        piece.truncate(read);
+        Ok(Some((piece, length)))
+    }
+
+    /// Reads the persisted election state.
+    pub(crate) fn election_state(&self) -> Result<Option<ElectionState>, MetadataLogError> {
+        let path = self.folder.join(QUORUM_STATE);
+        let Some(bytes) = read_whole(&self.files, &path, QUORUM_STATE_BYTES_MAX)? else { return Ok(None) };
+        let text = String::from_utf8_lossy(&bytes);
+        ElectionState::from_file(&text).map(Some).map_err(|error| MetadataLogError::Damaged(path, error.to_string()))
+    }
+
+    pub(crate) fn persist(&self, state: &ElectionState) -> Result<(), FileError> {
+        let path = self.folder.join(QUORUM_STATE);
+        replace_whole(&self.files, &path, state.to_file().as_bytes(), Durability::Synced)
+    }
+
+    pub(crate) fn start_offset(&self) -> Offset {
+        self.log.log_start()
+    }
+
+    pub(crate) fn end_offset(&self) -> Offset {
+        self.log.log_end()
+    }
+
+    pub(crate) fn high_watermark(&self) -> Offset {
+        self.log.high_watermark()
+    }
+
+    pub(crate) fn advance_high_watermark(&mut self, offset: Offset) {
+        self.log.advance_high_watermark(offset);
+    }
+
+    /// Returns the offset up to which the log is durable.
+    pub(crate) fn synced_end(&self) -> Offset {
+        self.log.recovery_point()
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.log.bytes()
+    }
+
+    /// Returns the size of the largest batch that fits into a segment.
+    pub(crate) fn batch_bytes_max(&self) -> usize {
+        self.log.settings().segment_bytes as usize
+    }
+
+    /// Returns whether the log has failed permanently.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.log.failure().is_some()
+    }
+
+    /// Appends batches fetched from the leader, and reports their control records. An error may leave some of the
+    /// batches in the log, and their control records are reported too.
+    pub(crate) fn append_replicated(
+        &mut self,
+        bytes: &[u8],
+        now: Now,
+        on_control: &mut dyn FnMut(Offset, Control),
+    ) -> Result<(), MetadataLogError> {
+        let damaged = |error: String| MetadataLogError::Damaged(self.folder.clone(), error);
+        let mut controls = Vec::new();
+        for batch in batches(bytes).map_while(Result::ok) {
+            let read = read_controls(&batch, &mut Decompressor::new(), &mut |offset, control| {
+                controls.push((offset, control));
+            });
+            read.map_err(|error| damaged(error.to_string()))?;
+        }
+        let (from, appended) = (self.log.log_end(), self.log.append_replicated(bytes, now));
+        controls.retain(|(offset, _)| (from..self.log.log_end()).contains(offset));
+        controls.into_iter().for_each(|(offset, control)| on_control(offset, control));
+        match appended {
+            Ok(_) => self.bytes_since_snapshot += bytes.len() as u64,
+            Err(AppendError::Storage(error)) => return Err(MetadataLogError::File(error)),
+            Err(error) => return Err(damaged(error.to_string())),
+        }
+        Ok(())
+    }
+
+    /// Truncates the log to `end`.
+    pub(crate) fn truncate(&mut self, end: Offset, now: Now) -> Result<(), FileError> {
+        self.log.truncate_unchecked(end, now)
+    }
+
+    /// Appends a batch as the leader.
+    pub(crate) fn append(&mut self, batch: &[u8], epoch: LeaderEpoch, now: Now) -> Result<(), MetadataLogError> {
+        let view = BatchView::parse(batch)
+            .map_err(|error| MetadataLogError::Damaged(self.folder.clone(), error.to_string()))?;
+        let new = NewBatch { header: *view.header(), records: view.records_bytes() };
+        self.bytes_since_snapshot += batch.len() as u64;
+        match self.log.append(new, epoch, Origin::Coordinator, now) {
+            Ok(_) => Ok(()),
+            Err(AppendError::Storage(error)) => Err(MetadataLogError::File(error)),
+            Err(error) => Err(MetadataLogError::Damaged(self.folder.clone(), error.to_string())),
+        }
+    }
+
+    pub(crate) fn bytes_since_snapshot(&self) -> u64 {
+        self.bytes_since_snapshot
+    }
+
+    /// Registers a new snapshot. Keeps the latest two, and deletes the segments that the older of them covers.
+    pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) -> Result<(), FileError> {
+        self.bytes_since_snapshot = 0;
+        self.snapshots.push(id);
+        while SNAPSHOTS_KEPT < self.snapshots.len() {
+            let oldest = self.snapshots.remove(0);
+            self.files.remove(&self.folder.join(oldest.file_name()))?;
+        }
+        if self.snapshots.len() == SNAPSHOTS_KEPT {
+            self.log.advance_log_start(self.snapshots[0].end)?;
+            self.log.retain(false, now)?;
+            self.log.remove_doomed(now)?;
+        }
+        Ok(())
+    }
+
+    /// Restarts the log at the end of a fetched snapshot, which replaces all earlier records.
+    pub(crate) fn continue_after(&mut self, id: SnapshotId, now: Now) -> Result<(), FileError> {
+        let older = self.snapshots.extract_if(.., |known| known.end < id.end).collect::<Vec<_>>();
+        self.snapshots.push(id);
+        self.bytes_since_snapshot = 0;
+        self.log.start_anew_unchecked(id.end, now)?;
+        older.iter().try_for_each(|known| self.files.remove(&self.folder.join(known.file_name())))
+    }
+
+    /// Reports the control records from an offset to the log end.
+    pub(crate) fn scan_controls(
+        &mut self,
+        from: Offset,
+        on_control: &mut dyn FnMut(Offset, Control),
+    ) -> Result<(), MetadataLogError> {
+        let (mut next, end) = (from, self.end_offset());
+        while next < end {
+            let Some(span) = self.read(next, end, READ_BYTES)? else { break };
+            for batch in batches(&span.read()?) {
+                let read = batch.map_err(LogError::from).and_then(|batch| {
+                    next = batch.header().next_offset();
+                    read_controls(&batch, &mut Decompressor::new(), on_control)
+                });
+                read.map_err(|error| MetadataLogError::Damaged(self.folder.clone(), error.to_string()))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn begin_flush(&mut self) -> Result<Option<FlushWork<F>>, FileError> {
+        self.log.begin_flush()
+    }
+
+    pub(crate) fn finish_flush(&mut self, outcome: FlushOutcome) -> Result<(), FileError> {
+        self.log.finish_flush(outcome)
+    }
+
+    pub(crate) fn close(self, now: Now) -> Result<(), FileError> {
+        self.log.close(now).map(drop)
+    }
+
+    /// Reads the batches between two offsets.
+    pub(crate) fn read(
+        &mut self,
+        from: Offset,
+        bound: Offset,
+        bytes_max: u32,
+    ) -> Result<Option<SpanOf<F>>, MetadataLogError> {
+        let limits = ReadLimits { upper_bound: bound, bytes_max, at_least_one: true };
+        self.log.read(from, limits).map_err(|error| MetadataLogError::Damaged(self.folder.clone(), error.to_string()))
+    }
+
+    /// Replays the log from the end of `metadata` up to `bound`.
+    pub(crate) fn replay(
+        &mut self,
+        metadata: &mut Metadata,
+        bound: Offset,
+        on_control: &mut dyn FnMut(Offset, Control),
+    ) -> Result<(), MetadataLogError> {
+        while metadata.image().end < bound {
+            let Some(span) = self.read(metadata.image().end, bound, READ_BYTES)? else { break };
+            replay_span(metadata, &span.read()?, &self.folder, on_control)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn files(&self) -> &F {
+        &self.files
+    }
+
+    pub(crate) fn folder(&self) -> &Path {
+        &self.folder
+    }
+}
+
+/// Replays whole batches.
+pub(crate) fn replay_span(
+    metadata: &mut Metadata,
+    bytes: &[u8],
+    folder: &Path,
+    on_control: &mut dyn FnMut(Offset, Control),
+) -> Result<(), MetadataLogError> {
+    let damaged = |error: String| MetadataLogError::Damaged(folder.to_owned(), error);
+    let mut decompressor = Decompressor::new();
+    for batch in batches(bytes) {
+        let batch = batch.map_err(|error| damaged(error.to_string()))?;
+        replay_batch(metadata, &batch, &mut decompressor, on_control).map_err(|error| damaged(error.to_string()))?;
+    }
+    Ok(())
+}
+
+fn log_end(id: &SnapshotId) -> LogEnd {
+    LogEnd::new(id.epoch, id.end)
+}
+
+impl<F: Files> LogView for MetadataLog<F> {
+    fn start(&self) -> Offset {
+        self.log.log_start()
+    }
+
+    fn end(&self) -> LogEnd {
+        let epoch = self.log.epochs().latest().map(|latest| latest.epoch);
+        let epoch = epoch.or_else(|| self.snapshots.last().map(|id| id.epoch)).unwrap_or(LeaderEpoch(0));
+        LogEnd::new(epoch, self.log.log_end())
+    }
+
+    fn end_of(&self, epoch: LeaderEpoch) -> LogEnd {
+        let end = self.end();
+        if end.epoch <= epoch {
+            return end;
+        }
+        match (self.log.epoch_end_offset(epoch), self.snapshots.first()) {
+            // The epoch predates the log, so it ended with the snapshot at which the log starts.
+            (Some(found), Some(earliest)) if found == (epoch, earliest.end) => log_end(earliest),
+            (Some((epoch, offset)), _) => LogEnd::new(epoch, offset),
+            (None, _) => LogEnd::default(),
+        }
+    }
+
+    fn earliest_snapshot(&self) -> Option<LogEnd> {
+        self.snapshots.first().map(log_end)
+    }
+
+    fn latest_snapshot(&self) -> Option<LogEnd> {
+        self.snapshots.last().map(log_end)
+    }
+}
+
+#[cfg(test)]
+mod tests;

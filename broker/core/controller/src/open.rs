@@ -1,0 +1,69 @@
+//! Opens the controller of a node from the directory of its metadata log.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use ottla_commit_log::files::read_whole;
+use ottla_commit_log::{Files, LogDirectory, LogSettings};
+use ottla_config::BrokerConfig;
+use ottla_metadata::decide::Record;
+use ottla_peers::{ClusterView, Peers};
+use ottla_quorum::ReplicaKey;
+use ottla_vocabulary::Uuid;
+use ottla_waiting::{Disks, Entropy};
+
+use crate::metadata_log::MetadataLog;
+use crate::{Controller, ControllerSetup, ControllerThread, MetadataLogError};
+
+impl<F: Files> ControllerThread<F> {
+    /// Opens the metadata log in a formatted directory, and joins the quorum. May block on the disk.
+    ///
+    /// # Errors
+    /// When the log or a snapshot cannot be read.
+    pub fn open(
+        files: &F,
+        directory: &mut LogDirectory<F>,
+        view: Arc<ClusterView>,
+        peers: Arc<Peers>,
+        entropy: Arc<Entropy>,
+        disks: Disks,
+    ) -> Result<Arc<ControllerThread<F>>, MetadataLogError> {
+        let (config, now) = (view.config(), disks.runtime().now());
+        let directory_id = directory.meta().and_then(|meta| meta.directory_id).unwrap_or(Uuid::ZERO);
+        let setup = ControllerSetup {
+            config: &config,
+            cluster_id: view.identity.cluster_id.clone(),
+            key: ReplicaKey::new(view.identity.node_id, directory_id),
+            log: MetadataLog::open(files, directory, metadata_settings(&config), now)?,
+            view: Arc::clone(&view),
+            entropy,
+            older_bootstrap: older_bootstrap(files, directory.path())?,
+        };
+        Ok(ControllerThread::new(Controller::open(setup, now)?, view, peers, disks))
+    }
+}
+
+/// The bootstrap file that Kafka before 4.4 wrote next to the metadata log, and a sanity limit for its size.
+const BOOTSTRAP: &str = "bootstrap.checkpoint";
+const BOOTSTRAP_BYTES_MAX: u64 = 16 << 20;
+
+fn older_bootstrap<F: Files>(files: &F, directory: &Path) -> Result<Option<Vec<Record>>, MetadataLogError> {
+    let path = directory.join(BOOTSTRAP);
+    let Some(bytes) = read_whole(files, &path, BOOTSTRAP_BYTES_MAX)? else { return Ok(None) };
+    match ottla_metadata::bootstrap::read_bootstrap(&bytes) {
+        Ok((records, _)) => Ok(Some(records)),
+        Err(error) => Err(MetadataLogError::Damaged(path, error.to_string())),
+    }
+}
+
+fn metadata_settings(config: &BrokerConfig) -> LogSettings {
+    LogSettings {
+        segment_bytes: config.quorum.segment_bytes,
+        segment_ms: i64::try_from(config.quorum.segment_age.as_millis()).unwrap_or(i64::MAX),
+        // Segments are deleted only when a snapshot covers them, not by retention.
+        cleanup_deletes: false,
+        retention_ms: -1,
+        retention_bytes: -1,
+        ..LogSettings::default()
+    }
+}

@@ -1,0 +1,349 @@
+//! The controller's thread. Callers submit work for the [`Controller`] here and wait for the result.
+//!
+//! Decisions run one at a time, in submission order. Meanwhile another thread syncs the log, covering all earlier
+//! appends in one go. State that others need constantly (the leader, the high watermark) is published in [`Term`],
+//! which never waits for a disk.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use ottla_commit_log::{FileError, Files};
+use ottla_config::BrokerConfig;
+use ottla_peers::network::Address;
+use ottla_peers::{ClusterView, PeerAnswer, PeerError, Peers};
+use ottla_quorum::{Event, Quorum, Role};
+use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset};
+use ottla_waiting::backlog::Backlog;
+use ottla_waiting::{BoxFuture, Disk, Disks, Due, Lock, Watched, Woken, Work, before, ranks};
+use ottla_wire::{ErrorCode, Message};
+
+use crate::metrics::QuorumMetrics;
+use crate::{CommitPoint, Controller};
+
+/// The disk of the metadata log. It has threads of its own even if it shares a device with data.
+pub const METADATA_DISK: Disk = Disk(0);
+
+/// How long a resigning controller waits for its successor. An election either takes milliseconds or is not going to
+/// succeed soon.
+const SUCCESSION_MAX: Duration = Duration::from_secs(1);
+
+/// The mark for waiters that are woken only by [`Watched::turn`], never by a rising mark.
+pub(crate) const TURNS_ONLY: Offset = Offset(i64::MAX);
+
+/// The location of the active controller.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ActiveController {
+    /// This node.
+    Here,
+    /// Another node, at this address.
+    At(Arc<Address>),
+    /// No active controller is known.
+    Nobody,
+}
+
+/// The controller's published state, which can be read without its thread.
+#[derive(Clone, Debug)]
+pub(crate) struct Term {
+    /// As in [`CommitPoint`].
+    number: u64,
+    /// The high watermark at the end of the previous term.
+    former_end: Offset,
+    /// The latest round of requests to other voters.
+    pub(crate) round: u64,
+    pub(crate) active: ActiveController,
+    /// Whether this node has everything that was committed when it started.
+    pub(crate) has_caught_up: bool,
+    /// Why the metadata log can no longer be written.
+    pub(crate) failure: Option<String>,
+    pub(crate) metrics: QuorumMetrics,
+}
+
+/// The state that fetches of the metadata log wait on. It has no mark, because the log end can move back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Tail {
+    /// The leader, its epoch, and whether this node is a follower.
+    pub(crate) standing: (Option<NodeId>, LeaderEpoch, bool),
+    end: Offset,
+    high_watermark: Offset,
+}
+
+/// The controller and its thread.
+#[derive(Debug)]
+pub struct ControllerThread<F: Files> {
+    /// `None` once the node has stopped.
+    controller: Lock<Option<Controller<F>>>,
+    /// The mark is the log's high watermark.
+    pub(crate) term: Watched<Term>,
+    pub(crate) tail: Watched<Tail>,
+    pub(crate) peers: Arc<Peers>,
+    /// The controller's next deadline.
+    due: Due,
+    /// Bounds the memory of queued requests.
+    pub backlog: Arc<Backlog>,
+    /// Whether this controller has yet to become a voter.
+    pub(crate) is_joining: AtomicBool,
+    pub(crate) view: Arc<ClusterView>,
+    pub(crate) disks: Disks,
+}
+
+impl<F: Files> ControllerThread<F> {
+    pub(crate) fn new(
+        controller: Controller<F>,
+        view: Arc<ClusterView>,
+        peers: Arc<Peers>,
+        disks: Disks,
+    ) -> Arc<ControllerThread<F>> {
+        let term = Watched::new(ranks::STANDING, controller.term(), controller.high_watermark());
+        let tail = Watched::new(ranks::STANDING, controller.tail(), Offset::ZERO);
+        let due = Due::new(controller.next_deadline());
+        let controller = Lock::new(ranks::CONTROLLER, Some(controller));
+        let (backlog, is_joining) = (Arc::default(), AtomicBool::new(view.config().quorum.auto_join));
+        Arc::new(ControllerThread { controller, term, tail, peers, due, backlog, is_joining, view, disks })
+    }
+
+    /// Returns the active controller, as far as this node knows.
+    pub fn active(&self) -> ActiveController {
+        self.term.look(|term| term.active.clone())
+    }
+
+    /// Returns the leader of the metadata log, as far as this node knows.
+    pub fn leader(&self) -> Option<NodeId> {
+        self.term.look(|term| term.metrics.leader)
+    }
+
+    /// Returns the state of the metadata quorum as this node knows it.
+    pub fn metrics(&self) -> QuorumMetrics {
+        self.term.look(|term| term.metrics)
+    }
+
+    /// Returns why the metadata log can no longer be written, if it cannot.
+    pub fn failure(&self) -> Option<String> {
+        self.term.look(|term| term.failure.clone())
+    }
+
+    /// Waits until the metadata log can no longer be written, and returns the reason.
+    pub async fn fails(&self) -> String {
+        self.term.until(Offset::ZERO, |term, _| term.failure.clone()).await
+    }
+
+    /// Waits until the metadata log has failed and no other controller is known to be active. This node then neither
+    /// decides anything nor learns of a successor.
+    pub async fn is_cut_off(&self) {
+        let is_cut_off = |term: &mut Term, _| {
+            let is_alone = !matches!(term.active, ActiveController::At(_));
+            (term.failure.is_some() && is_alone).then_some(())
+        };
+        self.term.until(Offset::ZERO, is_cut_off).await;
+    }
+
+    /// Sends a request to another node's controller.
+    ///
+    /// # Errors
+    /// When no valid response arrives.
+    pub async fn forward<'a, Request: Message<'a>>(
+        &self,
+        to: &Address,
+        request: &Request,
+        patience: Duration,
+    ) -> Result<PeerAnswer, PeerError> {
+        self.peers.send(to, request, patience).await
+    }
+
+    /// Waits until an active controller is known.
+    pub async fn is_led(&self) {
+        self.term.until(TURNS_ONLY, |term, _| (term.active != ActiveController::Nobody).then_some(())).await;
+    }
+
+    /// Waits until the active controller is no longer `active`.
+    pub async fn moves_from(&self, active: ActiveController) {
+        self.term.until(TURNS_ONLY, |term, _| (term.active != active).then_some(())).await;
+    }
+
+    /// Waits until the log end exceeds `end`, the high watermark exceeds `committed`, or the leader changes.
+    pub async fn log_changed(&self, end: Offset, committed: Offset) {
+        let standing = self.tail.look(|tail| tail.standing);
+        let is_news = |tail: &mut Tail, _| {
+            let is_news = end < tail.end || committed < tail.high_watermark || tail.standing != standing;
+            is_news.then_some(())
+        };
+        self.tail.until(TURNS_ONLY, is_news).await;
+    }
+
+    /// Runs a function on the controller after all earlier submissions, even if the future is dropped. Returns `None`
+    /// once the controller has stopped.
+    pub fn submit<T: Send + 'static>(
+        self: &Arc<Self>,
+        act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T + Send + 'static,
+    ) -> BoxFuture<Option<T>> {
+        let this = Arc::clone(self);
+        self.disks.later(METADATA_DISK, Work::Arrange, move || this.act(act))
+    }
+
+    /// Runs a function on the controller from the current thread, which must be allowed to block on the disk.
+    pub(crate) fn act<T>(self: &Arc<Self>, act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T) -> Option<T> {
+        let (config, now) = (self.view.config(), self.disks.runtime().now());
+        let (done, wants_flush, outbox, woken) = self.controller.with(|controller| {
+            let controller = controller.as_mut()?;
+            let done = act(controller, &config, now);
+            Some((done, controller.wants_flush(), controller.take_outbox(), self.show(controller)))
+        })?;
+        drop(woken);
+        for request in outbox {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).send(request)));
+        }
+        if wants_flush {
+            let this = Arc::clone(self);
+            self.disks.queue(METADATA_DISK, Work::Sync, move || this.sync());
+        }
+        Some(done)
+    }
+
+    /// Publishes the controller's state to its waiters.
+    fn show(&self, controller: &Controller<F>) -> [Woken; 3] {
+        let due = self.due.set(controller.next_deadline());
+        let tail = controller.tail();
+        let tail = match self.tail.look(|known| *known == tail) {
+            true => Woken::default(),
+            false => self.tail.turn(|known| *known = tail).1,
+        };
+        let (term, mark) = (controller.term(), controller.high_watermark());
+        let is_news = self.term.look(|known| {
+            let is_same = known.number == term.number && known.failure == term.failure && known.active == term.active;
+            !is_same || known.has_caught_up != term.has_caught_up
+        });
+        let term = if is_news {
+            let turned = self.term.turn(|known| *known = term).1;
+            drop(self.term.rise(mark, |_| ()));
+            turned
+        } else {
+            self.term.rise(mark, |known| *known = term)
+        };
+        [due, tail, term]
+    }
+
+    /// Syncs everything appended so far, so that it counts towards a commit.
+    fn sync(self: &Arc<Self>) {
+        let begun = self.act(|controller, _, now| controller.begin_flush(now.instant)).flatten();
+        if let Some(work) = begun {
+            let began = self.disks.runtime().now().instant;
+            let outcome = work.run();
+            self.act(|controller, config, now| {
+                controller.syncs += 1;
+                controller.sync_time += now.instant.since(began);
+                controller.finish_flush(config, outcome, now);
+            });
+        }
+    }
+
+    /// Waits until a decision is committed.
+    ///
+    /// # Errors
+    /// REQUEST_TIMED_OUT, or NOT_CONTROLLER if this node is no longer the leader.
+    pub async fn committed(&self, commit_point: CommitPoint, timeout: Duration) -> Result<(), ErrorCode> {
+        let committed = self.term.until(Offset(commit_point.until.0 - 1), |term, committed| {
+            // Check the term first: another leader may have committed different records at these offsets.
+            if term.number != commit_point.term {
+                // A leader that removes itself from the voters resigns as soon as that change is committed.
+                let was_committed = term.number == commit_point.term + 1 && commit_point.until <= term.former_end;
+                return Some(if was_committed { Ok(()) } else { Err(ErrorCode::NotController) });
+            }
+            (commit_point.until <= committed).then_some(Ok(()))
+        });
+        let committed = before(self.disks.sleep(timeout), committed).await;
+        committed.unwrap_or(Err(ErrorCode::RequestTimedOut))
+    }
+
+    /// Runs the controller's timers until it stops.
+    pub async fn keep_time(self: Arc<Self>) {
+        loop {
+            let is_due = self.due.has_come(&self.disks).await;
+            if is_due && self.submit(|controller, config, now| controller.tick(config, now)).await.is_none() {
+                return; // the controller has stopped
+            }
+        }
+    }
+
+    /// Hands leadership over to another voter, if there is one, before this node stops.
+    pub async fn resign(self: &Arc<Self>) {
+        let is_active = self.submit(|controller, config, now| {
+            let (is_active, others) = (controller.is_active(), 1 < controller.quorum().voters().len());
+            if is_active && others {
+                controller.on_event(config, Event::Resign, now);
+            }
+            is_active && others
+        });
+        if is_active.await == Some(true) {
+            let is_led = |term: &mut Term, _| matches!(term.active, ActiveController::At(_)).then_some(());
+            before(self.disks.sleep(SUCCESSION_MAX), self.term.until(TURNS_ONLY, is_led)).await;
+        }
+    }
+
+    /// Stops the controller after syncing its log.
+    ///
+    /// # Errors
+    /// When the log cannot be synced.
+    pub async fn close(self: &Arc<Self>) -> Result<(), FileError> {
+        let this = Arc::clone(self);
+        let closing = self.disks.later(METADATA_DISK, Work::Arrange, move || {
+            let now = this.disks.runtime().now();
+            this.controller.with(Option::take).map_or(Ok(()), |controller| controller.close(now))
+        });
+        closing.await
+    }
+}
+
+/// Returns the name of a replica's role, for metrics.
+fn state_of(quorum: &Quorum) -> &'static str {
+    match quorum.role() {
+        Role::Leader(_) => "leader",
+        Role::Candidate(_) => "candidate",
+        Role::Prospective(_) => "prospective",
+        Role::Resigned(_) => "resigned",
+        Role::Follower(_) if quorum.is_voter() => "follower",
+        Role::Follower(_) => "observer",
+        Role::Unattached(_) => "unattached",
+    }
+}
+
+impl<F: Files> Controller<F> {
+    fn tail(&self) -> Tail {
+        let follows = matches!(self.quorum().role(), Role::Follower(_));
+        let standing = (self.leader(), self.quorum().epoch(), follows);
+        Tail { standing, end: self.log_end(), high_watermark: self.known_commit() }
+    }
+
+    fn active(&self) -> ActiveController {
+        let elsewhere = self.leader().filter(|leader| *leader != self.quorum().own_key().id);
+        let address = elsewhere.and_then(|leader| self.leader_address(leader));
+        match address {
+            _ if self.is_active() => ActiveController::Here,
+            Some(address) => ActiveController::At(address.into()),
+            None => ActiveController::Nobody,
+        }
+    }
+
+    fn term(&self) -> Term {
+        Term {
+            number: self.term,
+            former_end: self.resigned_at,
+            round: self.round,
+            active: self.active(),
+            has_caught_up: self.has_caught_up(),
+            failure: self.failure.clone(),
+            metrics: QuorumMetrics {
+                leader: self.leader(),
+                epoch: self.quorum().epoch().0,
+                is_active: self.is_active(),
+                state: state_of(self.quorum()),
+                is_voter: self.quorum().is_voter(),
+                high_watermark: self.high_watermark(),
+                log_end: self.log_end(),
+                log_bytes: self.log_bytes(),
+                timed_out_heartbeats: self.timed_out_heartbeats,
+                unclean_elections: self.unclean_elections,
+                syncs: self.syncs,
+                sync_time: self.sync_time,
+            },
+        }
+    }
+}

@@ -1,0 +1,259 @@
+//! The group coordinators of this node: one for each partition of `__consumer_offsets` that it leads.
+//!
+//! The coordinator of a group handles its requests, each as a future that completes when the reply is committed. The
+//! protocol logic is in the crate `groups`.
+
+mod transactional;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_controller::METADATA_DISK;
+use ottla_groups::meters::Meters;
+use ottla_groups::{Action, Pattern, PatternError, Record, Reply, Request, Settings, Shard};
+use ottla_metadata::Image;
+use ottla_peers::ClusterView;
+use ottla_replicas::partition::Partition;
+use ottla_replicated::Machine;
+use ottla_vocabulary::{Instant, MemberId, Offset, PartitionIndex, TopicName, Uuid};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Work, all};
+use ottla_wire::ErrorCode;
+
+use crate::host::{Host, some_at_a_time};
+use crate::hosted::{Coordinator, Hosted, Limits};
+use crate::journal::{Encoded, Journal, NewRecord, To};
+use crate::load::{Entry, Kind, Replayed};
+
+/// The topic in which the state of groups is kept.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// The size limit for a change of a consumer group, regardless of `max.message.bytes`. One heartbeat may change the
+/// target assignment of every member, and the group is stuck if that is rejected. Splitting the batch would let a crash
+/// leave half a change behind. The limit is enough for a million partitions, and fits into a segment of the default
+/// size.
+const CONSUMER_BATCH_BYTES_MAX: usize = 32 << 20;
+
+type GroupShard = Shard<To<Reply>>;
+
+/// The parts of the node that its group coordinators share.
+#[derive(Debug)]
+pub(crate) struct Shared {
+    pub(crate) settings: Settings,
+    pub(crate) view: Arc<ClusterView>,
+    pub(crate) meters: Arc<Meters>,
+}
+
+/// The coordinators of this node, by partition of `__consumer_offsets`.
+#[derive(Debug)]
+pub struct GroupCoordinators<F: Files> {
+    host: Host<F, GroupShard>,
+    disks: Disks,
+    entropy: Arc<Entropy>,
+    meters: Arc<Meters>,
+}
+
+impl<F: Files> GroupCoordinators<F> {
+    /// Creates an empty set of coordinators. `load_bytes` is `offsets.load.buffer.size`.
+    pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> GroupCoordinators<F> {
+        let limits = Limits { load_bytes, commit_timeout: shared.settings.commit_timeout };
+        GroupCoordinators {
+            meters: Arc::clone(&shared.meters),
+            host: Host::new(shared, limits, disks.clone()),
+            disks,
+            entropy,
+        }
+    }
+
+    /// Returns the metrics of the groups that are coordinated here.
+    pub fn meters(&self) -> &Meters {
+        &self.meters
+    }
+
+    /// Coordinates the groups of a partition that this node leads.
+    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+        self.host.lead(partition);
+    }
+
+    /// Stops coordinating the groups of a partition.
+    pub(crate) fn resign(&self, index: PartitionIndex) {
+        self.host.resign(index);
+    }
+
+    /// Removes the committed offsets of deleted topics.
+    pub fn on_topics_deleted(&self, topics: &[TopicName]) {
+        self.host.every().into_iter().for_each(|coordinator| coordinator.on_topics_deleted(topics));
+    }
+
+    /// Sends a request to the coordinator of a partition of `__consumer_offsets`. `partition` is `None` while that
+    /// topic does not exist.
+    ///
+    /// # Errors
+    /// Kafka's error code if the partition has no coordinator here, is still loading, or the reply is not committed in
+    /// time.
+    pub async fn handle(&self, partition: Option<PartitionIndex>, mut request: Request) -> Result<Reply, ErrorCode> {
+        match &mut request {
+            Request::Join(join) => join.unique = hyphenated(self.entropy.uuid()),
+            Request::ConsumerHeartbeat(heartbeat) if heartbeat.member.as_str().is_empty() => {
+                heartbeat.member = MemberId::new(&self.entropy.uuid().to_string());
+            }
+            _ => {}
+        }
+        let coordinator = partition.and_then(|index| self.host.at(index)).ok_or(ErrorCode::NotCoordinator)?;
+        coordinator.ask(request).await
+    }
+
+    /// Returns the topics that match the regular expression of a subscription. Matching may take a few tenths of a
+    /// second, so it runs on a single thread that serves no connections.
+    pub fn match_topics(&self, image: Arc<Image>, pattern: String) -> BoxFuture<Result<Vec<String>, PatternError>> {
+        self.disks.if_wanted(METADATA_DISK, Work::Compute, move || {
+            let names = image.topics.iter().map(|topic| topic.name.as_str());
+            let matching = Pattern::compile(&pattern)?.select(names)?;
+            Ok(matching.into_iter().map(str::to_owned).collect())
+        })
+    }
+
+    /// Sends many requests with bounded concurrency, building each one lazily. Returns the replies in order.
+    pub async fn handle_each(
+        self: &Arc<Self>,
+        questions: impl Iterator<Item = (Option<PartitionIndex>, Request)>,
+    ) -> Vec<Result<Reply, ErrorCode>> {
+        let ask = |(partition, request)| {
+            let this = Arc::clone(self);
+            Box::pin(async move { this.handle(partition, request).await }) as BoxFuture<Result<Reply, ErrorCode>>
+        };
+        some_at_a_time(questions.map(ask)).await
+    }
+
+    /// Sends a request to every coordinator on this node.
+    pub async fn handle_all(&self, request: Request) -> Vec<Result<Reply, ErrorCode>> {
+        let all_here = self.host.every().into_iter();
+        let asked = all_here.map(|one| Box::pin(one.ask(request.clone())) as BoxFuture<Result<Reply, ErrorCode>>);
+        all(asked.collect()).await
+    }
+}
+
+impl<F: Files> Coordinator<F, GroupShard> {
+    /// Submits a request to the shard, and completes when the reply is committed.
+    async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
+        self.submit(|shard, journal, to| {
+            observe(shard, journal);
+            let actions = shard.on_request(journal.now, request, to);
+            carry_out(shard, journal, actions);
+        })
+        .await
+    }
+}
+
+impl<F: Files> Hosted<F> for GroupShard {
+    type Context = Shared;
+
+    fn empty(shared: &Shared) -> GroupShard {
+        let mut shard = Shard::new(shared.settings.clone());
+        shard.report_to(Arc::clone(&shared.meters));
+        shard
+    }
+
+    fn load(&mut self, entry: Entry<'_>) -> Replayed {
+        match entry {
+            Entry::Record { offset, producer, key, value, .. } => {
+                let record = Record::from_bytes(key, value)?;
+                let is_unknown = matches!(record, Record::Unserved { is_known: false, .. });
+                match producer {
+                    Some(producer) => self.replay_pending(producer, record),
+                    None => self.replay(offset, &record)?,
+                }
+                return Ok(if is_unknown { Kind::Unknown } else { Kind::Known });
+            }
+            Entry::Marker { producer, commits } => self.replay_marker(producer, commits),
+        }
+        Ok(Kind::Known)
+    }
+
+    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+        observe(self, journal);
+        self.on_loaded(journal.now);
+    }
+
+    fn due(&self) -> Option<Instant> {
+        self.next_due()
+    }
+
+    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+        observe(self, journal);
+        let actions = self.on_time(journal.now);
+        carry_out(self, journal, actions);
+    }
+
+    fn forget_topics(&mut self, journal: &Journal<'_, F, Self>, topics: &[TopicName]) {
+        observe(self, journal);
+        let actions = self.on_topics_deleted(topics);
+        carry_out(self, journal, actions);
+    }
+}
+
+/// Gives the shard the current metadata and configuration.
+fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>) {
+    let shared = &journal.coordinator.context;
+    shard.observe(&shared.view.image(), &shared.view.config().consumer_groups);
+    shard.set_record_bytes_max(journal.batch_bytes_max());
+}
+
+/// Carries out the shard's actions and their follow-up actions, in order.
+fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>, actions: Vec<Action<To<Reply>>>) {
+    let mut actions = VecDeque::from(actions);
+    while let Some(action) = actions.pop_front() {
+        match action {
+            Action::Reply { to, reply } => journal.reply(to, reply),
+            Action::Append { records, then } => {
+                let more = match append(journal, &records) {
+                    Ok(offset) => shard.on_appended(journal.now, offset, &records, then),
+                    Err(code) => shard.on_append_failed(journal.now, code, then),
+                };
+                // The follow-up actions of an append come before the actions queued after it.
+                for action in more.into_iter().rev() {
+                    actions.push_front(action);
+                }
+            }
+        }
+    }
+}
+
+fn append<F: Files>(journal: &Journal<'_, F, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
+    let encoded = records.iter().map(encode);
+    if records.iter().any(|record| matches!(record, Record::Consumer { .. })) {
+        journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
+    } else {
+        journal.append(encoded)
+    }
+}
+
+fn encode(record: &Record) -> Encoded {
+    record.to_bytes().map(|(key, value)| NewRecord { key, value, header: None })
+}
+
+/// Formats an id like Java's `UUID.toString`, as used in the suffix of member ids.
+fn hyphenated(id: Uuid) -> String {
+    let hex: String = id.0.iter().map(|byte| format!("{byte:02x}")).collect();
+    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
+}
+
+/// Returns the settings of the group coordinators.
+pub(crate) fn group_settings(config: &BrokerConfig) -> Settings {
+    Settings {
+        session_timeout_min: config.groups.session_timeout_min,
+        session_timeout_max: config.groups.session_timeout_max,
+        initial_rebalance_delay: config.groups.initial_rebalance_delay,
+        size_max: config.groups.size_max as usize,
+        record_bytes_max: config.topic_defaults.message_bytes_max as usize,
+        offset_metadata_bytes_max: config.offsets.metadata_bytes_max as usize,
+        commit_timeout: config.offsets.commit_timeout,
+        offsets_retention: config.offsets.retention,
+        offsets_retention_check_interval: config.offsets.retention_check_interval,
+        consumer: config.consumer_groups.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests;

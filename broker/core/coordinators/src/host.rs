@@ -1,0 +1,71 @@
+//! The coordinators of one internal topic on this node, by partition.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_replicas::partition::Partition;
+use ottla_vocabulary::PartitionIndex;
+use ottla_waiting::{BoxFuture, Disks, Lock, all, ranks};
+
+use crate::hosted::{Coordinator, Hosted, Limits};
+
+/// The maximum number of concurrent operations for one request, which may name very many groups or transactions.
+const ASKED_AT_ONCE: usize = 100;
+
+/// Starts and stops coordinators as leadership comes and goes.
+#[derive(Debug)]
+pub(crate) struct Host<F: Files, S: Hosted<F>> {
+    context: Arc<S::Context>,
+    limits: Limits,
+    disks: Disks,
+    table: Lock<BTreeMap<PartitionIndex, Arc<Coordinator<F, S>>>>,
+}
+
+impl<F: Files, S: Hosted<F>> Host<F, S> {
+    pub(crate) fn new(context: S::Context, limits: Limits, disks: Disks) -> Host<F, S> {
+        Host { context: Arc::new(context), limits, disks, table: Lock::new(ranks::TABLE, BTreeMap::new()) }
+    }
+
+    /// Starts the coordinator of a partition that this node leads. A new leader epoch changes nothing unless another
+    /// broker led in between.
+    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+        let (index, led_since) = (partition.index(), partition.led_since());
+        if self.at(index).is_some_and(|coordinator| coordinator.is_of(partition, led_since)) {
+            return;
+        }
+        self.resign(index);
+        let (context, disks) = (Arc::clone(&self.context), self.disks.clone());
+        let coordinator = Arc::new(Coordinator::new(context, self.limits, Arc::clone(partition), led_since, disks));
+        self.table.with(|table| table.insert(index, Arc::clone(&coordinator)));
+        self.disks.runtime().spawn(Box::pin(coordinator.run()));
+    }
+
+    /// Stops the coordinator of a partition, and fails the requests that wait for it.
+    pub(crate) fn resign(&self, index: PartitionIndex) {
+        let removed = self.table.with(|table| table.remove(&index));
+        if let Some(coordinator) = removed {
+            coordinator.resign();
+        }
+    }
+
+    pub(crate) fn at(&self, index: PartitionIndex) -> Option<Arc<Coordinator<F, S>>> {
+        self.table.with(|table| table.get(&index).cloned())
+    }
+
+    pub(crate) fn every(&self) -> Vec<Arc<Coordinator<F, S>>> {
+        self.table.with(|table| table.values().cloned().collect())
+    }
+}
+
+/// Awaits many futures with bounded concurrency, and returns their results in order.
+pub(crate) async fn some_at_a_time<T>(mut questions: impl Iterator<Item = BoxFuture<T>>) -> Vec<T> {
+    let mut replies = Vec::with_capacity(questions.size_hint().0);
+    loop {
+        let some: Vec<_> = questions.by_ref().take(ASKED_AT_ONCE).collect();
+        if some.is_empty() {
+            return replies;
+        }
+        replies.extend(all(some).await);
+    }
+}

@@ -1,0 +1,268 @@
+//! One coordinator: a shard with the partition that makes its state durable.
+//!
+//! The coordinator loads the shard, serializes access to it, and runs its timers. Each reply carries the offset up to
+//! which the log must be committed, and its request waits for that.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use futures_channel::oneshot;
+use ottla_commit_log::Files;
+use ottla_replicas::partition::Partition;
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset, TopicName};
+use ottla_waiting::{Disks, Due, Lock, Soon, Watched, Woken, Work, before, ranks};
+use ottla_wire::ErrorCode;
+
+use crate::journal::{Answered, Journal, To, coordinator_code};
+use crate::load::{Entry, LoadError, Replayed, load};
+
+/// The delay before a failed load is retried. Clients look for another coordinator meanwhile.
+const LOAD_RETRY: Duration = Duration::from_secs(10);
+
+/// How long a request waits for the shard to be loaded, before its client is told to retry. A client retries after 100 ms, so
+/// most are served sooner by waiting.
+const LOAD_WAIT: Duration = Duration::from_secs(1);
+
+/// The interface through which a coordinator drives its shard.
+pub(crate) trait Hosted<F: Files>: Debug + Send + Sized + 'static {
+    /// The state shared by all shards of this kind.
+    type Context: Debug + Send + Sync + 'static;
+
+    /// Returns an empty shard.
+    fn empty(context: &Self::Context) -> Self;
+
+    /// Applies an entry of the partition during loading.
+    fn load(&mut self, entry: Entry<'_>) -> Replayed;
+
+    /// Starts the shard after the last entry.
+    fn start(&mut self, journal: &Journal<'_, F, Self>);
+
+    /// Returns when [`Hosted::tick`] must be called next.
+    fn due(&self) -> Option<Instant>;
+
+    /// Does the work that is due.
+    fn tick(&mut self, journal: &Journal<'_, F, Self>);
+
+    /// Removes the state that belongs to deleted topics.
+    fn forget_topics(&mut self, _journal: &Journal<'_, F, Self>, _topics: &[TopicName]) {}
+}
+
+/// The limits of a coordinator.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    /// How much of the partition is read at a time while loading.
+    pub(crate) load_bytes: u32,
+    /// How long a reply waits for its records to be committed.
+    pub(crate) commit_timeout: Duration,
+}
+
+/// A coordinator of one partition.
+#[derive(Debug)]
+pub(crate) struct Coordinator<F: Files, S: Hosted<F>> {
+    pub(crate) partition: Arc<Partition<F>>,
+    /// The leader epoch since which this node has led the partition without interruption.
+    pub(crate) led_since: LeaderEpoch,
+    pub(crate) disks: Disks,
+    pub(crate) context: Arc<S::Context>,
+    limits: Limits,
+    slot: Lock<Slot<S>>,
+    load_state: Watched<LoadState>,
+    /// The shard's next deadline.
+    due: Due,
+}
+
+#[derive(Debug)]
+struct Slot<S> {
+    /// `None` until the partition is loaded, and after the coordinator resigns.
+    shard: Option<S>,
+    /// Topics deleted while there was no shard. They are passed to the shard when it starts.
+    deleted: BTreeSet<TopicName>,
+}
+
+/// The loading state of a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum LoadState {
+    Reading,
+    Complete,
+    /// The partition could not be read.
+    Failed,
+    /// The partition is led elsewhere.
+    Resigned,
+}
+
+impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
+    pub(crate) fn new(
+        context: Arc<S::Context>,
+        limits: Limits,
+        partition: Arc<Partition<F>>,
+        led_since: LeaderEpoch,
+        disks: Disks,
+    ) -> Coordinator<F, S> {
+        Coordinator {
+            partition,
+            led_since,
+            disks,
+            context,
+            limits,
+            slot: Lock::new(ranks::COORDINATOR, Slot { shard: None, deleted: BTreeSet::new() }),
+            load_state: Watched::new(ranks::STANDING, LoadState::Reading, Offset::ZERO),
+            due: Due::new(None),
+        }
+    }
+
+    pub(crate) fn is_of(&self, partition: &Arc<Partition<F>>, led_since: LeaderEpoch) -> bool {
+        Arc::ptr_eq(&self.partition, partition) && self.led_since == led_since
+    }
+
+    /// Loads the shard and then runs its timers, until the coordinator resigns.
+    pub(crate) async fn run(self: Arc<Self>) {
+        loop {
+            self.partition.opened().await;
+            let this = Arc::clone(&self);
+            self.disks.later(self.partition.disk(), Work::Serve, move || this.read()).await;
+            match self.load_state() {
+                LoadState::Complete => break,
+                LoadState::Resigned => return,
+                LoadState::Reading | LoadState::Failed => self.disks.sleep(LOAD_RETRY).await,
+            }
+        }
+        while self.load_state() == LoadState::Complete {
+            if self.due.has_come(&self.disks).await {
+                self.step_soon(S::tick).get().await;
+            }
+        }
+    }
+
+    fn load_state(&self) -> LoadState {
+        self.load_state.look(|load_state| *load_state)
+    }
+
+    pub(crate) fn has_resigned(&self) -> bool {
+        self.load_state() == LoadState::Resigned
+    }
+
+    /// Loads the partition. May block on the disk, but holds no lock meanwhile.
+    fn read(self: &Arc<Self>) {
+        let mut shard = S::empty(&self.context);
+        let name = &self.partition.name;
+        let load_state = match load(&self.partition, self.limits.load_bytes, |entry| shard.load(entry)) {
+            Ok(loaded) => {
+                tracing::debug!(partition = %name, records = loaded.records, "loaded the coordinator");
+                if 0 < loaded.unknown {
+                    tracing::warn!(partition = %name, records = loaded.unknown, "skipped records of unknown kinds");
+                }
+                self.install(shard);
+                LoadState::Complete
+            }
+            // Only a closed log is final. One that failed to open is opened later, and then loaded.
+            Err(LoadError::NotOpen) if self.partition.is_closed() => LoadState::Resigned,
+            Err(error) => {
+                tracing::error!(partition = %name, "load the coordinator: {error}");
+                LoadState::Failed
+            }
+        };
+        let ((), woken) = self.load_state.turn(|known| {
+            if *known != LoadState::Resigned {
+                *known = load_state;
+            }
+        });
+        drop(woken);
+    }
+
+    /// Starts a shard that was loaded, unless the coordinator has resigned meanwhile.
+    fn install(self: &Arc<Self>, shard: S) {
+        let _woken = self.slot.with(|slot| {
+            if self.has_resigned() {
+                return Woken::default();
+            }
+            // Deadlines count from now: loading may have taken long.
+            let (shard, journal) = (slot.shard.insert(shard), Journal::new(self));
+            shard.start(&journal);
+            let deleted: Vec<TopicName> = std::mem::take(&mut slot.deleted).into_iter().collect();
+            if !deleted.is_empty() {
+                shard.forget_topics(&journal, &deleted);
+            }
+            self.due.set(shard.due())
+        });
+    }
+
+    /// Lets the shard handle a request, and returns its reply once that is committed.
+    pub(crate) async fn submit<T: Send + 'static>(
+        self: Arc<Self>,
+        handle: impl FnOnce(&mut S, &Journal<'_, F, S>, To<T>) + Send + 'static,
+    ) -> Result<T, ErrorCode> {
+        self.wait_until_loaded().await?;
+        let (to, answer) = oneshot::channel();
+        self.step_soon(move |shard, journal| handle(shard, journal, to)).get().await;
+        // A shard that is dropped drops the requests that it has not answered.
+        let Answered { reply, until } = answer.await.map_err(|oneshot::Canceled| ErrorCode::NotCoordinator)?;
+        let last_offset = Offset(until.0 - 1);
+        if !self.partition.is_committed(last_offset, self.led_since) {
+            let committed = self.partition.committed(last_offset, self.led_since);
+            let committed = before(self.disks.sleep(self.limits.commit_timeout), committed).await;
+            committed.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable)).map_err(coordinator_code)?;
+        }
+        Ok(reply)
+    }
+
+    /// Waits briefly for the shard to be loaded.
+    async fn wait_until_loaded(&self) -> Result<(), ErrorCode> {
+        if self.load_state() == LoadState::Complete {
+            return Ok(());
+        }
+        let is_decided = |load_state: &mut LoadState, _| match load_state {
+            LoadState::Complete => Some(Ok(())),
+            LoadState::Failed | LoadState::Resigned => Some(Err(ErrorCode::NotCoordinator)),
+            LoadState::Reading => None,
+        };
+        let known = before(self.disks.sleep(LOAD_WAIT), self.load_state.until(Offset::ZERO, is_decided)).await;
+        known.unwrap_or(Err(ErrorCode::CoordinatorLoadInProgress))
+    }
+
+    pub(crate) fn on_topics_deleted(self: &Arc<Self>, topics: &[TopicName]) {
+        let (this, topics) = (Arc::clone(self), topics.to_vec());
+        self.disks.queue(self.partition.disk(), Work::Serve, move || {
+            let is_known = this.slot.with(|slot| {
+                if slot.shard.is_none() {
+                    slot.deleted.extend(topics.iter().cloned()); // a deletion is announced only once
+                }
+                slot.shard.is_some()
+            });
+            if is_known {
+                this.step(|shard, journal| shard.forget_topics(journal, &topics));
+            }
+        });
+    }
+
+    /// Drops the shard, and with it the requests that wait in it.
+    pub(crate) fn resign(self: &Arc<Self>) {
+        let ((), woken) = self.load_state.turn(|load_state| *load_state = LoadState::Resigned);
+        drop(woken);
+        drop(self.due.set(None));
+        let this = Arc::clone(self);
+        self.disks.queue(self.partition.disk(), Work::Serve, move || {
+            drop(this.slot.with(|slot| slot.shard.take()));
+            drop(this.due.set(None));
+        });
+    }
+
+    /// Runs [`Coordinator::step`] on a thread that may block on the disk.
+    pub(crate) fn step_soon<T: Send + 'static>(
+        self: &Arc<Self>,
+        act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T + Send + 'static,
+    ) -> Soon<Option<T>> {
+        let this = Arc::clone(self);
+        self.disks.soon(self.partition.disk(), move || this.step(act))
+    }
+
+    /// Runs a function on the shard. Returns `None` if it is not loaded. May block on the disk.
+    pub(crate) fn step<T>(self: &Arc<Self>, act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T) -> Option<T> {
+        let (done, _woken) = self.slot.with(|slot| {
+            let done = slot.shard.as_mut().map(|shard| act(shard, &Journal::new(self)));
+            // Under the lock, so that an earlier step cannot overwrite the deadline of a later one.
+            (done, self.due.set(slot.shard.as_ref().and_then(S::due)))
+        });
+        done
+    }
+}

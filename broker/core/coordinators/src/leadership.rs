@@ -1,0 +1,86 @@
+//! Starts and stops the coordinators of both internal topics as their leaderships change.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_controller::ControllerThread;
+use ottla_metadata::Image;
+use ottla_peers::{ClusterView, Peers};
+use ottla_replicas::Replicas;
+use ottla_replicas::partition::Partition;
+use ottla_vocabulary::{PartitionIndex, TopicName};
+use ottla_waiting::{Disks, Entropy};
+
+use crate::groups::{Shared, group_settings};
+use crate::{GroupCoordinators, OFFSETS_TOPIC, ProducerIds, TRANSACTIONS_TOPIC, Transactions};
+
+/// All coordinators of a node.
+#[derive(Debug)]
+pub struct Coordinators<F: Files> {
+    /// The coordinators of groups.
+    pub groups: Arc<GroupCoordinators<F>>,
+    /// The coordinators of transactions, and the writes that depend on them.
+    pub transactions: Transactions<F>,
+    /// The source of producer ids.
+    pub producer_ids: Arc<ProducerIds<F>>,
+    view: Arc<ClusterView>,
+    replicas: Arc<Replicas<F>>,
+}
+
+impl<F: Files> Coordinators<F> {
+    /// Creates the coordinators of a node that leads no partition yet.
+    pub fn new(
+        view: Arc<ClusterView>,
+        replicas: Arc<Replicas<F>>,
+        controller: Arc<ControllerThread<F>>,
+        peers: &Peers,
+        entropy: Arc<Entropy>,
+        disks: Disks,
+    ) -> Coordinators<F> {
+        let config = view.config();
+        let shared = Shared { settings: group_settings(&config), view: Arc::clone(&view), meters: Arc::default() };
+        let groups = Arc::new(GroupCoordinators::new(shared, config.offsets.load_buffer_bytes, disks.clone(), entropy));
+        let producer_ids = Arc::new(ProducerIds::new(Arc::clone(&view), controller, disks.clone()));
+        let transactions = Transactions::new(
+            Arc::clone(&view),
+            Arc::clone(&replicas),
+            Arc::clone(&groups),
+            Arc::clone(&producer_ids),
+            peers,
+            disks,
+        );
+        Coordinators { groups, transactions, producer_ids, view, replicas }
+    }
+
+    /// Runs the coordinator of a partition of an internal topic while it is led here.
+    ///
+    /// Until this process has registered, the image shows the leaderships of the previous one, whose logs may have lost their ends
+    /// since. A coordinator would then write the markers of a transaction that is long complete, and so end the next one.
+    pub fn coordinate(&self, image: &Image, partition: &Arc<Partition<F>>) {
+        let leads = partition.is_leader() && self.view.is_registered(image);
+        match partition.name.topic.as_str() {
+            _ if !leads => self.resign(&partition.name.topic, partition.index()),
+            OFFSETS_TOPIC => self.groups.lead(partition),
+            TRANSACTIONS_TOPIC => self.transactions.lead(partition),
+            _ => {}
+        }
+    }
+
+    /// Starts the coordinators that have waited for the registration.
+    pub fn coordinate_all(&self, image: &Image) {
+        for topic in [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].into_iter().filter_map(|name| image.topics.by_text(name)) {
+            for partition in topic.partitions.keys().filter_map(|index| self.replicas.get(topic.id, *index).ok()) {
+                self.coordinate(image, &partition);
+            }
+        }
+    }
+
+    /// Stops the coordinator of a partition, if it has one.
+    pub fn resign(&self, topic: &TopicName, index: PartitionIndex) {
+        match topic.as_str() {
+            OFFSETS_TOPIC => self.groups.resign(index),
+            TRANSACTIONS_TOPIC => self.transactions.resign(index),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! The group and transaction coordinators of a node: one for each partition of an internal topic that it leads.
+//!
+//! The protocols are in the crates `groups` and `transactions`. This crate runs their state machines on partitions of
+//! `replicas`, and sends the requests between coordinators and the leaders of other partitions.
+//!
+//! Reading order: [`Coordinators`] follows the leaderships. `host` keeps a table of coordinators, `hosted` runs one of
+//! them, `load` replays its partition and `journal` appends to it. These work for any kind of shard, and
+//! [`GroupCoordinators`] and [`Transactions`] adapt theirs to them. [`ProducerIds`] hands out producer ids.
+
+mod groups;
+mod host;
+mod hosted;
+mod journal;
+mod leadership;
+mod load;
+mod producer_ids;
+mod transactions;
+
+pub use groups::{GroupCoordinators, OFFSETS_TOPIC};
+pub use leadership::Coordinators;
+pub use producer_ids::ProducerIds;
+pub use transactions::{Enlistment, TRANSACTIONS_TOPIC, TransactionMetrics, Transactions};

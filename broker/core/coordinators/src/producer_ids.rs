@@ -1,0 +1,130 @@
+//! Hands out producer ids from a block that the controller allocates to this broker.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_controller::{Controller, ControllerThread};
+use ottla_metadata::decide::producer_ids::ProducerIdBlock;
+use ottla_peers::{ClusterView, PeerAnswer, accepted};
+use ottla_vocabulary::{Offset, ProducerId};
+use ottla_waiting::{Disks, Soon, Watched, ranks};
+use ottla_wire::{AllocateProducerIdsRequest, AllocateProducerIdsResponse, ErrorCode};
+
+/// The remaining ids of the current block.
+#[derive(Debug)]
+pub struct ProducerIds<F: Files> {
+    block: Watched<Block>,
+    view: Arc<ClusterView>,
+    controller: Arc<ControllerThread<F>>,
+    disks: Disks,
+}
+
+#[derive(Debug, Default)]
+struct Block {
+    next: i64,
+    left: i64,
+    /// A request for the next block is in flight.
+    is_asked: bool,
+    /// The number of failed requests.
+    failures: u64,
+}
+
+impl Block {
+    fn take(&mut self) -> Option<ProducerId> {
+        if self.left == 0 {
+            return None;
+        }
+        self.left -= 1;
+        self.next += 1;
+        Some(ProducerId(self.next - 1))
+    }
+}
+
+impl<F: Files> ProducerIds<F> {
+    pub(crate) fn new(view: Arc<ClusterView>, controller: Arc<ControllerThread<F>>, disks: Disks) -> ProducerIds<F> {
+        ProducerIds { block: Watched::new(ranks::TABLE, Block::default(), Offset::ZERO), view, controller, disks }
+    }
+
+    /// Returns an unused producer id, immediately unless the block is exhausted.
+    pub fn next(self: &Arc<Self>) -> Soon<Result<ProducerId, ErrorCode>> {
+        if let Some(id) = self.take() {
+            return Soon::Now(Ok(id));
+        }
+        let this = Arc::clone(self);
+        Soon::Later(Box::pin(async move {
+            loop {
+                this.wait_for_producer_ids().await?;
+                if let Some(id) = this.take() {
+                    return Ok(id);
+                }
+            }
+        }))
+    }
+
+    /// Takes an id without waiting. If the block is exhausted, requests the next one.
+    pub(crate) fn take_producer_id(self: &Arc<Self>) -> Option<ProducerId> {
+        let id = self.take();
+        if id.is_none() {
+            self.ask_for_producer_ids();
+        }
+        id
+    }
+
+    /// Waits for a new block, which other callers may exhaust immediately. If the allocation fails, the client is told
+    /// to retry, as while a coordinator loads.
+    pub(crate) async fn wait_for_producer_ids(self: &Arc<Self>) -> Result<(), ErrorCode> {
+        let failures = self.block.look(|block| block.failures);
+        self.ask_for_producer_ids();
+        let is_decided = |block: &mut Block, _| match block.left {
+            0 if block.failures != failures => Some(Err(ErrorCode::CoordinatorLoadInProgress)),
+            0 if block.is_asked => None,
+            _ => Some(Ok(())),
+        };
+        self.block.until(Offset::ZERO, is_decided).await
+    }
+
+    fn ask_for_producer_ids(self: &Arc<Self>) {
+        if self.must_ask() {
+            let this = Arc::clone(self);
+            // A separate task, because others wait for the block even if this client disconnects.
+            self.disks.runtime().spawn(Box::pin(async move {
+                let block = this.allocate_producer_ids().await;
+                this.on_block(block.ok());
+            }));
+        }
+    }
+
+    async fn allocate_producer_ids(&self) -> Result<(i64, i32), ErrorCode> {
+        let epoch = self.view.broker_epoch().ok_or(ErrorCode::BrokerIdNotRegistered)?;
+        let request = AllocateProducerIdsRequest { broker_id: self.view.identity.node_id.0, broker_epoch: epoch.0 };
+        let read = |answer: &PeerAnswer| {
+            let response: AllocateProducerIdsResponse = answer.read()?;
+            let first = ProducerId(response.producer_id_start);
+            Ok(accepted(response.error_code).map(|()| ProducerIdBlock { first, count: response.producer_id_len }))
+        };
+        let block = self.controller.call_active(request, Controller::allocate, read).await?;
+        Ok((block.first.0, block.count))
+    }
+
+    /// Takes the next id, if there is one.
+    fn take(&self) -> Option<ProducerId> {
+        self.block.update(Block::take)
+    }
+
+    /// Returns whether the caller must request a block, and marks the request as in flight.
+    fn must_ask(&self) -> bool {
+        self.block.update(|block| block.left == 0 && !std::mem::replace(&mut block.is_asked, true))
+    }
+
+    /// Installs a block, given as its first id and length, or records a failure.
+    fn on_block(&self, came: Option<(i64, i32)>) {
+        let ((), woken) = self.block.turn(|block| {
+            block.is_asked = false;
+            match came {
+                Some((first, length)) => (block.next, block.left) = (first, i64::from(length)),
+                None => block.failures += 1,
+            }
+        });
+        drop(woken);
+    }
+}

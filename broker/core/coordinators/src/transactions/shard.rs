@@ -1,0 +1,201 @@
+//! A shard of the crate `transactions` in a coordinator: its log is the partition, its markers go to [`super::markers`].
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_metadata::image::features::TRANSACTION_VERSION;
+use ottla_transactions::table::{Counts, Table};
+use ottla_transactions::{Ending, Host, Record, Reply, Settings, Shard, State, TransactionVersion};
+use ottla_vocabulary::{Instant, Now, Offset, ProducerId};
+use ottla_wire::ErrorCode;
+
+use super::{Gauges, Shared, Transactions};
+use crate::hosted::Hosted;
+use crate::journal::{Journal, NewRecord, To};
+use crate::load::{Entry, Kind, Replayed};
+
+/// The memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
+const IDS_BYTES_MAX: usize = 256 << 20;
+
+/// The state shared by all shards of a node.
+#[derive(Debug)]
+pub(super) struct Context<F: Files> {
+    /// Weak, because it owns the shards.
+    shared: Weak<Shared<F>>,
+    settings: Settings,
+    gauges: Arc<Gauges>,
+}
+
+impl<F: Files> Context<F> {
+    pub(super) fn new(shared: Weak<Shared<F>>, config: &BrokerConfig, gauges: Arc<Gauges>) -> Context<F> {
+        let settings = Settings {
+            timeout_check_interval: config.transactions.timeout_check_interval,
+            id_expiration: config.transactions.id_expiration,
+            id_expiration_check_interval: config.transactions.id_expiration_check_interval,
+            marker_wait: config.transactions.add_wait_max,
+            bytes_max: IDS_BYTES_MAX / config.transactions.partitions as usize,
+        };
+        Context { shared, settings, gauges }
+    }
+}
+
+/// The transactional ids of one partition.
+#[derive(Debug)]
+pub(super) struct HostedShard<F: Files> {
+    shard: Shard<To<Reply>>,
+    shared: Weak<Shared<F>>,
+    gauges: Arc<Gauges>,
+    /// This shard's share of the gauges.
+    counted: Counts,
+}
+
+impl<F: Files> HostedShard<F> {
+    pub(super) fn table(&self) -> &Table {
+        self.shard.table()
+    }
+
+    /// Runs a function on the shard. Returns `None` if the broker is gone.
+    pub(super) fn step<T>(
+        &mut self,
+        journal: &Journal<'_, F, Self>,
+        act: impl FnOnce(&mut Shard<To<Reply>>, &mut Step<'_, '_, F>) -> T,
+    ) -> Option<T> {
+        let done = act(&mut self.shard, &mut Step { journal, shared: self.shared.upgrade()? });
+        self.count(self.shard.table().counts());
+        Some(done)
+    }
+
+    fn count(&mut self, now: Counts) {
+        let (before, gauges) = (std::mem::replace(&mut self.counted, now), &self.gauges);
+        gauges.ids.fetch_add(now.ids.wrapping_sub(before.ids), Ordering::Relaxed);
+        gauges.ongoing.fetch_add(now.ongoing.wrapping_sub(before.ongoing), Ordering::Relaxed);
+        gauges.prepared.fetch_add(now.prepared.wrapping_sub(before.prepared), Ordering::Relaxed);
+        gauges.bytes.fetch_add(now.bytes.wrapping_sub(before.bytes), Ordering::Relaxed);
+    }
+}
+
+impl<F: Files> Drop for HostedShard<F> {
+    fn drop(&mut self) {
+        self.count(Counts::default());
+    }
+}
+
+impl<F: Files> Hosted<F> for HostedShard<F> {
+    type Context = Context<F>;
+
+    fn empty(context: &Context<F>) -> HostedShard<F> {
+        let (shared, gauges) = (Weak::clone(&context.shared), Arc::clone(&context.gauges));
+        HostedShard { shard: Shard::new(context.settings), shared, gauges, counted: Counts::default() }
+    }
+
+    fn load(&mut self, entry: Entry<'_>) -> Replayed {
+        // No coordinator writes to this topic in a transaction.
+        let Entry::Record { offset, producer: None, key, value, headers } = entry else { return Ok(Kind::Unknown) };
+        let Some(record) = Record::from_bytes(key, value)? else { return Ok(Kind::Unknown) };
+        let owner = headers.last(Record::OWNER_HEADER).and_then(|header| header.value);
+        self.shard.replay(offset, &record.with_owner_header(owner));
+        Ok(Kind::Known)
+    }
+
+    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+        self.step(journal, |shard, step| shard.on_loaded(step));
+    }
+
+    fn due(&self) -> Option<Instant> {
+        (0 < self.shared.strong_count()).then(|| self.shard.next_due())
+    }
+
+    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+        self.step(journal, |shard, step| shard.on_time(step));
+    }
+}
+
+/// The shard's environment during one step.
+pub(super) struct Step<'j, 'c, F: Files> {
+    journal: &'j Journal<'c, F, HostedShard<F>>,
+    shared: Arc<Shared<F>>,
+}
+
+impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
+    fn now(&self) -> Now {
+        self.journal.now
+    }
+
+    fn version(&self) -> TransactionVersion {
+        TransactionVersion(self.shared.view.image().features.level(TRANSACTION_VERSION))
+    }
+
+    fn producer_id(&mut self) -> Option<ProducerId> {
+        self.shared.producer_ids.take_producer_id()
+    }
+
+    fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode> {
+        let version = self.version();
+        let encoded = records.iter().map(|record| {
+            let header = record.owner_header().map(|owner| (Record::OWNER_HEADER, owner));
+            record.to_bytes(version).map(|(key, value)| NewRecord { key, value, header })
+        });
+        // An open transaction must be able to end. Its final records are at most a few bytes larger than one that was
+        // already accepted.
+        let mut states = records.iter().filter_map(|record| record.transaction.as_ref()).map(|one| one.state);
+        if states.any(|state| matches!(state, State::Prepare(_) | State::Complete(_))) {
+            return self.journal.append_of_any_size(encoded);
+        }
+        self.journal.append(encoded)
+    }
+
+    fn reply(&mut self, to: To<Reply>, reply: Reply) {
+        self.journal.reply(to, reply);
+    }
+
+    fn write_markers(&mut self, ending: Ending) {
+        let transactions = Transactions { shared: Arc::clone(&self.shared) };
+        let finished = transactions.finish(Arc::clone(self.journal.coordinator), ending, self.journal.end());
+        self.shared.disks.runtime().spawn(Box::pin(finished));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_disk::Disk;
+    use ottla_records::{BatchBuilder, BatchOptions, Decompressor, Header, batches};
+    use ottla_vocabulary::{Duration, Principal, Timestamp};
+    use ottla_wire::{TransactionLogValue, TransactionRecordValue};
+
+    use super::*;
+
+    /// The key of the transactional id `a`.
+    const KEY: &[u8] = &[0, 0, 0, 1, b'a'];
+
+    const SETTINGS: Settings = Settings {
+        timeout_check_interval: Duration::ZERO,
+        id_expiration: Duration::ZERO,
+        id_expiration_check_interval: Duration::ZERO,
+        marker_wait: Duration::ZERO,
+        bytes_max: IDS_BYTES_MAX,
+    };
+
+    #[test]
+    fn a_loaded_id_belongs_to_the_owner_in_its_header() {
+        let value = TransactionRecordValue::from(TransactionLogValue::default()).to_bytes(0).unwrap();
+        let value = Some(value.as_slice());
+        let header = Header { key: Record::OWNER_HEADER, value: Some(b"User:alice".as_slice()) };
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.push(Timestamp(0), Some(KEY), value, &[header]);
+        let bytes = builder.finish().unwrap();
+        let (batch, mut decompressor) = (batches(&bytes).next().unwrap().unwrap(), Decompressor::new());
+        let headers = batch.records(&mut decompressor, 1000).unwrap().next().unwrap().unwrap().headers;
+
+        let context = Context::<Disk> { shared: Weak::new(), settings: SETTINGS, gauges: Arc::default() };
+        let mut loaded = HostedShard::<Disk>::empty(&context);
+        let entry = Entry::Record { offset: Offset::ZERO, producer: None, key: KEY, value, headers };
+        assert_eq!(loaded.load(entry).unwrap(), Kind::Known);
+
+        let record = Record::from_bytes(KEY, value).unwrap().unwrap();
+        let mut expected = Shard::<()>::new(SETTINGS);
+        expected.replay(Offset::ZERO, &Record { owner: Some(Principal::new("User", "alice")), ..record });
+        assert_eq!(loaded.table(), expected.table());
+    }
+}

@@ -1,0 +1,13 @@
+//! What a node knows about its cluster, and how it reaches the other nodes.
+//!
+//! [`ClusterView`] holds the node's identity, configuration and metadata for the controller, the replicas and the
+//! coordinators. [`Peers`] sends requests to other nodes, over connections that the shell provides ([`network`]).
+//!
+//! This crate does not know what a request means, and never retries one.
+
+pub mod network;
+mod peers;
+mod view;
+
+pub use peers::{IDLE_MAX, PeerAnswer, PeerError, Peers, accepted};
+pub use view::{ClusterView, Identity};

@@ -1,0 +1,156 @@
+//! A client for other nodes: sends typed requests, and keeps connections open for the next ones.
+//!
+//! Requests use the newest version that both sides support. Callers choose the node, and decide about retries.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_vocabulary::Duration;
+use ottla_waiting::{Disks, Lock, before, ranks};
+use ottla_wire::exchange::{Asked, Exchange, ReadError};
+use ottla_wire::{ErrorCode, Message, WireError};
+
+use crate::network::{Address, Link, Lost, Network};
+
+/// Maximum number of idle connections kept for one node: enough for a waiting fetch, a heartbeat and another request.
+pub const IDLE_MAX: usize = 3;
+
+/// Why a request to another node failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PeerError {
+    /// The node is unreachable, or the connection broke. It is unknown whether the request was carried out.
+    #[error("{0}")]
+    Lost(#[from] Lost),
+    /// The request timed out.
+    #[error("there was no answer within {} ms", .0.as_millis())]
+    Late(Duration),
+    /// The node supports no version of the request that we do.
+    #[error("it does not serve {0}")]
+    Unserved(&'static str),
+    /// The node returned a top-level error.
+    #[error("it refuses: {}", .0.name())]
+    Refused(ErrorCode),
+    /// The response cannot be decoded.
+    #[error(transparent)]
+    Garbled(#[from] ReadError),
+}
+
+impl From<WireError> for PeerError {
+    fn from(error: WireError) -> PeerError {
+        PeerError::Garbled(error.into())
+    }
+}
+
+/// A response that has not been decoded yet.
+#[derive(Debug)]
+pub struct PeerAnswer {
+    frame: Vec<u8>,
+    asked: Asked,
+}
+
+impl PeerAnswer {
+    /// Decodes the response.
+    ///
+    /// # Errors
+    /// When the bytes are not a response of this type.
+    pub fn read<'a, Response: Message<'a>>(&'a self) -> Result<Response, PeerError> {
+        Ok(self.asked.read(&self.frame)?)
+    }
+}
+
+struct Connection {
+    link: Box<dyn Link>,
+    exchange: Exchange,
+}
+
+/// Connections to the other nodes.
+pub struct Peers {
+    network: Arc<dyn Network>,
+    disks: Disks,
+    /// The client id sent with every request.
+    client_id: String,
+    idle: Lock<BTreeMap<Address, Vec<Connection>>>,
+}
+
+impl std::fmt::Debug for Peers {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Peers").field("network", &self.network).finish_non_exhaustive()
+    }
+}
+
+impl Peers {
+    /// Creates a client without connections.
+    pub fn new(network: Arc<dyn Network>, disks: Disks, client_id: String) -> Peers {
+        Peers { network, disks, client_id, idle: Lock::new(ranks::TABLE, BTreeMap::new()) }
+    }
+
+    /// Returns a client with the same settings and a separate connection pool.
+    pub fn another(&self) -> Peers {
+        Peers::new(Arc::clone(&self.network), self.disks.clone(), self.client_id.clone())
+    }
+
+    /// Sends a request to a node and waits at most `patience` for the response.
+    ///
+    /// # Errors
+    /// When no valid response arrives.
+    pub async fn send<'a, Request: Message<'a>>(
+        &self,
+        to: &Address,
+        request: &Request,
+        patience: Duration,
+    ) -> Result<PeerAnswer, PeerError> {
+        let asked = before(self.disks.sleep(patience), self.round(to, request)).await;
+        asked.unwrap_or(Err(PeerError::Late(patience)))
+    }
+
+    async fn round<'a, Request: Message<'a>>(&self, to: &Address, request: &Request) -> Result<PeerAnswer, PeerError> {
+        let kept = self.idle.with(|idle| idle.get_mut(to).and_then(Vec::pop));
+        let Connection { link, mut exchange } = match kept {
+            Some(kept) => kept,
+            None => self.connect(to).await?,
+        };
+        let version = exchange.version::<Request>(i16::MAX).ok_or(PeerError::Unserved(Request::NAME))?;
+        let (frame, asked) = exchange.frame(request, version)?;
+        match link.exchange(frame).await {
+            Ok((frame, link)) => {
+                asked.body(&frame)?;
+                self.keep(to, Connection { link, exchange });
+                Ok(PeerAnswer { frame, asked })
+            }
+            Err(lost) => {
+                // The node or the network is down, so the idle connections are broken too.
+                drop(self.idle.with(|idle| idle.remove(to)));
+                Err(lost.into())
+            }
+        }
+    }
+
+    async fn connect(&self, to: &Address) -> Result<Connection, PeerError> {
+        let link = self.network.connect(to).await?;
+        let mut exchange = Exchange::new(&self.client_id);
+        let (frame, asked) = exchange.introduce()?;
+        let (answer, link) = link.exchange(frame).await?;
+        exchange.introduced(&answer, asked)?;
+        Ok(Connection { link, exchange })
+    }
+
+    fn keep(&self, to: &Address, connection: Connection) {
+        self.idle.with(|idle| {
+            let kept = idle.entry(to.clone()).or_default();
+            if kept.len() < IDLE_MAX {
+                kept.push(connection);
+            }
+        });
+    }
+}
+
+/// Converts the error code of a response into a result.
+///
+/// # Errors
+/// The code, unless it is NONE.
+pub fn accepted(code: i16) -> Result<(), ErrorCode> {
+    match ErrorCode::from_code(code) {
+        ErrorCode::None => Ok(()),
+        refused => Err(refused),
+    }
+}

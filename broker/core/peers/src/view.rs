@@ -1,0 +1,106 @@
+//! A node's view of the cluster. The broker's lifecycle writes it, and all other components only read it.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
+use ottla_vocabulary::{BrokerEpoch, NodeId, Offset, Uuid};
+use ottla_waiting::{Watched, ranks};
+
+use crate::network::Address;
+
+/// The identity of a node, which is fixed when it opens.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Identity {
+    /// The cluster id.
+    pub cluster_id: String,
+    /// The node id.
+    pub node_id: NodeId,
+}
+
+/// The identity, configuration, metadata and broker epoch of this node.
+#[derive(Debug)]
+pub struct ClusterView {
+    /// The ids of this node and its cluster.
+    pub identity: Identity,
+    /// Distinguishes this process from earlier ones of the same node.
+    pub incarnation: Uuid,
+    config: ArcSwap<BrokerConfig>,
+    image: ArcSwap<Image>,
+    /// Set while the broker is registered. Its mark is the end offset of the image.
+    epoch: Watched<Option<BrokerEpoch>>,
+}
+
+/// Reading.
+impl ClusterView {
+    /// Returns the current configuration.
+    pub fn config(&self) -> Arc<BrokerConfig> {
+        self.config.load_full()
+    }
+
+    /// Returns the published metadata. It is committed, and the local partitions already reflect it.
+    pub fn image(&self) -> Arc<Image> {
+        self.image.load_full()
+    }
+
+    /// Returns the broker epoch, or `None` while the broker is not registered.
+    pub fn broker_epoch(&self) -> Option<BrokerEpoch> {
+        self.epoch.look(|epoch| *epoch)
+    }
+
+    /// Waits until the broker is registered, and returns its epoch.
+    pub async fn registered(&self) -> BrokerEpoch {
+        self.epoch.until(Offset::ZERO, |epoch, _| *epoch).await
+    }
+
+    /// Waits until the image covers all offsets before `end`.
+    pub async fn image_reaches(&self, end: Offset) {
+        self.epoch.until(Offset(end.0 - 1), |_, published| (end <= published).then_some(())).await;
+    }
+
+    /// Waits until the image satisfies a condition, which must not take a lock.
+    pub async fn image_satisfies(&self, condition: impl Fn(&Image) -> bool) {
+        self.epoch.until(Offset::ZERO, |_, _| condition(&self.image.load()).then_some(())).await;
+    }
+
+    /// Returns whether an image shows the registration of this process.
+    pub fn is_registered(&self, image: &Image) -> bool {
+        image.cluster.broker(self.identity.node_id).is_some_and(|own| own.incarnation == self.incarnation)
+    }
+
+    /// Returns the address of another broker's inter-broker listener.
+    pub fn address_of(&self, broker: NodeId) -> Option<Address> {
+        let (image, config) = (self.image.load(), self.config.load());
+        let listener = &config.listeners.inter_broker;
+        let endpoints = &image.cluster.broker(broker)?.endpoints;
+        let endpoint = endpoints.iter().find(|endpoint| endpoint.listener == *listener)?;
+        Some(Address { listener: listener.clone(), host: endpoint.host.clone(), port: endpoint.port })
+    }
+}
+
+/// Writing.
+impl ClusterView {
+    /// Creates the view of a node that has no metadata yet.
+    pub fn new(identity: Identity, incarnation: Uuid, config: BrokerConfig) -> ClusterView {
+        let epoch = Watched::new(ranks::STANDING, None, Offset::ZERO);
+        ClusterView { identity, incarnation, config: ArcSwap::from_pointee(config), image: ArcSwap::default(), epoch }
+    }
+
+    /// Replaces the configuration.
+    pub fn set_config(&self, config: BrokerConfig) {
+        self.config.store(Arc::new(config));
+    }
+
+    /// Replaces the image, and wakes those who wait for it.
+    pub fn publish(&self, image: Arc<Image>) {
+        let end = image.end;
+        self.image.store(image);
+        drop(self.epoch.rise(end, |_| ()));
+    }
+
+    /// Records that the broker has registered, or has lost its registration.
+    pub fn set_broker_epoch(&self, epoch: Option<BrokerEpoch>) {
+        drop(self.epoch.turn(|known| *known = epoch).1);
+    }
+}

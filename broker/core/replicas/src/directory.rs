@@ -1,0 +1,93 @@
+//! A log directory of the running node. Its partitions share its disk, its health and its checkpoint files.
+
+use std::path::{Path, PathBuf};
+
+use ottla_commit_log::{Checkpointed, Files, LogDirectory, RecoveryPoints};
+use ottla_config::BrokerConfig;
+use ottla_vocabulary::{Duration, TopicPartition, Uuid};
+use ottla_waiting::{Disk, Lock, ranks};
+
+use crate::directory_health::DirectoryHealth;
+
+/// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
+/// less, even on slow disks. A longer timeout would delay the partitions on all other disks.
+pub const SILENCE_MAX: Duration = Duration::from_secs(120);
+
+/// A configured log directory.
+#[derive(Debug)]
+pub struct FoundDirectory<F: Files> {
+    /// Its path.
+    pub path: PathBuf,
+    /// Whether it is in `log.dirs`, as opposed to holding only the metadata log.
+    pub keeps_partitions: bool,
+    /// The directory, or why it could not be opened.
+    pub opened: Result<LogDirectory<F>, String>,
+}
+
+/// A log directory.
+#[derive(Debug)]
+pub struct Directory<F: Files> {
+    /// Its index among the node's directories.
+    pub(crate) place: usize,
+    /// Its path.
+    pub path: PathBuf,
+    /// Whether it is in `log.dirs`, as opposed to holding only the metadata log.
+    pub keeps_partitions: bool,
+    /// `None` if the directory could not be opened.
+    pub id: Option<Uuid>,
+    /// The disk whose threads work on it.
+    pub disk: Disk,
+    pub(crate) health: DirectoryHealth,
+    /// `None` if the directory could not be opened, and after the broker has stopped.
+    pub(crate) files: Lock<Option<LogDirectory<F>>>,
+    pub(crate) recovery_points: Option<RecoveryPoints<F>>,
+}
+
+impl<F: Files> Directory<F> {
+    pub(crate) fn new(place: usize, found: FoundDirectory<F>) -> Directory<F> {
+        let FoundDirectory { path, keeps_partitions, opened } = found;
+        let (files, health) = match opened {
+            Ok(files) => (Some(files), DirectoryHealth::new(&path)),
+            Err(why) => (None, DirectoryHealth::unopened(&path, why)),
+        };
+        Directory {
+            place,
+            path,
+            keeps_partitions,
+            id: files.as_ref().map(directory_id),
+            disk: disk_of(place),
+            health,
+            recovery_points: files.as_ref().map(LogDirectory::recovery_points),
+            files: Lock::new(ranks::DIRECTORY, files),
+        }
+    }
+
+    /// Returns a partition's entries in the checkpoint files. May block on the disk.
+    pub(crate) fn checkpointed(&self, partition: &TopicPartition) -> Checkpointed {
+        self.recovery_points.as_ref().map(|files| files.checkpointed(partition)).unwrap_or_default()
+    }
+
+    /// Returns why the directory has failed, if it has.
+    pub fn failure(&self) -> Option<&str> {
+        self.health.failure()
+    }
+
+    /// Waits until the directory fails.
+    pub async fn fails(&self) {
+        self.health.fails().await;
+    }
+
+    /// Returns whether the directory must not get new replicas.
+    pub fn is_cordoned(&self, config: &BrokerConfig) -> bool {
+        config.log.cordoned_dirs.iter().any(|cordoned| cordoned == "*" || Path::new(cordoned) == self.path)
+    }
+}
+
+/// Returns the disk of a log directory. Disk 0 is reserved for the metadata log.
+pub fn disk_of(place: usize) -> Disk {
+    Disk(1 + place as u16)
+}
+
+fn directory_id<F: Files>(directory: &LogDirectory<F>) -> Uuid {
+    directory.meta().and_then(|meta| meta.directory_id).unwrap_or(Uuid::ZERO)
+}

@@ -1,0 +1,349 @@
+//! The cache of fetch sessions, with Kafka's eviction rules.
+//!
+//! A request takes its session out of the cache and returns it when it ends for any reason, so no session is locked
+//! during a disk read.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::{Duration, Instant, Map, NodeId, Offset, Principal, TopicId};
+use ottla_waiting::{Lock, ranks};
+use ottla_wire::ErrorCode;
+
+use crate::fetch_session::Session;
+pub use crate::fetch_session::{Limits, PartitionAnswer, Progress};
+use crate::partition::{PartitionRequest, Place, TopicKey};
+use crate::replicas::Replicas;
+
+/// The limit for the partitions of all sessions together. Kafka's `max.incremental.fetch.session.cache.slots` limits
+/// only their number, so a client could keep its largest request in each of a thousand slots. Beyond this limit clients
+/// are served without a session.
+const PLACES_MAX: usize = 500_000;
+
+/// How long Kafka keeps an unused fetch session (`min.incremental.fetch.session.eviction.ms`).
+const EVICTION: Duration = Duration::from_secs(120);
+
+/// The fields of a request that identify its session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SessionFields {
+    /// The session's id.
+    pub id: i32,
+    /// The number of the request in the session: 0 begins one, −1 ends it.
+    pub epoch: i32,
+}
+
+impl SessionFields {
+    /// Returns true if the request asks for a new session.
+    pub fn is_initial(self) -> bool {
+        self.epoch == INITIAL_EPOCH
+    }
+}
+
+/// The properties that a session gets from its first request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SessionKind {
+    /// Whether topics are named by their ids. Later requests must do the same.
+    pub by_id: bool,
+    /// True if an authorized follower creates the session. Ignored in later requests.
+    pub is_follower: bool,
+}
+
+/// The client that a session belongs to. A session caches authorization results and its id is easy to guess, so it is
+/// invisible to other clients.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Owner {
+    /// The client's principal.
+    pub principal: Principal,
+    /// The client's address.
+    pub host: IpAddr,
+    /// Whether the client uses a listener between nodes, where it may have more rights.
+    pub is_between_nodes: bool,
+    /// The node ids in the client's certificate.
+    pub node_ids: Arc<[NodeId]>,
+}
+
+const FINAL_EPOCH: i32 = -1;
+const INITIAL_EPOCH: i32 = 0;
+
+/// A session in use by a request. Dropping it returns it to the cache.
+#[derive(Debug)]
+pub struct BorrowedSession<F: Files> {
+    sessions: Arc<FetchSessions<F>>,
+    /// The session's id; 0 for one that ends with this request.
+    pub id: i32,
+    /// The response contains only changed partitions.
+    is_incremental: bool,
+    is_waiting: bool,
+    session: Session<F>,
+}
+
+impl<F: Files> BorrowedSession<F> {
+    /// Returns whether the session has no partitions.
+    pub fn is_empty(&self) -> bool {
+        self.session.weight() == 0
+    }
+
+    /// Reads the partitions that may have new data. `resolve` looks up and authorizes a topic; its results are cached
+    /// until `metadata_end` changes. `near` lists the nodes near a consumer, if replica selection applies.
+    pub fn read(
+        &mut self,
+        replicas: &Replicas<F>,
+        metadata_end: Offset,
+        limits: Limits,
+        near: &[NodeId],
+        resolve: impl Fn(&Place) -> Result<TopicId, ErrorCode>,
+    ) -> Progress {
+        let find = |place: &Place| replicas.get(resolve(place)?, place.partition);
+        self.session.look_up(metadata_end, find);
+        let is_throttled =
+            limits.follower.is_some() && replicas.throttles.leader.is_exceeded(replicas.disks.runtime().now().instant);
+        self.session.read(&replicas.disks, limits, near, is_throttled, find)
+    }
+
+    /// Completes when one of the partitions may have new data. The request counts as waiting from now on.
+    pub fn changed(&mut self) -> impl Future<Output = ()> + Send + use<F> {
+        if !std::mem::replace(&mut self.is_waiting, true) {
+            self.sessions.waiting.fetch_add(1, Ordering::Relaxed);
+        }
+        self.session.changed()
+    }
+
+    /// Discards the read results, because the client is throttled. A session created by this request is closed, because
+    /// its client never gets the initial full response.
+    pub fn withhold(&mut self) {
+        self.session.withhold();
+        if !self.is_incremental {
+            let id = std::mem::take(&mut self.id);
+            drop(self.sessions.table.with(|table| table.end(id)));
+        }
+    }
+
+    /// Builds the response, with all partitions or only the changed ones, and records it as sent.
+    pub fn answer(&mut self, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
+        self.session.answer(self.is_incremental, replicas)
+    }
+}
+
+impl<F: Files> Drop for BorrowedSession<F> {
+    fn drop(&mut self) {
+        if self.is_waiting {
+            self.sessions.waiting.fetch_sub(1, Ordering::Relaxed);
+        }
+        let session = std::mem::replace(&mut self.session, Session::new(Vec::new()));
+        let unplaced = self.sessions.table.with(|table| match table.slots.get_mut(&self.id) {
+            Some(slot) => slot.session.replace(session),
+            None => Some(session),
+        });
+        drop(unplaced); // outside the table's lock, because removing its watches takes others
+    }
+}
+
+/// All sessions of a broker.
+#[derive(Debug)]
+pub struct FetchSessions<F: Files> {
+    table: Lock<Table<F>>,
+    /// The number of waiting fetches. They are futures, which cannot be enumerated.
+    waiting: AtomicUsize,
+}
+
+#[derive(Debug)]
+struct Table<F: Files> {
+    slots: Map<i32, Slot<F>>,
+    slots_max: usize,
+    places_max: usize,
+    places: usize,
+    next_id: i32,
+    evicted: u64,
+}
+
+#[derive(Debug)]
+struct Slot<F: Files> {
+    owner: Owner,
+    kind: SessionKind,
+    epoch: i32,
+    created: Instant,
+    used: Instant,
+    places: usize,
+    /// `None` while a request is using it.
+    session: Option<Session<F>>,
+}
+
+impl<F: Files> FetchSessions<F> {
+    /// Creates an empty cache. `first_id` is random, so that a session from before a restart is not mistaken for a new
+    /// one.
+    pub fn new(slots_max: usize, first_id: i32) -> FetchSessions<F> {
+        let table = Table {
+            slots: Map::default(),
+            slots_max,
+            places_max: PLACES_MAX,
+            places: 0,
+            next_id: first_id.max(1),
+            evicted: 0,
+        };
+        FetchSessions { table: Lock::new(ranks::TABLE, table), waiting: AtomicUsize::new(0) }
+    }
+
+    /// Returns the number of waiting fetches.
+    pub fn waiting(&self) -> usize {
+        self.waiting.load(Ordering::Relaxed)
+    }
+
+    /// Returns the numbers of sessions, of their partitions, and of evictions.
+    pub fn metrics(&self) -> (usize, usize, u64) {
+        self.table.with(|table| (table.slots.len(), table.places, table.evicted))
+    }
+
+    /// Makes a session authorize its partitions again at the next read, and returns their topics. This is for rights that change
+    /// without a change of the metadata.
+    pub fn forget_rights(&self, owner: &Owner, id: i32) -> Vec<TopicKey> {
+        self.table.with(|table| Some(table.slot(owner, id)?.session.as_mut()?.forget_rights())).unwrap_or_default()
+    }
+
+    /// Begins or continues a session: adds the partitions that are asked for, and removes the forgotten ones.
+    ///
+    /// # Errors
+    /// When the session does not exist or the request has the wrong epoch.
+    pub fn begin(
+        self: &Arc<Self>,
+        now: Instant,
+        owner: &Owner,
+        fields: SessionFields,
+        kind: SessionKind,
+        asked: Vec<PartitionRequest>,
+        forgotten: &[Place],
+    ) -> Result<BorrowedSession<F>, ErrorCode> {
+        let borrowed = |id, is_incremental, session| {
+            let sessions = Arc::clone(self);
+            BorrowedSession { sessions, id, is_incremental, is_waiting: false, session }
+        };
+        if matches!(fields.epoch, FINAL_EPOCH | INITIAL_EPOCH) {
+            let session = Session::new(asked);
+            let (ended, id) = self.table.with(|table| {
+                let ended = if table.slot(owner, fields.id).is_some() { table.end(fields.id) } else { None };
+                let places = session.weight();
+                (ended, if fields.is_initial() { table.create(now, owner, kind, places) } else { (Vec::new(), 0) })
+            });
+            drop(ended);
+            let (evicted, id) = id;
+            drop(evicted);
+            return Ok(borrowed(id, false, session));
+        }
+        let mut session = self.table.with(|table| table.take(now, owner, fields, kind.by_id))?;
+        asked.into_iter().for_each(|asked| session.put(asked));
+        forgotten.iter().for_each(|place| session.remove(place));
+        let is_kept = self.table.with(|table| table.resize(fields.id, session.weight()));
+        match is_kept {
+            Resized::Kept => Ok(borrowed(fields.id, true, session)),
+            Resized::Empty => Ok(borrowed(0, false, session)),
+            // The client starts over, and is served without a session if there is still no room.
+            Resized::TooLarge => Err(ErrorCode::FetchSessionIdNotFound),
+        }
+    }
+}
+
+/// The outcome of resizing a session.
+enum Resized {
+    Kept,
+    Empty,
+    TooLarge,
+}
+
+impl<F: Files> Table<F> {
+    fn slot(&mut self, owner: &Owner, id: i32) -> Option<&mut Slot<F>> {
+        self.slots.get_mut(&id).filter(|slot| slot.owner == *owner)
+    }
+
+    fn take(
+        &mut self,
+        now: Instant,
+        owner: &Owner,
+        fields: SessionFields,
+        by_id: bool,
+    ) -> Result<Session<F>, ErrorCode> {
+        let slot = self.slot(owner, fields.id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        if slot.epoch != fields.epoch {
+            return Err(ErrorCode::InvalidFetchSessionEpoch);
+        }
+        if slot.kind.by_id != by_id {
+            return Err(ErrorCode::FetchSessionTopicIdError);
+        }
+        // A session has one request at a time. A concurrent request is treated like one with a wrong epoch.
+        let session = slot.session.take().ok_or(ErrorCode::InvalidFetchSessionEpoch)?;
+        slot.used = now;
+        slot.epoch = if slot.epoch == i32::MAX { 1 } else { slot.epoch + 1 };
+        Ok(session)
+    }
+
+    fn resize(&mut self, id: i32, places: usize) -> Resized {
+        let Some(slot) = self.slots.get_mut(&id) else { return Resized::Empty };
+        let before = std::mem::replace(&mut slot.places, places);
+        self.places = self.places - before + places;
+        if before < places && self.places_max < self.places {
+            self.end(id);
+            self.evicted += 1;
+            return Resized::TooLarge;
+        }
+        if places == 0 {
+            self.end(id);
+            return Resized::Empty;
+        }
+        Resized::Kept
+    }
+
+    /// Creates a slot. Returns the evicted sessions and the new id, which is 0 if there is no room.
+    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session<F>>, i32) {
+        let mut evicted = Vec::new();
+        if places == 0 || self.slots_max == 0 || self.places_max < places {
+            return (evicted, 0);
+        }
+        while self.slots_max <= self.slots.len() || self.places_max < self.places + places {
+            let Some(id) = self.choose_eviction(now, kind.is_follower, places) else { return (evicted, 0) };
+            evicted.extend(self.end(id));
+            self.evicted += 1;
+        }
+        let id = self.draw_id();
+        self.places += places;
+        self.slots
+            .insert(id, Slot { owner: owner.clone(), kind, epoch: 1, created: now, used: now, places, session: None });
+        (evicted, id)
+    }
+
+    /// Returns an unused id. Ids are not reused soon, so the client of an evicted session cannot mistake another
+    /// session for its own.
+    fn draw_id(&mut self) -> i32 {
+        loop {
+            let id = self.next_id;
+            self.next_id = if id == i32::MAX { 1 } else { id + 1 };
+            if !self.slots.contains_key(&id) {
+                return id;
+            }
+        }
+    }
+
+    /// Chooses a session to evict, by Kafka's rules. One that has been idle for the eviction time yields to any
+    /// session, and one that is that old yields to a larger one. A consumer's session always yields to a follower's,
+    /// and an active follower's never to a consumer's.
+    fn choose_eviction(&self, now: Instant, is_follower: bool, places: usize) -> Option<i32> {
+        let unused = self.slots.iter().min_by_key(|(id, slot)| (slot.used, **id));
+        let unused = unused.filter(|(_, slot)| EVICTION < now.since(slot.used));
+        let rank = |slot: &Slot<F>| (slot.kind.is_follower, slot.places);
+        let may_go = |slot: &Slot<F>| EVICTION < now.since(slot.created) || (is_follower && !slot.kind.is_follower);
+        let lesser = || {
+            let candidates = self.slots.iter().filter(|(_, slot)| may_go(slot));
+            let least = candidates.min_by_key(|(id, slot)| (rank(slot), **id));
+            least.filter(|(_, slot)| rank(slot) < (is_follower, places))
+        };
+        unused.or_else(lesser).map(|(id, _)| *id)
+    }
+
+    fn end(&mut self, id: i32) -> Option<Session<F>> {
+        let slot = self.slots.remove(&id)?;
+        self.places -= slot.places;
+        slot.session
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,126 @@
+//! Sends AlterPartition requests when the in-sync replicas of partitions led here change.
+//!
+//! [`crate::partition`] decides which replicas are in sync; this module batches the changes of all partitions.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_controller::{Controller, ControllerThread};
+use ottla_metadata::decide::alter_partition::{Altered, InSync};
+use ottla_metadata::image::{LeaderRecovery, Partition as Described};
+use ottla_peers::{PeerAnswer, PeerError, accepted};
+use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, PartitionIndex, TopicId};
+use ottla_wire::alter_partition_request::{BrokerState, PartitionData, TopicData};
+use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, ErrorCode};
+
+use crate::partition::Partition;
+use crate::replicas::Replicas;
+
+/// How often followers are checked. A follower that has caught up joins the ISR at most this much later.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+impl<F: Files> Replicas<F> {
+    /// Sends ISR changes to the controller until the task is dropped.
+    pub async fn keep_in_sync(self: Arc<Self>, controller: Arc<ControllerThread<F>>) {
+        loop {
+            self.disks.sleep(INTERVAL).await;
+            let Some(epoch) = self.view.broker_epoch() else { continue };
+            let (partitions, asked) = self.proposals();
+            if !asked.is_empty() {
+                self.propose(&controller, epoch, partitions, asked).await;
+            }
+        }
+    }
+
+    fn proposals(&self) -> (Vec<Arc<Partition<F>>>, Vec<InSync>) {
+        let image = self.view.image();
+        let lag_max = self.view.config().replication.lag_max;
+        let all = self.by_topic().into_iter();
+        let proposed = all.filter_map(|(topic, partition)| {
+            let is_eligible = |node: NodeId, epoch: Option<BrokerEpoch>| {
+                let broker = image.cluster.broker(node).filter(|broker| broker.is_active());
+                // A replica in a failed directory no longer fetches, but its last fetch may have been at the log end.
+                let described = image.topics.partition(topic, partition.index());
+                let directory = described.and_then(|described| described.directory_of(node));
+                broker.is_some_and(|broker| {
+                    epoch.is_none_or(|epoch| epoch == broker.epoch)
+                        && directory.is_none_or(|id| broker.has_online_directory(id))
+                })
+            };
+            let proposed = partition.propose(&self.disks, topic, lag_max, is_eligible)?;
+            Some((partition, proposed))
+        });
+        proposed.unzip()
+    }
+
+    async fn propose(
+        &self,
+        controller: &Arc<ControllerThread<F>>,
+        epoch: BrokerEpoch,
+        partitions: Vec<Arc<Partition<F>>>,
+        asked: Vec<InSync>,
+    ) {
+        let own = self.view.identity.node_id;
+        let (request, deciding) = (request(own, epoch, &asked), asked.clone());
+        let decide = move |controller: &mut Controller<F>, config: &_, _: &_, now| {
+            controller.alter_partitions(config, (own, epoch), &deciding, now)
+        };
+        let altered = controller.call_active(request, decide, |answer| read(answer, &asked)).await;
+        let altered = altered.unwrap_or_else(|code| vec![Err(code); partitions.len()]);
+        let changed = altered.iter().filter(|altered| altered.is_ok()).count();
+        tracing::info!(partitions = changed, refused = altered.len() - changed, "sent ISR changes to the controller");
+        for ((partition, asked), altered) in partitions.iter().zip(&asked).zip(altered) {
+            let members: Vec<i32> = asked.isr.iter().map(|(node, _)| node.0).collect();
+            tracing::debug!(partition = %partition.name, ?members, answer = ?altered.as_ref().map(|_| ()), "in sync");
+            partition.on_altered(&self.disks, &altered);
+        }
+    }
+}
+
+fn request(own: NodeId, epoch: BrokerEpoch, asked: &[InSync]) -> AlterPartitionRequest<'static> {
+    let topics = asked.iter().map(|one| {
+        let state = |(node, epoch): &(NodeId, Option<BrokerEpoch>)| BrokerState {
+            broker_id: node.0,
+            broker_epoch: epoch.map_or(-1, |epoch| epoch.0),
+        };
+        let partition = PartitionData {
+            partition_index: one.index.0,
+            leader_epoch: one.leader_epoch.0,
+            new_isr_with_epochs: one.isr.iter().map(state).collect(),
+            leader_recovery_state: one.recovery.code(),
+            partition_epoch: one.partition_epoch,
+            ..PartitionData::default()
+        };
+        TopicData { topic_id: one.topic.0, partitions: vec![partition].into() }
+    });
+    AlterPartitionRequest { broker_id: own.0, broker_epoch: epoch.0, topics: topics.collect() }
+}
+
+/// Decodes a response into one result per proposal, in order.
+fn read(answer: &PeerAnswer, asked: &[InSync]) -> Result<Result<Vec<Altered>, ErrorCode>, PeerError> {
+    let response: AlterPartitionResponse<'_> = answer.read()?;
+    if let Err(code) = accepted(response.error_code) {
+        return Ok(Err(code));
+    }
+    let told: std::collections::BTreeMap<(TopicId, PartitionIndex), Altered> = response
+        .topics
+        .iter()
+        .flat_map(|topic| {
+            let id = TopicId(topic.topic_id);
+            let partitions: Vec<_> = topic.partitions.iter().collect();
+            partitions.into_iter().map(move |one| {
+                let described = Described {
+                    isr: one.isr.iter().map(NodeId).collect(),
+                    leader: Some(NodeId(one.leader_id)).filter(|leader| 0 <= leader.0),
+                    leader_epoch: LeaderEpoch(one.leader_epoch),
+                    partition_epoch: one.partition_epoch,
+                    recovery: LeaderRecovery::from_code(one.leader_recovery_state).unwrap_or_default(),
+                    ..Described::default()
+                };
+                ((id, PartitionIndex(one.partition_index)), accepted(one.error_code).map(|()| described))
+            })
+        })
+        .collect();
+    let answer = |one: &InSync| told.get(&(one.topic, one.index)).cloned().unwrap_or(Err(ErrorCode::NetworkException));
+    Ok(Ok(asked.iter().map(answer).collect()))
+}

@@ -1,0 +1,36 @@
+//! The partitions that a broker stores: appending, reading, replication, and the care of their logs and directories.
+//!
+//! [`Replicas`] is the table of local partitions. Request handlers and coordinators call it directly, and the node
+//! applies each new metadata image to it. It asks the controller for ISR changes, and reports directories to it. The
+//! format of a log is in `commit-log`.
+//!
+//! Reading order:
+//!
+//! - Data path: [`Replicas`], [`partition`], [`produce`], [`fetch_sessions`].
+//! - Replication: `fetcher`, `in_sync`, `throttle`.
+//! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
+//! - Accounting: [`counts`], [`metrics`].
+
+mod assign;
+pub mod cleaner;
+pub mod counts;
+mod delete_records;
+pub mod directory;
+mod directory_health;
+mod fetch_session;
+pub mod fetch_sessions;
+mod fetcher;
+mod in_sync;
+mod maintenance;
+pub mod metrics;
+pub mod partition;
+pub mod produce;
+mod refusal_log;
+mod relocations;
+mod replicas;
+mod settings;
+pub mod testing;
+mod throttle;
+mod wall_clock;
+
+pub use replicas::{Replicas, Volumes};

@@ -1,0 +1,233 @@
+//! Background maintenance of logs: retention, time-based syncs, checkpoints, removal of deleted partitions, and the
+//! survey for the [`crate::cleaner`].
+//!
+//! Each log directory has its own task and threads, so a slow disk delays only its own maintenance.
+
+use std::sync::Arc;
+
+use ottla_commit_log::{Act, Checkpoint, Files, FolderRemoval, Log, SegmentRemoval};
+use ottla_config::BrokerConfig;
+use ottla_vocabulary::{Duration, Instant, Now};
+use ottla_waiting::Work;
+
+use crate::partition::Partition;
+use crate::replicas::Replicas;
+
+/// How often a directory is checked for due work.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The number of producers per log directory above which some are expired early. They take about 200 MiB.
+const PRODUCERS_MAX: usize = 1_000_000;
+/// The idle times for early expiration. Even the shortest far exceeds a producer's default retry period, so no
+/// duplicates result.
+const EARLY_EXPIRATIONS: [Duration; 3] =
+    [Duration::from_secs(4 * 3600), Duration::from_secs(3600), Duration::from_secs(900)];
+
+/// When each kind of work is next due.
+#[derive(Debug)]
+struct Schedule {
+    checkpoint: Instant,
+    high_watermarks: Instant,
+    log_starts: Instant,
+    producers: Instant,
+    retention: Instant,
+    /// When the last survey for the cleaner began. The start is stored because the interval can change at any time.
+    surveyed: Instant,
+}
+
+/// The work that is due now.
+#[derive(Clone, Debug)]
+struct Tasks {
+    checkpoints: Vec<Checkpoint>,
+    producers: bool,
+    retention: bool,
+    survey: bool,
+}
+
+impl Schedule {
+    fn new(config: &BrokerConfig, now: Instant) -> Schedule {
+        Schedule {
+            checkpoint: now + config.log.recovery_point_interval,
+            high_watermarks: now + config.replication.high_watermark_interval,
+            log_starts: now + config.log.start_offset_interval,
+            producers: now + config.producers.id_expiration_check_interval,
+            retention: now + config.log.initial_task_delay,
+            surveyed: now,
+        }
+    }
+
+    fn take(&mut self, config: &BrokerConfig, now: Instant) -> Tasks {
+        let is_due = |due: &mut Instant, interval: Duration| {
+            let is_due = *due <= now;
+            if is_due {
+                *due = now + interval;
+            }
+            is_due
+        };
+        let all = is_due(&mut self.checkpoint, config.log.recovery_point_interval);
+        let high_watermarks = is_due(&mut self.high_watermarks, config.replication.high_watermark_interval);
+        let log_starts = is_due(&mut self.log_starts, config.log.start_offset_interval);
+        let due = [
+            (all, Checkpoint::All),
+            (high_watermarks, Checkpoint::HighWatermarks),
+            (log_starts, Checkpoint::LogStarts),
+        ];
+        // A full checkpoint includes the other two.
+        let due = due.into_iter().filter(|(is_due, which)| *is_due && (!all || *which == Checkpoint::All));
+        let survey = config.log.cleaner && config.log.cleaner_backoff <= now.since(self.surveyed);
+        if survey {
+            self.surveyed = now;
+        }
+        Tasks {
+            survey,
+            checkpoints: due.map(|(_, which)| which).collect(),
+            producers: is_due(&mut self.producers, config.producers.id_expiration_check_interval),
+            retention: is_due(&mut self.retention, config.log.retention_check_interval),
+        }
+    }
+}
+
+impl<F: Files> Replicas<F> {
+    /// Maintains one directory until the task is dropped.
+    pub async fn maintain(self: Arc<Self>, place: usize) {
+        let (disks, disk) = (&self.disks, self.directories[place].disk);
+        let mut due = Schedule::new(&self.view.config(), disks.runtime().now().instant);
+        loop {
+            disks.sleep(INTERVAL).await;
+            let now = disks.runtime().now();
+            let expires = self.wall_clock.is_trusted(now);
+            self.retry_refused(place);
+            let tasks = due.take(&self.view.config(), now.instant);
+            let this = Arc::clone(&self);
+            disks.later(disk, Work::Sync, move || this.sync_late(place, now.instant)).await;
+            let (this, survey) = (Arc::clone(&self), tasks.survey);
+            let work = move || {
+                this.run_tasks(place, tasks, expires, now);
+                if survey {
+                    this.survey(place);
+                }
+            };
+            disks.later(disk, Work::Upkeep, work).await;
+        }
+    }
+
+    /// Returns the partitions of a directory, or none if it has failed. The failure was already logged.
+    pub(crate) fn writable(&self, place: usize) -> Vec<Arc<Partition<F>>> {
+        match self.directories[place].health.failure() {
+            None => self.of_directory(place),
+            Some(_) => Vec::new(),
+        }
+    }
+
+    /// Syncs rolled segments, and logs whose `flush.ms` has elapsed. The partitions log their own errors.
+    fn sync_late(&self, place: usize, now: Instant) {
+        for partition in self.writable(place) {
+            let _told = partition.sync_if_late(now);
+        }
+    }
+
+    fn run_tasks(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
+        if tasks.producers {
+            let partitions = self.of_directory(place);
+            expire_producers(|early| partitions.iter().map(|partition| partition.expire_producers(now, early)).sum());
+        }
+        if tasks.retention {
+            self.writable(place).iter().for_each(|partition| retain(partition, expires, now));
+        }
+        for which in tasks.checkpoints {
+            if which == Checkpoint::All {
+                for partition in self.writable(place) {
+                    let _told = partition.sync_all();
+                }
+            }
+            self.checkpoint(place, which);
+        }
+    }
+
+    /// Removes the folder of a deleted partition. If that fails, the next start tries again.
+    pub(crate) fn remove(&self, place: usize, folder: String) {
+        let directory = &self.directories[place];
+        let work = directory.files.with(|files| files.as_ref().map(|files| files.begin_removal(vec![folder])));
+        let Some(outcome) = work.map(FolderRemoval::run) else { return };
+        let refused = directory.files.with(|files| files.as_mut().map(|files| files.finish_removal(outcome)));
+        for (_, error) in refused.unwrap_or_default() {
+            tracing::error!("remove a deleted partition: {error}");
+            if error.act == Act::Sync {
+                directory.health.on_refusal(&error); // a failed removal is harmless, a failed sync is not
+            }
+        }
+    }
+
+    /// Writes checkpoint files, so that recovery after a crash reads only later records. Runs only on the maintenance
+    /// thread, so checkpoints cannot overtake each other.
+    pub(crate) fn checkpoint(&self, place: usize, which: Checkpoint) {
+        let directory = &self.directories[place];
+        if directory.health.failure().is_some() {
+            return;
+        }
+        let work = directory.files.with(|files| files.as_ref().map(|files| files.begin_checkpoint(which)));
+        let Some(work) = work else { return };
+        let partitions = self.of_directory(place);
+        let positions = partitions.iter();
+        let positions =
+            positions.filter_map(|partition| Some((&partition.name, partition.with_log(|log| log.positions())?)));
+        if let Err(error) = work.run(positions) {
+            tracing::error!("checkpoint the logs: {error}");
+            directory.health.on_refusal(&error);
+        }
+    }
+}
+
+/// Expires producers, with ever shorter idle times while too many remain. `expire` returns the number that remain.
+fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
+    let mut left = expire(None);
+    for silence in EARLY_EXPIRATIONS {
+        if left <= PRODUCERS_MAX {
+            return;
+        }
+        tracing::warn!(producers = left, "too many producer ids: expiring those that were silent for {silence:?}");
+        left = expire(Some(silence));
+    }
+}
+
+/// Applies retention to a log. Without `expires`, only the size limit applies.
+fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
+    let Some((retained, work)) = partition.with_log(|log| {
+        let retained = log.retain(expires, now);
+        log.rest();
+        (retained, log.begin_removal(now))
+    }) else {
+        return;
+    };
+    let outcome = work.map(SegmentRemoval::run);
+    let finished = outcome.and_then(|outcome| partition.with_log(|log| Log::finish_removal(log, outcome)));
+    match retained.and_then(|removed| finished.unwrap_or(Ok(())).map(|()| removed)) {
+        Ok(0) => {}
+        Ok(removed) => {
+            partition.refresh();
+            tracing::info!(partition = %partition.name, segments = removed, "removed old segments");
+        }
+        Err(error) => {
+            tracing::error!(partition = %partition.name, "remove old segments: {error}");
+            partition.directory().health.on_refusal(&error);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn producers_expire_early_only_as_far_as_their_number_demands() {
+        let silences = |per_second: u64| {
+            let mut asked = Vec::new();
+            expire_producers(|early| {
+                asked.extend(early.map(|silence| silence.as_secs()));
+                (early.map_or(24 * 3600, |silence| silence.as_secs()) * per_second) as usize
+            });
+            asked
+        };
+        assert_eq!([10, 100, 1000].map(silences), [vec![], vec![14_400, 3600], vec![14_400, 3600, 900]]);
+    }
+}

@@ -1,0 +1,195 @@
+//! The metrics of partitions and log directories as plain values.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
+use ottla_waiting::{BoxFuture, Work, all, before};
+use ottla_wire::ErrorCode;
+
+use crate::cleaner::CleanerMetrics;
+use crate::counts::Traffic;
+use crate::partition::{Partition, Phase};
+use crate::replicas::Replicas;
+
+/// By how much a transaction must exceed `transaction.max.timeout.ms` to count as late (KIP-664).
+const LATE_TRANSACTION_MARGIN: Duration = Duration::from_secs(300);
+
+/// How long to wait for the size of a volume. The directory is described without it after that.
+const VOLUME_MAX: Duration = Duration::from_secs(2);
+
+/// The metrics of a local partition.
+#[derive(Clone, Debug)]
+pub struct PartitionMetrics {
+    /// Its topic.
+    pub topic: TopicName,
+    /// Its index.
+    pub index: PartitionIndex,
+    /// Whether this node leads it.
+    pub is_leader: bool,
+    /// The number of replicas.
+    pub replicas: usize,
+    /// The size of the ISR.
+    pub in_sync: usize,
+    /// `min.insync.replicas`, capped at the number of replicas.
+    pub in_sync_min: usize,
+    /// The size of its segments.
+    pub bytes: u64,
+    /// The log start offset.
+    pub log_start: Offset,
+    /// The log end offset.
+    pub log_end: Offset,
+    /// The high watermark.
+    pub high_watermark: Offset,
+    /// The last stable offset.
+    pub last_stable: Offset,
+    /// The number of producers whose state is kept.
+    pub producers: usize,
+    /// The leader epoch in which this node leads or follows.
+    pub leader_epoch: LeaderEpoch,
+    /// Whether it can no longer be written.
+    pub has_failed: bool,
+}
+
+/// The contents and state of a log directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DirectoryMetrics {
+    /// Its path.
+    pub path: String,
+    /// An error if the directory is offline.
+    pub code: ErrorCode,
+    /// Whether it is closed to new replicas.
+    pub is_cordoned: bool,
+    /// The partitions in it, by topic.
+    pub logs: Vec<(TopicName, Vec<LogMetrics>)>,
+    /// The size and free space of its volume, if the shell can measure them.
+    pub volume: Option<(u64, u64)>,
+}
+
+/// A partition's log in a log directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogMetrics {
+    /// The partition.
+    pub index: PartitionIndex,
+    /// The size of its segments.
+    pub bytes: u64,
+    /// For a future replica that is being copied from another directory: its lag in offsets.
+    pub copy_lag: Option<i64>,
+}
+
+impl<F: Files> Replicas<F> {
+    /// Measures all local partitions.
+    pub fn all_partition_metrics(&self) -> Vec<PartitionMetrics> {
+        self.all().iter().filter_map(|partition| measure_partition(partition)).collect()
+    }
+
+    /// Returns the traffic of each topic, and the total including deleted topics.
+    pub fn traffic(&self) -> (Vec<(TopicName, Traffic)>, Traffic) {
+        let topics: Vec<_> = self.topic_counts().into_iter().map(|(topic, counts)| (topic, counts.read())).collect();
+        let mut total = self.other_counts.read();
+        for (_, traffic) in &topics {
+            total += *traffic;
+        }
+        (topics, total)
+    }
+
+    /// Returns the number of produce requests that wait for a disk or for a commit.
+    pub fn waiting_produces(&self) -> usize {
+        self.waiting_produces.load(Ordering::Relaxed)
+    }
+
+    /// Measures one partition. Returns `None` if it has no replica here.
+    pub fn partition_metrics(&self, topic: TopicId, index: PartitionIndex) -> Option<PartitionMetrics> {
+        measure_partition(self.get(topic, index).ok()?.as_ref())
+    }
+
+    /// Returns the metrics of compaction.
+    pub fn cleaner_metrics(&self) -> CleanerMetrics {
+        let directories = self.directories.iter().filter(|directory| directory.keeps_partitions);
+        let paths = directories.map(|directory| (directory.place, directory.path.display().to_string()));
+        self.cleaner.with(|schedule| schedule.measure(paths, self.disks.runtime().now().instant))
+    }
+
+    /// Returns the number of partitions with a transaction that has exceeded the maximum timeout.
+    pub fn count_late_transactions(&self) -> usize {
+        let (now, allowed) =
+            (self.disks.runtime().now().wall, self.view.config().transactions.timeout_max + LATE_TRANSACTION_MARGIN);
+        let oldest = self.all().into_iter().filter_map(|partition| partition.standing().oldest_transaction);
+        oldest.filter(|written| 0 < written.0 && (allowed.as_millis() as i64) < now.0 - written.0).count()
+    }
+
+    /// Describes the log directories, with the given partitions or with all of them.
+    pub async fn describe_directories(
+        &self,
+        asked: Option<&BTreeSet<(TopicName, PartitionIndex)>>,
+    ) -> Vec<DirectoryMetrics> {
+        let volumes = self.directories.iter().map(|directory| {
+            let (volumes, path) = (self.volumes.clone(), directory.path.clone());
+            let asked = self.disks.later(directory.disk, Work::Serve, move || volumes.and_then(|of| of(&path)));
+            let deadline = self.disks.sleep(VOLUME_MAX);
+            Box::pin(async { before(deadline, asked).await.flatten() }) as BoxFuture<Option<(u64, u64)>>
+        });
+        let volumes = all(volumes.collect()).await;
+        let (directories, config) = (self.directories.iter().zip(volumes), self.view.config());
+        let mut directories: Vec<DirectoryMetrics> = directories
+            .map(|(directory, volume)| DirectoryMetrics {
+                path: directory.path.display().to_string(),
+                code: directory.health.failure().map_or(ErrorCode::None, |_| ErrorCode::KafkaStorageError),
+                is_cordoned: directory.is_cordoned(&config),
+                logs: Vec::new(),
+                volume: volume.filter(|_| directory.health.failure().is_none()),
+            })
+            .collect();
+        let mut logs: Vec<(usize, TopicPartition, LogMetrics)> = Vec::new();
+        for partition in self.all() {
+            let (standing, index, place) = (partition.standing(), partition.index(), partition.directory().place);
+            if standing.phase == Phase::Open {
+                logs.push((place, partition.name.clone(), LogMetrics { index, bytes: standing.bytes, copy_lag: None }));
+            }
+        }
+        for ((topic, index), relocation) in self.relocations.all() {
+            if let Ok(partition) = self.get(topic, index) {
+                let copy_lag = Some(partition.standing().log_end.0 - relocation.end.0);
+                let name = partition.name.clone();
+                logs.push((relocation.to, name, LogMetrics { index, bytes: relocation.bytes, copy_lag }));
+            }
+        }
+        logs.retain(|(_, name, _)| asked.is_none_or(|asked| asked.contains(&(name.topic.clone(), name.partition))));
+        logs.sort_by(|a, b| a.1.cmp(&b.1));
+        for (place, name, log) in logs {
+            // As in Kafka, the logs of an offline directory are not listed.
+            let directory = directories.get_mut(place).filter(|directory| directory.code == ErrorCode::None);
+            let Some(directory) = directory else { continue };
+            match directory.logs.last_mut() {
+                Some((topic, logs)) if *topic == name.topic => logs.push(log),
+                _ => directory.logs.push((name.topic, vec![log])),
+            }
+        }
+        let kept = self.directories.iter().map(|directory| directory.keeps_partitions);
+        directories.into_iter().zip(kept).filter(|(_, is_kept)| *is_kept).map(|(directory, _)| directory).collect()
+    }
+}
+
+fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMetrics> {
+    let (standing, seen) = partition.look_closely();
+    let role = standing.role;
+    (standing.phase != Phase::Closed).then(|| PartitionMetrics {
+        topic: partition.name.topic.clone(),
+        index: partition.index(),
+        is_leader: role.is_leader,
+        replicas: role.replicas,
+        in_sync: role.in_sync,
+        in_sync_min: partition.settings.load().in_sync_min.min(role.replicas),
+        bytes: standing.bytes,
+        log_start: standing.log_start,
+        log_end: standing.log_end,
+        last_stable: standing.last_stable,
+        producers: standing.producers,
+        high_watermark: seen.mark,
+        leader_epoch: role.epoch,
+        has_failed: standing.has_failed
+            || standing.phase == Phase::Refused
+            || partition.directory().health.failure().is_some(),
+    })
+}

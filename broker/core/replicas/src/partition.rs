@@ -1,0 +1,450 @@
+//! A local partition: its log, which may block on the disk, and its standing (a summary of its state), which never
+//! does.
+//!
+//! Code that touches the log holds its lock and may block, so it runs only on threads where that is harmless
+//! ([`Partition::now`], [`Partition::soon`]). The standing (leader, high watermark) has a separate lock that is never
+//! held during I/O, and requests wait on it. Work that needs no log, such as validating and decompressing a batch, is
+//! done before the lock is taken. Every entry point compares the client's leader epoch with the partition's.
+
+mod compact;
+mod followers;
+mod read;
+mod relocate;
+mod replicate;
+mod sync;
+mod transactions;
+mod write;
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use arc_swap::{ArcSwap, Guard};
+use ottla_commit_log::{Files, Log};
+use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
+use ottla_waiting::{Disk, Disks, Lock, Seen, Soon, Watched, Woken, Work, ranks};
+use ottla_wire::ErrorCode;
+
+pub use self::followers::Follower;
+pub(crate) use self::followers::Followers;
+pub(crate) use self::read::{Fetched, Watch};
+pub use self::read::{Isolation, ListedOffset, OffsetSpec, PartitionRequest, Place, Read, Scope, TopicKey};
+pub(crate) use self::relocate::{Lacking, NotRelocated, end_of, follow};
+pub(crate) use self::replicate::{Copied, Wanted};
+use self::transactions::Guards;
+pub use self::transactions::{Admission, FirstBatch, Guard as TransactionGuard, Marker};
+pub use self::write::{Acks, Appended, NotWritten, Written};
+use crate::counts::TrafficCounts;
+use crate::directory::Directory;
+use crate::settings::TopicSettings;
+
+/// A partition of which this node keeps a replica.
+#[derive(Debug)]
+pub struct Partition<F: Files> {
+    /// Its topic and index.
+    pub name: TopicPartition,
+    /// Its log directory. Changes only while the log is locked.
+    directory: ArcSwap<Directory<F>>,
+    pub(crate) settings: ArcSwap<TopicSettings>,
+    pub(crate) counts: Arc<TrafficCounts>,
+    /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
+    log: Lock<Option<Kept<F>>>,
+    /// Its mark is the high watermark. Never held during I/O.
+    standing: Watched<Standing>,
+    followers: Lock<Followers>,
+    /// Wakes followers' fetches when the log grows.
+    appended: Watched<()>,
+    /// A sync is running or queued on a disk thread.
+    is_syncing: AtomicBool,
+    /// An append of fetched records is running or queued on a disk thread.
+    is_taking: AtomicBool,
+}
+
+/// An open log with its sync state and transaction guards.
+#[derive(Debug)]
+struct Kept<F: Files> {
+    log: Log<F>,
+    /// The log end offset at startup. An earlier process accepted these records, so they are readable even if a sync
+    /// fails now.
+    found_end: Offset,
+    /// When the oldest unsynced record was appended.
+    unsynced_since: Option<Instant>,
+    rolled: bool,
+    guards: Guards,
+}
+
+/// The state of a partition that can be read without locking its log.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Standing {
+    pub(crate) role: Role,
+    pub(crate) phase: Phase,
+    pub(crate) log_start: Offset,
+    /// The lowest log start offset of all in-sync replicas.
+    pub(crate) start_in_sync: Offset,
+    pub(crate) last_stable: Offset,
+    pub(crate) log_end: Offset,
+    /// The epoch of the last record.
+    pub(crate) last_epoch: LeaderEpoch,
+    /// The current leader epoch and its start offset.
+    pub(crate) led_from: (LeaderEpoch, Offset),
+    /// The offset up to which the leader has appended records, and synced them if that is required.
+    pub(crate) accepted: Offset,
+    pub(crate) bytes: u64,
+    /// The number of producers whose state is kept.
+    pub(crate) producers: usize,
+    /// When the producer of the oldest open transaction last wrote.
+    pub(crate) oldest_transaction: Option<Timestamp>,
+    /// There are records that must be synced before they are acknowledged.
+    pub(crate) must_sync: bool,
+    /// The log can no longer be written.
+    pub(crate) has_failed: bool,
+}
+
+/// The state of a partition's log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// The log is being opened or created. Requests wait for it.
+    Opening,
+    /// The log is open.
+    Open,
+    /// The log failed to open. That is retried periodically.
+    Refused,
+    /// The partition was deleted, or the broker is stopping.
+    Closed,
+}
+
+/// The partition's leadership and replica counts, from the metadata.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Role {
+    pub(crate) leader: Option<NodeId>,
+    pub(crate) is_leader: bool,
+    pub(crate) epoch: LeaderEpoch,
+    pub(crate) in_sync: usize,
+    pub(crate) replicas: usize,
+    /// The leader epoch since which this node has led without interruption. Records appended before it may have been
+    /// truncated.
+    pub(crate) led_since: LeaderEpoch,
+}
+
+impl Role {
+    /// Checks that this node is the leader and that the client's leader epoch is current.
+    fn check(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
+        self.check_epoch(known)?;
+        if self.is_leader { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
+    }
+
+    fn check_epoch(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
+        if known != LeaderEpoch::NONE && known < self.epoch {
+            return Err(ErrorCode::FencedLeaderEpoch);
+        }
+        if self.epoch < known {
+            return Err(ErrorCode::UnknownLeaderEpoch);
+        }
+        Ok(())
+    }
+}
+
+impl Standing {
+    /// Returns the start offset of the current leader epoch, if it is known yet.
+    fn led_from(&self) -> Option<Offset> {
+        let (epoch, offset) = self.led_from;
+        (epoch == self.role.epoch).then_some(offset)
+    }
+
+    /// Returns the error code for a partition without an open log.
+    fn absence(&self) -> ErrorCode {
+        match self.phase {
+            Phase::Refused => ErrorCode::KafkaStorageError,
+            Phase::Opening | Phase::Open | Phase::Closed => ErrorCode::NotLeaderOrFollower,
+        }
+    }
+}
+
+/// Choosing the thread for work on a partition.
+impl<F: Files> Partition<F> {
+    /// Runs a function inline if the log is not being opened and this thread may block on its disk.
+    pub(crate) fn now<T>(&self, disks: &Disks, act: impl FnOnce(&Partition<F>) -> T) -> Option<T> {
+        if self.standing().phase == Phase::Opening {
+            return None;
+        }
+        disks.now(self.disk(), || act(self))
+    }
+
+    /// Runs a function on a thread that may block on the disk, after the log has been opened.
+    pub fn soon<T: Send + 'static>(
+        self: &Arc<Self>,
+        disks: &Disks,
+        act: impl FnOnce(&Partition<F>) -> T + Send + 'static,
+    ) -> Soon<T> {
+        let this = Arc::clone(self);
+        if self.standing().phase != Phase::Opening {
+            return disks.soon(self.disk(), move || act(&this));
+        }
+        let disks = disks.clone();
+        Soon::Later(Box::pin(async move {
+            this.opened().await;
+            disks.if_wanted(this.disk(), Work::Serve, move || act(&this)).await
+        }))
+    }
+
+    /// Waits until opening the log has succeeded or failed.
+    pub async fn opened(&self) {
+        let is_decided = |standing: &mut Standing, _| (standing.phase != Phase::Opening).then_some(());
+        self.standing.until(Offset::NONE, is_decided).await;
+    }
+}
+
+/// What coordinators need to know about a partition. None of this waits for a disk.
+impl<F: Files> Partition<F> {
+    /// Returns whether this node leads the partition.
+    pub fn is_leader(&self) -> bool {
+        self.standing().role.is_leader
+    }
+
+    /// Returns the leader epoch since which this node has led without interruption.
+    pub fn led_since(&self) -> LeaderEpoch {
+        self.standing().role.led_since
+    }
+
+    /// Returns whether the partition was deleted, or the broker is stopping.
+    pub fn is_closed(&self) -> bool {
+        self.standing().phase == Phase::Closed
+    }
+
+    /// Returns the log end offset.
+    pub fn log_end(&self) -> Offset {
+        self.standing().log_end
+    }
+
+    /// Returns the topic's current `max.message.bytes`.
+    pub fn batch_bytes_max(&self) -> usize {
+        usize::try_from(self.settings.load().rules.max_message_bytes).unwrap_or(0)
+    }
+}
+
+/// The partition's lifecycle.
+impl<F: Files> Partition<F> {
+    /// Creates a partition whose log is not open yet.
+    pub(crate) fn new(
+        name: TopicPartition,
+        directory: Arc<Directory<F>>,
+        settings: TopicSettings,
+        counts: Arc<TrafficCounts>,
+        followers: Followers,
+    ) -> Partition<F> {
+        let role = followers.role();
+        let standing = Standing {
+            role,
+            phase: Phase::Opening,
+            log_start: Offset::ZERO,
+            start_in_sync: Offset::ZERO,
+            last_stable: Offset::ZERO,
+            log_end: Offset::ZERO,
+            last_epoch: LeaderEpoch::NONE,
+            led_from: (LeaderEpoch::NONE, Offset::ZERO),
+            accepted: Offset::ZERO,
+            bytes: 0,
+            producers: 0,
+            oldest_transaction: None,
+            must_sync: false,
+            has_failed: false,
+        };
+        Partition {
+            name,
+            directory: ArcSwap::new(directory),
+            settings: ArcSwap::from_pointee(settings),
+            counts,
+            log: Lock::new(ranks::LOG, None),
+            standing: Watched::new(ranks::STANDING, standing, Offset::ZERO),
+            followers: Lock::new(ranks::FOLLOWERS, followers),
+            appended: Watched::new(ranks::APPENDED, (), Offset::ZERO),
+            is_syncing: AtomicBool::new(false),
+            is_taking: AtomicBool::new(false),
+        }
+    }
+
+    /// Returns the partition's log directory.
+    pub(crate) fn directory(&self) -> Guard<Arc<Directory<F>>> {
+        self.directory.load()
+    }
+
+    /// Returns the disk of its log directory.
+    pub fn disk(&self) -> Disk {
+        self.directory().disk
+    }
+
+    /// Returns its index in the topic.
+    pub fn index(&self) -> PartitionIndex {
+        self.name.partition
+    }
+
+    pub(crate) fn standing(&self) -> Standing {
+        self.standing.look(|standing| *standing)
+    }
+
+    /// Returns the standing together with its mark, the high watermark.
+    pub(crate) fn look_closely(&self) -> (Standing, Seen) {
+        self.standing.look_closely(|standing, _| *standing)
+    }
+
+    /// Installs the opened log. If records must be synced before they are read, those found after an unclean stop are
+    /// synced first.
+    pub(crate) fn open(&self, mut log: Log<F>) {
+        let found_end = log.log_end();
+        let mut is_due = self.log.with(|slot| {
+            // The settings may have changed while the log was recovered.
+            log.set_settings(Arc::clone(&self.settings.load().log));
+            let kept = slot.insert(Kept {
+                log,
+                found_end: Offset::ZERO,
+                unsynced_since: None,
+                rolled: false,
+                guards: Guards::default(),
+            });
+            self.show(kept).0
+        });
+        while is_due {
+            is_due = self.sync();
+        }
+        self.log.with(|slot| {
+            if let Some(kept) = slot {
+                kept.found_end = found_end;
+            }
+        });
+        self.refresh();
+        self.enter(Phase::Open);
+    }
+
+    /// Updates the standing from the log, and returns the log end offset.
+    pub(crate) fn refresh(&self) -> Offset {
+        let _woken = self.log.with(|slot| slot.as_mut().map(|kept| self.show(kept).1));
+        self.standing().log_end
+    }
+
+    /// Changes the phase and wakes all waiters.
+    pub(crate) fn enter(&self, phase: Phase) {
+        let ((), woken) = self.standing.turn(|standing| standing.phase = phase);
+        drop(woken.and(self.appended.turn(|()| ()).1));
+    }
+
+    /// Closes the partition and returns its log, for a deletion or a shutdown.
+    pub(crate) fn close(&self) -> Option<Log<F>> {
+        self.enter(Phase::Closed);
+        self.log.with(Option::take).map(|kept| kept.log)
+    }
+
+    /// Applies the partition's state from the image.
+    pub(crate) fn describe(self: &Arc<Self>, disks: &Disks, described: &ottla_metadata::image::Partition) {
+        let now = disks.runtime().now().instant;
+        self.take_role(disks, |followers| followers.describe(described, now));
+    }
+
+    /// Applies a change of the leader or the ISR.
+    pub(super) fn take_role(self: &Arc<Self>, disks: &Disks, change: impl FnOnce(&mut Followers)) {
+        // The role is updated under the followers' lock, so that concurrent changes apply to both in the same order.
+        let (role, woken) = self.followers.with(|followers| {
+            change(followers);
+            let role = followers.role();
+            (role, self.standing.turn(|standing| standing.role = role).1)
+        });
+        drop(woken.and(self.appended.turn(|()| ()).1));
+        if role.is_leader {
+            let this = Arc::clone(self);
+            // A smaller ISR may raise the high watermark.
+            disks.queue(self.disk(), Work::Serve, move || {
+                this.refresh();
+            });
+        }
+    }
+
+    /// Applies the topic's configuration.
+    pub(crate) fn set_settings(self: &Arc<Self>, disks: &Disks, settings: TopicSettings) {
+        let this = Arc::clone(self);
+        self.settings.store(Arc::new(settings));
+        disks.queue(self.disk(), Work::Serve, move || {
+            // Read under the lock, because two changes may get here in either order.
+            this.with_log(|log| log.set_settings(Arc::clone(&this.settings.load().log)));
+        });
+    }
+
+    /// Returns whether a replica is in sync.
+    pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
+        self.followers.with(|followers| followers.has_in_sync(node))
+    }
+
+    /// Runs a function on the log, regardless of leadership.
+    pub fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
+        self.log.with(|slot| slot.as_mut().map(|kept| act(&mut kept.log)))
+    }
+
+    /// Runs a function on the log for a client, after checking leadership and the client's leader epoch.
+    fn serve<T, E: From<ErrorCode>>(
+        &self,
+        known: LeaderEpoch,
+        act: impl FnOnce(&mut Kept<F>, Role) -> Result<T, E>,
+    ) -> Result<T, E> {
+        self.log.with(|slot| {
+            let standing = self.standing();
+            standing.role.check(known)?;
+            let kept = slot.as_mut().ok_or_else(|| standing.absence())?;
+            act(kept, standing.role)
+        })
+    }
+
+    /// Advances the high watermark and updates the standing. Returns whether a sync is due.
+    ///
+    /// A failed log may end with rejected records, which are not exposed. Neither are records that must be synced
+    /// before they are acknowledged, so that nothing that was read can be lost.
+    fn show(&self, kept: &mut Kept<F>) -> (bool, Woken) {
+        let log = &mut kept.log;
+        let is_due = self.is_sync_due(log);
+        let before = self.standing();
+        let mut accepted = log.log_end();
+        if before.role.is_leader {
+            let accepted_end = match log.failure() {
+                Some(_) => kept.found_end,
+                None if is_due => log.recovery_point(),
+                None => log.log_end(),
+            };
+            accepted = accepted_end.max(kept.found_end);
+            let in_sync_min = self.settings.load().in_sync_min;
+            if let Some(committed) = self.followers.with(|followers| followers.committed(accepted, in_sync_min)) {
+                log.advance_high_watermark(committed);
+            }
+        }
+        let start_in_sync = self.followers.with(|followers| followers.start_in_sync(log.log_start()));
+        let mut replicas = 0;
+        let take = |standing: &mut Standing| {
+            replicas = standing.role.replicas;
+            standing.log_start = log.log_start();
+            standing.start_in_sync = start_in_sync;
+            standing.last_stable = log.last_stable_offset();
+            standing.log_end = log.log_end();
+            let latest = log.epochs().latest();
+            standing.last_epoch = latest.map_or(LeaderEpoch::NONE, |latest| latest.epoch);
+            let begun = latest.filter(|latest| latest.epoch == before.role.epoch);
+            standing.led_from = (before.role.epoch, begun.map_or(log.log_end(), |latest| latest.start));
+            standing.accepted = accepted;
+            standing.bytes = log.bytes();
+            standing.producers = log.producers().producers().len();
+            standing.oldest_transaction = log.producers().oldest_open().map(|entry| entry.last_timestamp);
+            standing.must_sync = is_due;
+            standing.has_failed = log.failure().is_some();
+        };
+        let fails = log.failure().is_some() && !before.has_failed;
+        let mut woken = self.standing.rise(log.high_watermark(), take);
+        if fails || before.start_in_sync != start_in_sync {
+            woken = woken.and(self.standing.turn(|_| ()).1);
+        }
+        // Followers and producers waiting for a sync are woken after the standing is updated, because they read it.
+        let grows = (before.log_end, before.accepted) != (log.log_end(), accepted);
+        // A reassignment may have added the first follower since `before`.
+        let may_wait = 1 < replicas || before.accepted < before.log_end;
+        if fails || (grows && may_wait) {
+            return (is_due, woken.and(self.appended.turn(|()| ()).1));
+        }
+        (is_due, woken)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,419 @@
+//! Reading a partition's log for clients: records, offsets, epochs and producers.
+
+use std::sync::Arc;
+
+use ottla_commit_log::producer_state::ProducerEntry;
+use ottla_commit_log::{Files, Log, ReadError, ReadLimits, SpanOf};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, Timestamp, TopicPartition, Uuid};
+use ottla_waiting::{Inbox, Seen, Ticket};
+use ottla_wire::ErrorCode;
+
+use super::{Partition, Phase, Standing};
+
+/// Which records a reader may see.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Isolation {
+    /// Everything below the high watermark.
+    ReadUncommitted,
+    /// Everything below the first open transaction.
+    ReadCommitted,
+    /// Everything up to the log end, for followers.
+    Replicate,
+}
+
+impl Isolation {
+    /// Converts an isolation level from a request. Unknown values mean `ReadUncommitted`, as in Kafka.
+    pub fn of(level: i8) -> Isolation {
+        if level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
+    }
+}
+
+/// Which records a fetch reads, and from which replicas.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Scope {
+    /// Which records.
+    pub isolation: Isolation,
+    /// Whether a follower may serve the fetch, and not only the leader (KIP-392).
+    pub any_replica: bool,
+}
+
+/// A partition as a fetch names it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Place {
+    /// The topic.
+    pub topic: TopicKey,
+    /// The partition index.
+    pub partition: PartitionIndex,
+}
+
+/// A topic as a fetch names it: by id from version 13 on.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TopicKey {
+    /// By its id.
+    Id(Uuid),
+    /// By its name.
+    Name(Arc<str>),
+}
+
+/// The fetch request for one partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartitionRequest {
+    /// The partition.
+    pub place: Place,
+    /// The offset of the first record.
+    pub offset: Offset,
+    /// The follower's log start offset.
+    pub log_start: Offset,
+    /// The byte limit for this partition.
+    pub bytes_max: u32,
+    /// The client's current leader epoch; −1 if unknown.
+    pub current_epoch: LeaderEpoch,
+    /// The epoch of the client's last record; −1 if there is none.
+    pub last_fetched_epoch: LeaderEpoch,
+}
+
+/// The result of reading one partition, without the records.
+#[derive(Clone, Debug, Default)]
+pub struct Read {
+    /// The error, if the read failed.
+    pub code: ErrorCode,
+    /// The high watermark.
+    pub high_watermark: Offset,
+    /// The last stable offset.
+    pub last_stable: Offset,
+    /// The log start offset.
+    pub log_start: Offset,
+    /// The epoch and offset at which the reader's log diverges.
+    pub diverging: Option<(LeaderEpoch, Offset)>,
+    /// A snapshot that the reader must fetch first.
+    pub snapshot: Option<(LeaderEpoch, Offset)>,
+    /// The current leader, if the client has the wrong node or a stale epoch.
+    pub leader: Option<(NodeId, LeaderEpoch)>,
+    /// The preferred read replica. If it is set, nothing was read.
+    pub preferred: Option<NodeId>,
+    /// For `read_committed` readers, the producer id and first offset of each aborted transaction among the records.
+    pub aborted: Option<Vec<(i64, Offset)>>,
+    /// The length of the records in bytes.
+    pub length: u32,
+}
+
+impl Read {
+    /// Returns a failed read.
+    pub fn failed(code: ErrorCode) -> Read {
+        let none = Offset::NONE;
+        Read { code, high_watermark: none, last_stable: none, log_start: none, ..Read::default() }
+    }
+}
+
+/// Which offset of a partition is looked up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OffsetSpec {
+    /// The first record with this timestamp or a later one.
+    Time(Timestamp),
+    /// The end of the records that the reader may see.
+    Latest,
+    /// The start of the log.
+    Earliest,
+    /// The record with the highest timestamp.
+    MaxTimestamp,
+    /// The local log start, which is the log start without tiered storage.
+    EarliestLocal,
+    /// The last offset in tiered storage, of which there is none.
+    LatestTiered,
+    /// The first offset waiting for upload to tiered storage, of which there is none.
+    EarliestPendingUpload,
+}
+
+/// An offset that was looked up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ListedOffset {
+    /// The offset.
+    pub offset: Offset,
+    /// The record's timestamp, for lookups by time.
+    pub timestamp: Timestamp,
+    /// The epoch in which that record was written.
+    pub epoch: LeaderEpoch,
+}
+
+impl ListedOffset {
+    /// No such offset, which is not an error.
+    pub const NOTHING: ListedOffset =
+        ListedOffset { offset: Offset::NONE, timestamp: Timestamp::NONE, epoch: LeaderEpoch::NONE };
+}
+
+/// A registered watch on a partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Watch {
+    /// Waits for appended records.
+    Appended(Ticket),
+    /// Waits for a higher high watermark.
+    Committed(Ticket),
+}
+
+/// The result of a fetch from one partition.
+#[derive(Debug)]
+pub(crate) struct Fetched<F: Files> {
+    pub(crate) read: Read,
+    pub(crate) span: Option<SpanOf<F>>,
+    /// The state to watch from for further data.
+    pub(crate) seen: Seen,
+}
+
+impl<F: Files> Partition<F> {
+    /// Serves a fetch that is already at the end of the log, without touching the disk. This is the most common case.
+    pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched<F>> {
+        let isolation = scope.isolation;
+        let appended = self.appended.seen(); // taken first, so that no later append is missed
+        let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
+        let (end, last_epoch) = match isolation {
+            Isolation::Replicate => (standing.log_end, standing.last_epoch),
+            Isolation::ReadUncommitted | Isolation::ReadCommitted => (seen.mark, LeaderEpoch::NONE),
+        };
+        let is_at_end = standing.phase == Phase::Open
+            && self.check_reader(&standing, asked.current_epoch, scope).is_ok()
+            && asked.last_fetched_epoch == last_epoch
+            // A consumer that comes from the leader may know more than a follower's high watermark.
+            && (end..=standing.log_end).contains(&asked.offset)
+            && standing.log_start <= asked.offset;
+        let aborted = (isolation == Isolation::ReadCommitted).then(Vec::new);
+        let read = || Read { aborted, ..standing.empty(seen.mark) };
+        let seen = if isolation == Isolation::Replicate { appended } else { seen };
+        is_at_end.then(|| Fetched { read: read(), span: None, seen })
+    }
+
+    /// Returns the response for a partition that was not read in time.
+    pub(crate) fn unread(&self) -> Read {
+        let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
+        match standing.phase {
+            Phase::Open | Phase::Opening => standing.empty(seen.mark),
+            Phase::Refused | Phase::Closed => Read::failed(standing.absence()),
+        }
+    }
+
+    /// Returns the end of the records that the reader of `read` may see.
+    pub(crate) fn upper_bound(&self, read: &Read, isolation: Isolation) -> Offset {
+        match isolation {
+            Isolation::ReadUncommitted => read.high_watermark,
+            Isolation::ReadCommitted => read.last_stable,
+            Isolation::Replicate => self.standing().log_end,
+        }
+    }
+
+    /// Checks whether a fetch with this leader epoch may be served here.
+    ///
+    /// A follower that is not replicating, because it has no leader or its disk has failed, rejects consumers. They
+    /// would otherwise wait for records that never arrive.
+    fn check_reader(&self, standing: &Standing, known: LeaderEpoch, scope: Scope) -> Result<(), ErrorCode> {
+        let role = standing.role;
+        if role.is_leader || !scope.any_replica || role.leader.is_none() {
+            return role.check(known);
+        }
+        role.check_epoch(known)?;
+        let has_failed = standing.has_failed || self.directory().health.failure().is_some();
+        if has_failed { Err(ErrorCode::KafkaStorageError) } else { Ok(()) }
+    }
+
+    /// Notifies an inbox when there may be data beyond `seen`: appended records for a follower, committed ones for a
+    /// consumer.
+    pub(crate) fn watch(&self, isolation: Isolation, seen: Seen, inbox: &Arc<Inbox>, key: u32) -> Watch {
+        match isolation {
+            Isolation::Replicate => Watch::Appended(self.appended.watch(seen, inbox, key)),
+            Isolation::ReadUncommitted | Isolation::ReadCommitted => self.watch_committed(seen, inbox, key),
+        }
+    }
+
+    /// Notifies an inbox when the high watermark passes `seen`.
+    pub(crate) fn watch_committed(&self, seen: Seen, inbox: &Arc<Inbox>, key: u32) -> Watch {
+        Watch::Committed(self.standing.watch(seen, inbox, key))
+    }
+
+    pub(crate) fn unwatch(&self, watch: Watch) {
+        match watch {
+            Watch::Appended(ticket) => self.appended.unwatch(ticket),
+            Watch::Committed(ticket) => self.standing.unwatch(ticket),
+        }
+    }
+
+    /// Reads from the partition.
+    pub(crate) fn fetch(
+        &self,
+        asked: &PartitionRequest,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+    ) -> Fetched<F> {
+        let isolation = scope.isolation;
+        self.log.with(|slot| {
+            let appended = self.appended.seen();
+            let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
+            let seen = if isolation == Isolation::Replicate { appended } else { seen };
+            let role = standing.role;
+            if let Err(code) = self.check_reader(&standing, asked.current_epoch, scope) {
+                let tells_leader = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
+                let leader = role.leader.filter(|_| tells_leader).map(|leader| (leader, role.epoch));
+                return Fetched { read: Read { leader, ..Read::failed(code) }, span: None, seen };
+            }
+            let Some(kept) = slot else { return Fetched { read: Read::failed(standing.absence()), span: None, seen } };
+            let (read, span) = read(&mut kept.log, role.epoch, asked, isolation, bytes_max, at_least_one)
+                .unwrap_or_else(|error| {
+                    // A follower whose log ends before our log start needs to know where to continue.
+                    let log_start = if isolation == Isolation::Replicate { kept.log.log_start() } else { Offset::NONE };
+                    (Read { log_start, ..Read::failed(read_code(&error, &self.name)) }, None)
+                });
+            Fetched { read, span, seen }
+        })
+    }
+
+    /// Looks up an offset for a client whose leader epoch is `known`.
+    ///
+    /// # Errors
+    /// When the partition is not led here in that epoch, or its log cannot be read.
+    pub fn list_offset(
+        &self,
+        isolation: Isolation,
+        known: LeaderEpoch,
+        spec: OffsetSpec,
+    ) -> Result<ListedOffset, ErrorCode> {
+        self.serve(known, |kept, role| {
+            let found_end = kept.found_end;
+            let log = &mut kept.log;
+            let end = match isolation {
+                Isolation::ReadUncommitted | Isolation::Replicate => log.high_watermark(),
+                Isolation::ReadCommitted => log.last_stable_offset(),
+            };
+            let at = |offset: Offset, epoch: LeaderEpoch| ListedOffset { offset, epoch, ..ListedOffset::NOTHING };
+            let of_record = |log: &Log<F>, found: Option<ottla_commit_log::TimestampOffset>| match found {
+                Some(found) if found.offset < end => ListedOffset {
+                    offset: found.offset,
+                    timestamp: found.timestamp,
+                    epoch: log.epoch_of(found.offset).unwrap_or(LeaderEpoch::NONE),
+                },
+                _ => ListedOffset::NOTHING,
+            };
+            // A new or restarted leader may have a lower high watermark than the one that clients have already seen
+            // (KIP-207).
+            let led_from = self.standing().led_from().map(|led_from| led_from.max(found_end));
+            let knows_end = 1 == role.replicas || led_from.is_some_and(|led_from| led_from <= log.high_watermark());
+            match spec {
+                OffsetSpec::Latest | OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp if !knows_end => {
+                    Err(ErrorCode::OffsetNotAvailable)
+                }
+                OffsetSpec::Latest => Ok(at(end, role.epoch)),
+                OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
+                    let start = log.log_start();
+                    // The first record of an empty log will be written in the current epoch.
+                    let of_empty_log = (start == log.log_end()).then_some(role.epoch);
+                    Ok(at(start, log.epoch_of(start).or(of_empty_log).unwrap_or(LeaderEpoch::NONE)))
+                }
+                OffsetSpec::LatestTiered | OffsetSpec::EarliestPendingUpload => Ok(ListedOffset::NOTHING),
+                OffsetSpec::Time(time) => {
+                    let found = log.offset_for_time(time).map_err(|error| read_code(&error, &self.name))?;
+                    Ok(of_record(log, found))
+                }
+                OffsetSpec::MaxTimestamp => {
+                    let found = log.offset_of_max_timestamp().map_err(|error| read_code(&error, &self.name))?;
+                    Ok(of_record(log, found))
+                }
+            }
+        })
+    }
+
+    /// Returns the largest epoch not above `epoch`, with its end offset. Returns `None` if there is no such epoch.
+    ///
+    /// # Errors
+    /// When this node is not the leader in the client's epoch.
+    pub fn epoch_end(
+        &self,
+        known: LeaderEpoch,
+        epoch: LeaderEpoch,
+    ) -> Result<Option<(LeaderEpoch, Offset)>, ErrorCode> {
+        self.serve(known, |kept, role| {
+            if epoch == role.epoch {
+                return Ok(Some((epoch, kept.log.log_end())));
+            }
+            Ok(end_of_epoch(&kept.log, epoch, role.epoch))
+        })
+    }
+
+    /// Describes the idempotent and transactional producers of the partition.
+    ///
+    /// # Errors
+    /// When the partition is not led here.
+    pub fn producers<T>(&self, form: impl Fn(ProducerId, &ProducerEntry) -> T) -> Result<Vec<T>, ErrorCode> {
+        self.serve(LeaderEpoch::NONE, |kept, _| {
+            Ok(kept.log.producers().producers().map(|(id, entry)| form(id, entry)).collect())
+        })
+    }
+}
+
+impl Standing {
+    /// Returns a read without records.
+    fn empty(&self, high_watermark: Offset) -> Read {
+        Read { high_watermark, last_stable: self.last_stable, log_start: self.log_start, ..Read::default() }
+    }
+}
+
+/// Returns the largest epoch not above `epoch` in the log of the leader of `current`, with its end offset. An epoch
+/// that left no records here ended before this leader began.
+pub(super) fn end_of_epoch<F: Files>(
+    log: &Log<F>,
+    epoch: LeaderEpoch,
+    current: LeaderEpoch,
+) -> Option<(LeaderEpoch, Offset)> {
+    let is_known = LeaderEpoch(0) <= epoch && epoch <= current;
+    let latest = || log.epochs().latest().map_or(epoch, |latest| latest.epoch);
+    log.epoch_end_offset(epoch).or_else(|| is_known.then(|| (latest(), log.log_end())))
+}
+
+fn read<F: Files>(
+    log: &mut Log<F>,
+    current: LeaderEpoch,
+    asked: &PartitionRequest,
+    isolation: Isolation,
+    bytes_max: u32,
+    at_least_one: bool,
+) -> Result<(Read, Option<SpanOf<F>>), ReadError> {
+    let last_stable = log.last_stable_offset();
+    let mut told =
+        Read { high_watermark: log.high_watermark(), last_stable, log_start: log.log_start(), ..Read::default() };
+    if asked.last_fetched_epoch != LeaderEpoch::NONE {
+        let Some((epoch, end)) = end_of_epoch(log, asked.last_fetched_epoch, current) else {
+            return Ok((Read::failed(ErrorCode::OffsetOutOfRange), None));
+        };
+        if epoch < asked.last_fetched_epoch || end < asked.offset {
+            told.diverging = Some((epoch, end));
+            return Ok((told, None));
+        }
+    }
+    let upper_bound = match isolation {
+        Isolation::ReadUncommitted => told.high_watermark,
+        Isolation::ReadCommitted => last_stable,
+        Isolation::Replicate => log.log_end(),
+    };
+    let limits = ReadLimits { upper_bound, bytes_max: bytes_max.min(asked.bytes_max), at_least_one };
+    let span = log.read(asked.offset, limits)?;
+    if isolation == Isolation::ReadCommitted {
+        let aborted = match &span {
+            Some(span) => log.aborted_transactions_in(span, asked.offset, upper_bound)?,
+            None => Vec::new(),
+        };
+        told.aborted = Some(aborted.iter().map(|aborted| (aborted.producer.0, aborted.first_offset)).collect());
+    }
+    told.length = span.as_ref().map_or(0, |span| span.length);
+    Ok((told, span))
+}
+
+fn read_code(error: &ReadError, name: &TopicPartition) -> ErrorCode {
+    match error {
+        ReadError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+        ReadError::RecordTooLarge { .. } => ErrorCode::InvalidRecord,
+        ReadError::Storage(error) => {
+            tracing::error!(partition = %name, "{error}");
+            ErrorCode::KafkaStorageError
+        }
+        ReadError::Corrupt { .. } => {
+            tracing::error!(partition = %name, "{error}");
+            ErrorCode::CorruptMessage
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! A partition on a real disk.
+
+use std::path::Path;
+
+use ottla_commit_log::NewBatch;
+use ottla_config::{BrokerConfig, Properties};
+use ottla_records::{BatchBuilder, BatchOptions, batches};
+use ottla_vocabulary::TopicName;
+use ottla_waiting::Runtime;
+use ottla_waiting::simulation::Simulated;
+
+use super::*;
+use crate::testing::lone_partition;
+
+fn open(folder: &Path) -> (Simulated, Disks, Arc<Partition<ottla_disk::Disk>>) {
+    let runtime = Simulated::new(1);
+    let text = "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n\
+                controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=127.0.0.1:9093\n";
+    let (config, _) = BrokerConfig::load(&Properties::parse(text).unwrap()).unwrap();
+    let name = TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0));
+    let partition = lone_partition(ottla_disk::Disk::new(64), folder, &config, name, runtime.now());
+    (runtime.clone(), Disks::new(Arc::new(runtime)), partition)
+}
+
+#[test]
+fn settings_that_change_before_a_log_is_open_apply_to_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let log = partition.close().unwrap();
+    let mut settings = TopicSettings::clone(&partition.settings.load());
+    Arc::make_mut(&mut settings.log).retention_ms = 12_345;
+    partition.set_settings(&disks, settings);
+    runtime.run();
+    partition.open(log);
+    assert_eq!(partition.with_log(|log| log.settings().retention_ms), Some(12_345));
+}
+
+#[test]
+fn an_append_is_committed_even_if_the_log_start_has_just_moved() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.push(runtime.now().wall, Some(b"key"), Some(b"value"), &[]);
+    let bytes = builder.finish().unwrap();
+    let append = || {
+        let batch = batches(&bytes).next().unwrap().unwrap();
+        let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
+        partition.append_own(&disks, new, LeaderEpoch(0), Admission::Unchecked, runtime.now()).unwrap();
+    };
+    append();
+    // Retention moves the start under the log's lock, and refreshes the standing only after it has removed the files.
+    partition.with_log(|log| log.advance_log_start(Offset(1))).unwrap().unwrap();
+    append();
+    assert!(partition.is_committed(Offset(1), LeaderEpoch(0)));
+}

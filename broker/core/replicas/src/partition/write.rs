@@ -1,0 +1,298 @@
+//! Changing a partition's log for clients: appending batches, and deleting records from its start.
+
+use std::sync::Arc;
+
+use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, NewBatch, Origin, ProducerRefusal};
+use ottla_records::validate::Problem;
+use ottla_records::{BatchError, Decompressor, ProduceRules, Refusal, Rejection, validate_produce};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartition};
+use ottla_waiting::backlog::Waiting;
+use ottla_waiting::{Disks, Work};
+use ottla_wire::ErrorCode;
+
+use super::{Admission, Partition, Phase, Role, Standing};
+use crate::produce::ProduceOptions;
+use crate::refusal_log::RefusalLog;
+
+/// When a batch is acknowledged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Acks {
+    /// Never: the producer expects no response.
+    None,
+    /// When the leader has it.
+    Leader,
+    /// When all in-sync replicas have it.
+    All,
+}
+
+/// Where a batch was written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Written {
+    /// The offset of its first record.
+    pub base_offset: Offset,
+    /// The log append time, for topics that use it.
+    pub append_time: Timestamp,
+    /// The log start offset.
+    pub log_start: Offset,
+}
+
+/// Why a batch was not written.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NotWritten {
+    /// Kafka's error code.
+    pub code: ErrorCode,
+    /// A human-readable reason.
+    pub message: Option<String>,
+    /// The invalid records, each with its index in the batch and the reason.
+    pub records: Vec<(i32, String)>,
+    /// The log start offset, if it is known.
+    pub log_start: Option<Offset>,
+    /// The current leader, if the client has the wrong node or a stale epoch.
+    pub leader: Option<(NodeId, LeaderEpoch)>,
+}
+
+impl From<ErrorCode> for NotWritten {
+    fn from(code: ErrorCode) -> NotWritten {
+        NotWritten { code, ..NotWritten::default() }
+    }
+}
+
+impl NotWritten {
+    /// Returns the error of a replica that does not lead, with the leader that it knows.
+    pub(super) fn not_leader(role: Role) -> NotWritten {
+        NotWritten { leader: role.leader.map(|leader| (leader, role.epoch)), ..ErrorCode::NotLeaderOrFollower.into() }
+    }
+}
+
+/// The origin of a batch and the conditions for appending it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Appender {
+    pub(super) origin: Origin,
+    pub(super) acks: Acks,
+    /// The epoch since which this node must have led without interruption.
+    pub(super) led_since: Option<LeaderEpoch>,
+    pub(super) admission: Admission,
+}
+
+/// An appended batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Appended {
+    /// Its position.
+    pub written: Written,
+    /// The offset that must be committed before the batch is acknowledged.
+    pub last_offset: Offset,
+    /// The epoch since which this node had led without interruption.
+    pub led_since: LeaderEpoch,
+}
+
+impl<F: Files> Partition<F> {
+    /// Validates and appends a producer's batch.
+    pub(crate) fn produce(
+        self: &Arc<Self>,
+        disks: &Disks,
+        bytes: &[u8],
+        options: &ProduceOptions,
+        now: Now,
+        decompressor: &mut Decompressor,
+        refusals: &RefusalLog,
+    ) -> Result<Appended, NotWritten> {
+        let settings = self.settings.load();
+        let rules = ProduceRules { produce_version: options.version, ..settings.rules };
+        let appended = match validate_produce(bytes, &rules, now.wall, decompressor) {
+            Ok(valid) => {
+                let batch = NewBatch { header: valid.header, records: &valid.records };
+                let ProduceOptions { acks, admission, .. } = *options;
+                self.append(disks, batch, Appender { origin: Origin::Client, acks, led_since: None, admission }, now)
+            }
+            Err(refusal) => {
+                let log_start = tells_log_start(&refusal).then(|| self.standing().log_start);
+                Err(NotWritten { log_start, ..refused(&refusal, &self.name, refusals, now) })
+            }
+        };
+        match &appended {
+            Ok((_, records)) => self.counts.produced(bytes.len() as u64, *records),
+            Err(_) => self.counts.produce_failed(bytes.len() as u64),
+        }
+        appended.map(|(appended, _)| appended)
+    }
+
+    /// Copies a batch that must wait before it is appended. Returns `None` if too many bytes wait for the disk already.
+    pub fn hold(&self, batch: &[u8]) -> Option<Waiting> {
+        self.directory().health.backlog.hold(batch)
+    }
+
+    /// Counts a batch that was rejected before it reached the log.
+    pub fn count_rejected(&self, batch: &[u8]) {
+        self.counts.produce_failed(batch.len() as u64);
+    }
+
+    /// Appends a batch of a local coordinator, if this node has led without interruption since `led_since`.
+    ///
+    /// # Errors
+    /// Kafka's error code if the batch is refused or cannot be written.
+    pub fn append_own(
+        self: &Arc<Self>,
+        disks: &Disks,
+        batch: NewBatch<'_>,
+        led_since: LeaderEpoch,
+        admission: Admission,
+        now: Now,
+    ) -> Result<Appended, ErrorCode> {
+        let appender = Appender { origin: Origin::Coordinator, acks: Acks::All, led_since: Some(led_since), admission };
+        let appended = self.append(disks, batch, appender, now);
+        appended.map(|(appended, _)| appended).map_err(|refused| refused.code)
+    }
+
+    /// Appends a batch. Returns its position and the number of new records.
+    pub(super) fn append(
+        self: &Arc<Self>,
+        disks: &Disks,
+        batch: NewBatch<'_>,
+        Appender { origin, acks, led_since, admission }: Appender,
+        now: Now,
+    ) -> Result<(Appended, u64), NotWritten> {
+        let settings = self.settings.load();
+        let (appended, is_due, write_back, woken) = self.log.with(|slot| {
+            let standing = self.standing();
+            let role = standing.role;
+            if !role.is_leader || led_since.is_some_and(|since| since != role.led_since) {
+                return Err(NotWritten::not_leader(role));
+            }
+            if acks == Acks::All && role.in_sync < settings.in_sync_min.min(role.replicas) {
+                return Err(ErrorCode::NotEnoughReplicas.into());
+            }
+            self.check_writable()?;
+            let kept = slot.as_mut().ok_or_else(|| standing.absence())?;
+            kept.guards.admit(admission, &batch.header, kept.log.producers(), role.led_since)?;
+            let log_start = kept.log.log_start();
+            let appended = match kept.log.append(batch, role.epoch, origin, now) {
+                Ok(appended) => appended,
+                Err(error) => {
+                    drop(self.show(kept)); // the error may have failed the log
+                    return Err(self.not_appended(&error, log_start));
+                }
+            };
+            kept.guards.on_appended(&batch.header, admission);
+            kept.rolled |= appended.rolled;
+            kept.unsynced_since.get_or_insert(now.instant);
+            let append_time = match settings.rules.timestamp_type {
+                ottla_records::TimestampType::LogAppendTime => appended.duplicate_of.unwrap_or(now.wall),
+                ottla_records::TimestampType::CreateTime => Timestamp::NONE,
+            };
+            let written = Written { base_offset: appended.base_offset, append_time, log_start };
+            // A duplicate batch is acknowledged like the original, which may not be committed yet.
+            let records = if appended.duplicate_of.is_some() { 0 } else { batch.header.records_count as u64 };
+            let (is_due, woken) = self.show(kept);
+            // The batch is already in the log, so returning an error would make the producer send it again.
+            let write_back = kept.log.begin_write_back().unwrap_or_else(|error| {
+                let _told = self.refused(&error);
+                None
+            });
+            Ok((
+                (Appended { written, last_offset: appended.last_offset, led_since: role.led_since }, records),
+                is_due,
+                write_back,
+                woken,
+            ))
+        })?;
+        drop(woken);
+        if is_due {
+            self.sync_soon(disks);
+        } else if let Some(work) = write_back {
+            let this = Arc::clone(self);
+            disks.queue(self.disk(), Work::Sync, move || {
+                let _told = this.finish_flush(Ok(Some(work.run())), None);
+            });
+        }
+        Ok(appended)
+    }
+
+    /// Advances the log start offset to `before`, or to the high watermark for −1, and returns it.
+    ///
+    /// # Errors
+    /// When the partition is not led here, its topic is only compacted, or the offset is beyond the high watermark.
+    pub fn delete_records(&self, before: Offset) -> Result<Offset, ErrorCode> {
+        let (start, woken) = self.serve(LeaderEpoch::NONE, |kept, _| {
+            if !kept.log.settings().cleanup_deletes && self.settings.load().rules.is_compacted {
+                return Err(ErrorCode::PolicyViolation);
+            }
+            self.check_writable()?;
+            let before = if before == Offset::NONE { kept.log.high_watermark() } else { before };
+            let start = kept.log.delete_records(before).map_err(|error| match error {
+                DeleteRecordsError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+                DeleteRecordsError::Storage(error) => self.refused(&error).code,
+            })?;
+            let _ = self.show(kept);
+            // Wakes waiting fetches whose offsets are now out of range.
+            Ok((start, self.standing.turn(|_| ()).1))
+        })?;
+        drop(woken);
+        Ok(start)
+    }
+
+    /// Waits until no in-sync replica has records before an offset, so that no later leader can have them.
+    pub(crate) async fn is_deleted(&self, before: Offset) -> Result<(), ErrorCode> {
+        let is_decided = |standing: &mut Standing, _| {
+            if !standing.role.is_leader || standing.phase != Phase::Open {
+                return Some(Err(ErrorCode::NotLeaderOrFollower));
+            }
+            (before <= standing.start_in_sync).then_some(Ok(()))
+        };
+        self.standing.until(Offset(i64::MAX), is_decided).await
+    }
+}
+
+/// Disk errors.
+impl<F: Files> Partition<F> {
+    /// Fails if the log directory is offline.
+    fn check_writable(&self) -> Result<(), ErrorCode> {
+        self.directory().health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))
+    }
+
+    fn refused(&self, error: &FileError) -> NotWritten {
+        tracing::error!(partition = %self.name, "{error}");
+        self.directory().health.on_refusal(error);
+        ErrorCode::KafkaStorageError.into()
+    }
+
+    fn not_appended(&self, error: &AppendError, log_start: Offset) -> NotWritten {
+        let code = match error {
+            AppendError::Storage(error) => return self.refused(error),
+            AppendError::Producer(refusal) => match refusal {
+                ProducerRefusal::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
+                ProducerRefusal::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+                ProducerRefusal::InvalidTransactionState { .. } => ErrorCode::InvalidTxnState,
+                ProducerRefusal::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
+            },
+            AppendError::LargerThanSegment { .. } => ErrorCode::RecordListTooLarge,
+            AppendError::Batch(_) | AppendError::UnexpectedOffset { .. } => ErrorCode::CorruptMessage,
+        };
+        NotWritten { message: Some(error.to_string()), log_start: Some(log_start), ..code.into() }
+    }
+}
+
+fn refused(refusal: &Refusal, name: &TopicPartition, log: &RefusalLog, now: Now) -> NotWritten {
+    let records = refusal.records.iter().map(|record| (record.index, record.message(name))).collect();
+    let message = refusal.message(name);
+    // Logged here because the administrator who must find the faulty client reads the broker's log, not the client's.
+    log.on_refused(name, &message, now.instant);
+    NotWritten {
+        code: ErrorCode::from_code(refusal.rejection().code()),
+        message: Some(message),
+        records,
+        ..NotWritten::default()
+    }
+}
+
+/// Returns whether Kafka's response includes the log start offset, as it does for a single batch with invalid records
+/// or timestamps.
+fn tells_log_start(refusal: &Refusal) -> bool {
+    let is_one_batch = !matches!(
+        refusal.problem,
+        Problem::NoBatch { .. }
+            | Problem::ManyBatches { .. }
+            | Problem::Magic { .. }
+            | Problem::Unreadable(BatchError::Partial { .. } | BatchError::Legacy { .. })
+    );
+    is_one_batch && matches!(refusal.rejection(), Rejection::InvalidRecord | Rejection::InvalidTimestamp)
+}

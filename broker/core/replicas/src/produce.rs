@@ -1,0 +1,180 @@
+//! Appends a produced batch to its partition, and waits until it can be acknowledged.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+
+use ottla_commit_log::Files;
+use ottla_records::Decompressor;
+use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId};
+use ottla_waiting::backlog::Waiting;
+use ottla_waiting::{Soon, Work, before};
+use ottla_wire::ErrorCode;
+
+use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
+use crate::replicas::Replicas;
+
+/// The options of a produce request.
+#[derive(Clone, Debug)]
+pub struct ProduceOptions {
+    /// The request version, which determines the valid batch formats.
+    pub version: i16,
+    /// When a batch is acknowledged.
+    pub acks: Acks,
+    /// How long to wait for that.
+    pub timeout: Duration,
+    /// The condition for a transactional batch, which the crate `coordinators` sets.
+    pub admission: Admission,
+    /// Shared by all batches of the request.
+    pub expansion: Expansion,
+}
+
+/// Counts the decompressed bytes of one request beyond a normal compression ratio. Each batch has its own limit, but a
+/// request can hold thousands of batches and would keep a thread busy for minutes.
+#[derive(Clone, Debug)]
+pub struct Expansion(Option<Arc<AtomicU64>>);
+
+impl Expansion {
+    /// A batch may grow by this factor without being counted.
+    const USUAL_FACTOR: u64 = 20;
+    /// Beyond this total, batches are rejected with a retriable error. With acks=0 they are lost, like all rejected
+    /// batches.
+    const BYTES_MAX: u64 = 256 << 20;
+
+    /// Creates the counter of one request. A request without compressed batches needs none, which saves an allocation.
+    pub fn new(has_compressed_batch: bool) -> Expansion {
+        Expansion(has_compressed_batch.then(Arc::default))
+    }
+
+    fn count(&self, batch: &[u8], output_bytes: u64) {
+        let Some(total) = &self.0 else { return };
+        total.fetch_add(output_bytes.saturating_sub(Self::USUAL_FACTOR * batch.len() as u64), Ordering::Relaxed);
+    }
+
+    fn check(&self) -> Result<(), NotWritten> {
+        if self.0.as_ref().is_none_or(|total| total.load(Ordering::Relaxed) < Self::BYTES_MAX) {
+            return Ok(());
+        }
+        let message = format!(
+            "The batches before this one in the request decompress to more than {} bytes. Send it again.",
+            Self::BYTES_MAX
+        );
+        Err(NotWritten { message: Some(message), ..ErrorCode::RequestTimedOut.into() })
+    }
+}
+
+/// Counts a produce request while it waits.
+#[derive(Debug)]
+pub struct WaitingProduce(Arc<AtomicUsize>);
+
+impl Drop for WaitingProduce {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+impl<F: Files> Replicas<F> {
+    /// Counts a produce request as waiting until the result is dropped.
+    pub fn begin_waiting(&self) -> WaitingProduce {
+        self.waiting_produces.fetch_add(1, Ordering::Relaxed);
+        WaitingProduce(Arc::clone(&self.waiting_produces))
+    }
+
+    /// Appends a batch. The result is ready immediately, unless the disk is slow or the batch must be synced or
+    /// replicated first.
+    pub fn produce(
+        self: &Arc<Self>,
+        topic: TopicId,
+        index: PartitionIndex,
+        batch: &[u8],
+        options: &ProduceOptions,
+        now: Now,
+    ) -> Soon<Result<Written, NotWritten>> {
+        let partition = match self.get(topic, index) {
+            Ok(partition) => partition,
+            Err(code) => return Soon::Now(Err(code.into())),
+        };
+        let appended = partition.now(&self.disks, |_| self.append(&partition, batch, options, now));
+        let waits = |appended: &Appended| match options.acks {
+            Acks::None => false,
+            Acks::Leader => !partition.is_accepted(appended.last_offset),
+            Acks::All => !partition.is_committed(appended.last_offset, appended.led_since),
+        };
+        match appended {
+            Some(Ok(appended)) if !waits(&appended) => return Soon::Now(Ok(appended.written)),
+            Some(Err(refused)) => return Soon::Now(Err(refused)),
+            Some(Ok(_)) | None => {}
+        }
+        // From here on, the batch is no longer borrowed from the request frame.
+        let appended = match appended {
+            Some(appended) => Ok(appended),
+            None => match partition.hold(batch) {
+                Some(waiting) => Err(waiting),
+                None => return Soon::Now(Err(ErrorCode::RequestTimedOut.into())), // waiting would end in the same error
+            },
+        };
+        let (this, options) = (Arc::clone(self), options.clone());
+        let deadline = self.disks.runtime().sleep_until(now.instant + options.timeout);
+        Soon::Later(Box::pin(async move {
+            let written = async {
+                let appended = match appended {
+                    Ok(appended) => appended?,
+                    Err(waiting) => this.append_later(&partition, waiting, options.clone()).await?,
+                };
+                let (last, since) = (appended.last_offset, appended.led_since);
+                match options.acks {
+                    Acks::None => {}
+                    Acks::Leader => partition.accepted(last, since).await?,
+                    Acks::All => partition.committed(last, since).await?,
+                }
+                Ok(appended.written)
+            };
+            before(deadline, written).await.unwrap_or_else(|| Err(ErrorCode::RequestTimedOut.into()))
+        }))
+    }
+
+    /// Appends on a disk thread, once the log is open.
+    async fn append_later(
+        self: &Arc<Self>,
+        partition: &Arc<Partition<F>>,
+        batch: Waiting,
+        options: ProduceOptions,
+    ) -> Result<Appended, NotWritten> {
+        partition.opened().await;
+        let (this, of, acks) = (Arc::clone(self), Arc::clone(partition), options.acks);
+        let append = move || this.append(&of, &batch, &options, this.disks.runtime().now());
+        match acks {
+            // With acks=0 the producer may disconnect before the batch is written.
+            Acks::None => self.disks.later(partition.disk(), Work::Serve, append).await,
+            // A batch must not be written after its producer has received a timeout.
+            Acks::Leader | Acks::All => self.disks.if_wanted(partition.disk(), Work::Serve, append).await,
+        }
+    }
+
+    fn append(
+        &self,
+        partition: &Arc<Partition<F>>,
+        batch: &[u8],
+        options: &ProduceOptions,
+        now: Now,
+    ) -> Result<Appended, NotWritten> {
+        options.expansion.check()?;
+        self.with_decompressor(|decompressor| {
+            let output_before = decompressor.output_bytes();
+            let appended = partition.produce(&self.disks, batch, options, now, decompressor, &self.refusals);
+            options.expansion.count(batch, decompressor.output_bytes() - output_before);
+            appended
+        })
+    }
+
+    fn with_decompressor<T>(&self, act: impl FnOnce(&mut Decompressor) -> T) -> T {
+        // The pool has one decompressor per concurrent thread. One that a compression bomb has inflated is dropped.
+        const KEPT_BYTES_MAX: usize = 1 << 20;
+        let taken = self.decompressors.lock().pop();
+        let mut decompressor = taken.unwrap_or_default();
+        let done = act(&mut decompressor);
+        if decompressor.kept_bytes() <= KEPT_BYTES_MAX {
+            self.decompressors.lock().push(decompressor);
+        }
+        done
+    }
+}

@@ -1,0 +1,324 @@
+//! Moves replicas between the log directories of this broker (AlterReplicaLogDirs, KIP-113).
+//!
+//! A replica stays in service while a copy grows in the target directory; [`crate::partition`] then swaps the copy in.
+//! A move that is interrupted by a stop restarts at the next start. One that hits an I/O error is abandoned.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+
+use ottla_commit_log::layout::{future_folder, partition_of_future};
+use ottla_commit_log::{Files, LogCopy};
+use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
+use ottla_waiting::{Watched, Work, before, ranks};
+use ottla_wire::ErrorCode;
+
+use crate::partition::{Lacking, NotRelocated, Partition, end_of, follow};
+use crate::replicas::Replicas;
+
+/// The size of one copy step, which bounds the delay for other requests on the same disks.
+const PIECE_BYTES: u32 = 1 << 20;
+
+/// A copy replaces the replica once it lacks less than this. Writes are blocked while the remainder is copied.
+const REST_BYTES: usize = 64 << 10;
+
+/// How often a throttled move checks whether it may continue.
+const THROTTLED: Duration = Duration::from_millis(100);
+
+type Key = (TopicId, PartitionIndex);
+
+/// The relocations in progress.
+#[derive(Debug)]
+pub(crate) struct Relocations(Watched<Moving>);
+
+#[derive(Debug, Default)]
+struct Moving {
+    wanted: BTreeMap<Key, Relocation>,
+    /// The replicas that have a task. A task ends some time after its move is cancelled.
+    tasks: BTreeSet<Key>,
+    is_closing: bool,
+}
+
+/// The progress of one relocation.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Relocation {
+    /// The index of the target directory.
+    pub(crate) to: usize,
+    /// The end offset of the copy.
+    pub(crate) end: Offset,
+    /// The size of the copy.
+    pub(crate) bytes: u64,
+}
+
+/// The next step of a relocation task.
+enum Next {
+    Copy {
+        to: usize,
+    },
+    GiveUp,
+    /// The broker is stopping. The copy stays on disk, so the next start knows about the move.
+    Stop,
+}
+
+impl Relocations {
+    pub(crate) const fn new() -> Relocations {
+        let moving = Moving { wanted: BTreeMap::new(), tasks: BTreeSet::new(), is_closing: false };
+        Relocations(Watched::new(ranks::STANDING, moving, Offset::ZERO))
+    }
+
+    /// Returns all moves in progress.
+    pub(crate) fn all(&self) -> Vec<(Key, Relocation)> {
+        self.0.look(|moving| moving.wanted.iter().map(|(key, relocation)| (*key, *relocation)).collect())
+    }
+
+    /// Returns the replicas that may have a copy, including those whose move was just cancelled and could be requested
+    /// again.
+    pub(crate) fn copying(&self) -> Vec<Key> {
+        self.0.look(|moving| moving.tasks.iter().copied().collect())
+    }
+
+    /// Stops all moves, and waits until they no longer touch any file.
+    pub(crate) async fn stop(&self) {
+        drop(self.0.turn(|moving| moving.is_closing = true).1);
+        self.0.until(Offset::ZERO, |moving, _| moving.tasks.is_empty().then_some(())).await;
+    }
+
+    /// Cancels the move of a replica, if there is one.
+    pub(crate) fn give_up(&self, key: Key) {
+        if self.0.look(|moving| moving.wanted.contains_key(&key)) {
+            drop(self.0.turn(|moving| moving.wanted.remove(&key)).1);
+        }
+    }
+
+    /// Sets the target directory of a replica. Returns whether a task must be started.
+    fn want(&self, key: Key, from: usize, to: usize) -> bool {
+        let (begins, woken) = self.0.turn(|moving| {
+            if from == to {
+                moving.wanted.remove(&key);
+                return false;
+            }
+            if moving.wanted.get(&key).is_none_or(|known| known.to != to) {
+                moving.wanted.insert(key, Relocation { to, end: Offset::ZERO, bytes: 0 });
+            }
+            !moving.is_closing && moving.tasks.insert(key)
+        });
+        drop(woken);
+        begins
+    }
+
+    /// Returns the next step for a replica. Any step other than copying ends its task.
+    fn next(&self, key: Key) -> Next {
+        let (next, woken) = self.0.turn(|moving| {
+            let next = match moving.wanted.get(&key) {
+                _ if moving.is_closing => Next::Stop,
+                Some(relocation) => return Next::Copy { to: relocation.to },
+                None => Next::GiveUp,
+            };
+            moving.tasks.remove(&key);
+            next
+        });
+        drop(woken);
+        next
+    }
+
+    fn end(&self, key: Key, to: usize) {
+        self.0.update(|moving| {
+            if moving.wanted.get(&key).is_some_and(|relocation| relocation.to == to) {
+                moving.wanted.remove(&key);
+            }
+        });
+    }
+
+    fn on_copied(&self, key: Key, end: Offset, bytes: u64) {
+        self.0.update(|moving| {
+            if let Some(relocation) = moving.wanted.get_mut(&key) {
+                (relocation.end, relocation.bytes) = (end, bytes);
+            }
+        });
+    }
+}
+
+impl<F: Files> Replicas<F> {
+    /// Starts moving this broker's replica of a partition to another log directory, and returns immediately.
+    ///
+    /// # Errors
+    /// Kafka's error code if the directory is unknown, offline or cordoned, or if there is no replica. A replica that
+    /// is created later goes into that directory.
+    pub fn relocate(self: &Arc<Self>, name: &TopicPartition, path: &str) -> Result<(), ErrorCode> {
+        let is_name_cut = partition_of_future(&future_folder(name, Uuid::ONE)).as_ref() != Some(name);
+        if is_name_cut {
+            return Err(ErrorCode::InvalidTopicException);
+        }
+        let mut directories = self.directories.iter().filter(|directory| directory.keeps_partitions);
+        let to = directories.find(|directory| directory.path == Path::new(path)).ok_or(ErrorCode::LogDirNotFound)?;
+        if to.health.failure().is_some() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        if to.is_cordoned(&self.view.config()) {
+            return Err(ErrorCode::InvalidReplicaAssignment);
+        }
+        let image = self.view.image();
+        let topic = image.topics.by_text(name.topic.as_str()).filter(|topic| topic.partition(name.partition).is_some());
+        let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let Ok(partition) = self.get(topic.id, name.partition) else {
+            self.prefer(name.clone(), to.place);
+            return Err(ErrorCode::ReplicaNotAvailable);
+        };
+        if partition.directory().health.failure().is_some() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        self.begin_relocation((topic.id, name.partition), partition, to.place);
+        Ok(())
+    }
+
+    fn begin_relocation(self: &Arc<Self>, key: Key, partition: Arc<Partition<F>>, to: usize) {
+        if self.relocations.want(key, partition.directory().place, to) {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_relocating(key, partition)));
+        }
+    }
+
+    /// Restarts the moves that the last stop interrupted.
+    pub fn resume_relocations(self: &Arc<Self>) {
+        let partitions = self.by_topic();
+        for place in self.opened_directories() {
+            let begun = self.directories[place].files.with(|files| {
+                let others = files.iter().flat_map(|files| files.others());
+                let begun = others.filter_map(|(folder, _)| Some((folder.clone(), partition_of_future(folder)?)));
+                begun.collect::<Vec<_>>()
+            });
+            for (folder, name) in begun {
+                self.remove_soon(place, folder);
+                if let Some((topic, partition)) = partitions.iter().find(|(_, partition)| partition.name == name) {
+                    self.begin_relocation((*topic, name.partition), Arc::clone(partition), place);
+                }
+            }
+        }
+    }
+
+    /// Moves a replica to its target directory, which may change meanwhile.
+    async fn keep_relocating(self: Arc<Self>, key: Key, partition: Arc<Partition<F>>) {
+        let relocations = &self.relocations;
+        let mut copy: Option<(usize, LogCopy<F>)> = None;
+        loop {
+            let to = match relocations.next(key) {
+                Next::Copy { to } => Some(to),
+                Next::GiveUp => None,
+                Next::Stop => return,
+            };
+            if let Some((place, stale)) = copy.take_if(|(place, _)| Some(*place) != to) {
+                self.remove_soon(place, stale.folder());
+            }
+            let Some(to) = to else { return };
+            let begun = match copy.take() {
+                Some((_, copy)) => Ok(copy),
+                None => self.begin_copy(key.0, &partition, to).await,
+            };
+            let folder = begun.as_ref().map(LogCopy::folder).ok();
+            let copied = match begun {
+                Ok(copy) => self.copy_piece(&partition, to, copy).await,
+                Err(error) => Err(error),
+            };
+            match copied {
+                Ok(Some(more)) => {
+                    relocations.on_copied(key, more.log.log_end(), more.log.bytes());
+                    copy = Some((to, more));
+                    self.throttle_relocation(key, to).await;
+                }
+                Ok(None) => {
+                    relocations.end(key, to);
+                    let image = self.view.image();
+                    if let Some(described) = image.topics.partition(key.0, key.1) {
+                        self.check_assigned(&image, key.0, &partition, described);
+                    }
+                }
+                // The partition was deleted.
+                Err(NotRelocated::Closed) => {
+                    folder.into_iter().for_each(|folder| self.remove_soon(to, folder));
+                    relocations.give_up(key);
+                }
+                Err(error) => {
+                    let directory = self.directories[to].path.display();
+                    tracing::error!(partition = %partition.name, "cannot move the replica to {directory}: {error}");
+                    if let Some(refusal) = error.refusal() {
+                        self.on_refusal(refusal);
+                    }
+                    folder.into_iter().for_each(|folder| self.remove_soon(to, folder));
+                    relocations.end(key, to);
+                }
+            }
+        }
+    }
+
+    async fn begin_copy(
+        &self,
+        topic: TopicId,
+        partition: &Arc<Partition<F>>,
+        to: usize,
+    ) -> Result<LogCopy<F>, NotRelocated> {
+        partition.opened().await;
+        let (to, partition, unique) = (self.directory(to), Arc::clone(partition), self.unique());
+        let (disk, now) = (to.disk, self.disks.runtime().now());
+        let begin = move || {
+            let settings = Arc::clone(&partition.settings.load().log);
+            let begun = to.files.with(|files| {
+                files.as_ref().map(|files| files.begin_copy(&partition.name, topic, settings, unique, now))
+            });
+            Ok(begun.ok_or(NotRelocated::Closed)??)
+        };
+        self.disks.later(disk, Work::Upkeep, begin).await
+    }
+
+    /// Copies the next chunk. If little remains after that, swaps the copy in and returns `None`.
+    async fn copy_piece(
+        self: &Arc<Self>,
+        partition: &Arc<Partition<F>>,
+        to: usize,
+        mut copy: LogCopy<F>,
+    ) -> Result<Option<LogCopy<F>>, NotRelocated> {
+        let (reading, end) = (Arc::clone(partition), end_of(&copy.log));
+        let bytes_max = PIECE_BYTES.min(copy.log.settings().segment_bytes);
+        let lacking = self.disks.later(partition.disk(), Work::Upkeep, move || reading.lacking(end, bytes_max)).await?;
+        let lacks_little = match &lacking {
+            Lacking::Nothing => true,
+            Lacking::Records(records) => records.len() < REST_BYTES,
+            Lacking::Cut(..) | Lacking::Start(_) => false,
+        };
+        let (this, partition, to) = (Arc::clone(self), Arc::clone(partition), self.directory(to));
+        let disk = to.disk;
+        let work = move || {
+            let now = this.disks.runtime().now();
+            follow(&mut copy, &lacking, now)?;
+            if let Lacking::Records(records) = &lacking {
+                this.throttles.relocation.on_copied(records.len() as u64, now.instant);
+            }
+            if !lacks_little {
+                return Ok(Some(copy));
+            }
+            // Sync before the replica is locked, because it can take long.
+            copy.log.flush()?;
+            let from = partition.directory().place;
+            let replaced = partition.relocate(copy, &to, this.unique(), now)?;
+            tracing::info!(partition = %partition.name, directory = %to.path.display(), "the replica has moved");
+            this.remove_soon(from, replaced.folder);
+            if let Err(refusal) = replaced.synced {
+                this.on_refusal(&refusal);
+            }
+            Ok(None)
+        };
+        self.disks.later(disk, Work::Upkeep, work).await
+    }
+
+    /// Waits until the throttle allows more copying, or the move is cancelled.
+    async fn throttle_relocation(&self, key: Key, to: usize) {
+        while self.throttles.relocation.is_exceeded(self.disks.runtime().now().instant) {
+            let ends = |moving: &mut Moving, _| {
+                let is_wanted = moving.wanted.get(&key).is_some_and(|relocation| relocation.to == to);
+                (moving.is_closing || !is_wanted).then_some(())
+            };
+            let ends = self.relocations.0.until(Offset::ZERO, ends);
+            if before(self.disks.sleep(THROTTLED), ends).await.is_some() {
+                return;
+            }
+        }
+    }
+}

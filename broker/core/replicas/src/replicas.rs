@@ -1,0 +1,391 @@
+//! The local replicas: the table of partitions, their log directories, and their creation and deletion as the metadata
+//! changes.
+//!
+//! Partitions appear in and disappear from the table immediately, and their files follow on disk threads. Requests for
+//! a partition that is being opened wait for it. A hanging disk blocks only its own partitions.
+
+mod close;
+mod folders;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+use ottla_commit_log::{FileError, Files};
+use ottla_config::BrokerConfig;
+use ottla_controller::metadata_partition;
+use ottla_metadata::Image;
+use ottla_metadata::image::Topic;
+use ottla_peers::{ClusterView, Peers};
+use ottla_records::Decompressor;
+use ottla_vocabulary::{Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, Soon, Work, all, before, ranks};
+use ottla_wire::ErrorCode;
+use parking_lot::{Mutex, RwLock};
+
+use crate::assign::Assignments;
+use crate::cleaner::Schedule;
+use crate::counts::TrafficCounts;
+use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
+use crate::fetcher::Fetchers;
+use crate::partition::{Followers, Partition, Phase};
+use crate::refusal_log::RefusalLog;
+use crate::relocations::Relocations;
+use crate::settings;
+use crate::throttle::Throttles;
+use crate::wall_clock::WallClock;
+
+/// The directories in which each partition was found at startup, with the topic id if the folder records one.
+type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
+
+type Partitions<F> = Map<(TopicId, PartitionIndex), Arc<Partition<F>>>;
+
+/// Returns the size and the free space of a directory's volume, in bytes. May block on the disk.
+pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
+
+/// All replicas of this node.
+pub struct Replicas<F: Files> {
+    pub(crate) files: F,
+    pub(crate) volumes: Option<Volumes>,
+    pub(crate) disks: Disks,
+    own: NodeId,
+    pub(crate) view: Arc<ClusterView>,
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) fetchers: Fetchers,
+    pub(crate) assignments: Assignments,
+    pub(crate) entropy: Arc<Entropy>,
+    pub(crate) directories: Vec<Arc<Directory<F>>>,
+    table: RwLock<Partitions<F>>,
+    /// Set until all partitions that existed before startup have been placed.
+    found: Lock<Option<FoundFolders>>,
+    topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
+    /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
+    pub(crate) other_counts: TrafficCounts,
+    pub(crate) refusals: RefusalLog,
+    pub(crate) decompressors: Mutex<Vec<Decompressor>>,
+    /// The number of waiting produce requests. They are futures, which cannot be enumerated.
+    pub(crate) waiting_produces: Arc<AtomicUsize>,
+    is_closing: AtomicBool,
+    /// A log was found to have lost synced records.
+    has_lost: AtomicBool,
+    /// The replicas that are moving between directories.
+    pub(crate) relocations: Relocations,
+    /// The requested directories of replicas that do not exist yet.
+    preferred: Lock<BTreeMap<TopicPartition, usize>>,
+    pub(crate) throttles: Throttles,
+    pub(crate) wall_clock: WallClock,
+    pub(crate) cleaner: Lock<Schedule<F>>,
+}
+
+impl<F: Files> core::fmt::Debug for Replicas<F> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Replicas").field("own", &self.own).finish_non_exhaustive()
+    }
+}
+
+impl<F: Files> Replicas<F> {
+    /// Creates an empty table. Partitions are added as the metadata names them.
+    pub fn new(
+        files: F,
+        volumes: Option<Volumes>,
+        disks: Disks,
+        view: Arc<ClusterView>,
+        peers: Arc<Peers>,
+        entropy: Arc<Entropy>,
+        directories: Vec<FoundDirectory<F>>,
+    ) -> Replicas<F> {
+        let mut found = FoundFolders::new();
+        let kept = directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions);
+        for (place, directory) in kept {
+            let partitions = directory.opened.iter().flat_map(|files| files.partitions());
+            for one in partitions.filter(|one| one.partition != metadata_partition()) {
+                found.entry(one.partition.clone()).or_default().push((place, one.topic));
+            }
+        }
+        let directories =
+            directories.into_iter().enumerate().map(|(place, found)| Arc::new(Directory::new(place, found)));
+        Replicas {
+            files,
+            volumes,
+            disks,
+            own: view.identity.node_id,
+            view,
+            peers,
+            fetchers: Fetchers::new(),
+            assignments: Assignments::new(),
+            entropy,
+            directories: directories.collect(),
+            table: RwLock::default(),
+            found: Lock::new(ranks::TABLE, Some(found)),
+            topic_counts: RwLock::default(),
+            other_counts: TrafficCounts::default(),
+            refusals: RefusalLog::default(),
+            decompressors: Mutex::default(),
+            waiting_produces: Arc::default(),
+            is_closing: AtomicBool::new(false),
+            has_lost: AtomicBool::new(false),
+            relocations: Relocations::new(),
+            preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
+            throttles: Throttles::default(),
+            wall_clock: WallClock::new(),
+            cleaner: Lock::new(ranks::TABLE, Schedule::new()),
+        }
+    }
+
+    /// Returns all log directories. Their positions here are their indexes.
+    pub fn directories(&self) -> &[Arc<Directory<F>>] {
+        &self.directories
+    }
+
+    /// Returns a log directory by its index.
+    pub(crate) fn directory(&self, place: usize) -> Arc<Directory<F>> {
+        Arc::clone(&self.directories[place])
+    }
+
+    /// Returns a random id.
+    pub(crate) fn unique(&self) -> Uuid {
+        self.entropy.uuid()
+    }
+
+    /// Sets the directory for a replica that is created later. The controller's assignment takes precedence.
+    pub(crate) fn prefer(&self, name: TopicPartition, place: usize) {
+        self.preferred.with(|preferred| preferred.insert(name, place));
+    }
+
+    /// Reports an I/O error that belongs to no single partition to its directory.
+    pub(crate) fn on_refusal(&self, error: &FileError) {
+        let directory = self.directories.iter().find(|directory| error.path.starts_with(&directory.path));
+        if let Some(directory) = directory {
+            directory.health.on_refusal(error);
+        }
+    }
+
+    /// Returns a local partition.
+    ///
+    /// # Errors
+    /// NOT_LEADER_OR_FOLLOWER if it has no replica here.
+    pub fn get(&self, topic: TopicId, index: PartitionIndex) -> Result<Arc<Partition<F>>, ErrorCode> {
+        self.table.read().get(&(topic, index)).cloned().ok_or(ErrorCode::NotLeaderOrFollower)
+    }
+
+    /// Runs a function on a partition, inline if its log is open and this thread may block on its disk.
+    pub fn with_partition<T: Send + 'static>(
+        &self,
+        topic: TopicId,
+        index: PartitionIndex,
+        act: impl FnOnce(&Partition<F>) -> Result<T, ErrorCode> + Send + 'static,
+    ) -> Soon<Result<T, ErrorCode>> {
+        match self.get(topic, index) {
+            Ok(partition) => partition.soon(&self.disks, act),
+            Err(code) => Soon::Now(Err(code)),
+        }
+    }
+
+    /// Returns all local partitions.
+    pub(crate) fn all(&self) -> Vec<Arc<Partition<F>>> {
+        self.table.read().values().cloned().collect()
+    }
+
+    /// Returns all local partitions with their topic ids.
+    pub(crate) fn by_topic(&self) -> Vec<(TopicId, Arc<Partition<F>>)> {
+        self.table.read().iter().map(|((topic, _), partition)| (*topic, Arc::clone(partition))).collect()
+    }
+
+    /// Returns the partitions in one directory.
+    pub(crate) fn of_directory(&self, place: usize) -> Vec<Arc<Partition<F>>> {
+        self.table.read().values().filter(|partition| partition.directory().place == place).cloned().collect()
+    }
+
+    /// Returns the indexes of the directories that could be opened at startup.
+    pub fn opened_directories(&self) -> impl Iterator<Item = usize> {
+        self.directories.iter().enumerate().filter(|(_, directory)| directory.id.is_some()).map(|(place, _)| place)
+    }
+
+    /// Waits until all logs have opened or failed to. Does not wait for a hanging disk, whose requests keep waiting.
+    pub async fn opened(self: &Arc<Self>) {
+        let opened = self.opened_directories().map(|place| {
+            let this = Arc::clone(self);
+            Box::pin(async move { this.opened_in(place).await }) as BoxFuture<()>
+        });
+        all(opened.collect()).await;
+    }
+
+    async fn opened_in(&self, place: usize) {
+        let partitions = self.of_directory(place);
+        let mut left = partitions.len();
+        for partition in &partitions {
+            while before(self.disks.sleep(SILENCE_MAX), partition.opened()).await.is_none() {
+                // A disk that opened another log meanwhile is slow, not hanging.
+                let opening = partitions.iter().filter(|one| one.standing().phase == Phase::Opening).count();
+                if opening == left {
+                    let directory = self.directories[place].path.display();
+                    tracing::error!(%directory, logs = left, "the disk hangs; starting while requests for these logs wait");
+                    return;
+                }
+                left = opening;
+            }
+        }
+    }
+
+    /// Returns the traffic counters of a topic.
+    pub(crate) fn counts_of(&self, topic: &TopicName) -> Arc<TrafficCounts> {
+        if let Some(counts) = self.topic_counts.read().get(topic) {
+            return Arc::clone(counts);
+        }
+        Arc::clone(self.topic_counts.write().entry(topic.clone()).or_default())
+    }
+
+    /// Returns the traffic counters of all topics that have any.
+    pub(crate) fn topic_counts(&self) -> Vec<(TopicName, Arc<TrafficCounts>)> {
+        self.topic_counts.read().iter().map(|(topic, counts)| (topic.clone(), Arc::clone(counts))).collect()
+    }
+
+    /// Applies a partition's state from the image, and returns the partition if it has a replica here. Deletes a
+    /// replica that was reassigned to another broker.
+    pub fn apply(
+        self: &Arc<Self>,
+        config: &BrokerConfig,
+        image: &Image,
+        topic: &Topic,
+        index: PartitionIndex,
+        described: &ottla_metadata::image::Partition,
+    ) -> Option<Arc<Partition<F>>> {
+        let partition = self.place(config, image, topic, index, described)?;
+        self.check_assigned(image, topic.id, &partition, described);
+        Some(partition)
+    }
+
+    fn place(
+        self: &Arc<Self>,
+        config: &BrokerConfig,
+        image: &Image,
+        topic: &Topic,
+        index: PartitionIndex,
+        described: &ottla_metadata::image::Partition,
+    ) -> Option<Arc<Partition<F>>> {
+        let known = self.get(topic.id, index);
+        if !described.replicas.contains(&self.own) {
+            if let Ok(partition) = known {
+                tracing::info!(partition = %partition.name, "deleting a replica that was reassigned to another broker");
+                // Requests that wait are told that another broker leads.
+                partition.describe(&self.disks, described);
+                self.delete(topic.id, index);
+            }
+            return None;
+        }
+        if self.is_closing.load(Ordering::Acquire) {
+            return None;
+        }
+        if let Ok(partition) = known {
+            partition.describe(&self.disks, described);
+            return Some(partition);
+        }
+        let name = TopicPartition::new(topic.name.clone(), index);
+        let place = self.choose(config, &name, topic.id, described.directory_of(self.own));
+        let directory = Arc::clone(&self.directories[place]);
+        let id = directory.id;
+        let settings = settings::of_topic(config, image, &topic.name);
+        let counts = self.counts_of(&topic.name);
+        let followers = Followers::new(self.own, described.clone(), self.disks.runtime().now().instant);
+        let partition = Arc::new(Partition::new(name, directory, settings, counts, followers));
+        self.table.write().insert((topic.id, index), Arc::clone(&partition));
+        match id {
+            Some(_) => self.open_soon(&partition, topic.id),
+            None => partition.enter(Phase::Refused),
+        }
+        Some(partition)
+    }
+
+    /// Chooses the directory of a new replica: the one that already has its folder, else the one that the controller
+    /// assigned, else (as in Kafka) the writable, uncordoned directory with the fewest partitions.
+    ///
+    /// A replica that existed before startup and was not found is assumed to be in a directory that could not be
+    /// opened, if there is one. Anywhere else it would start empty.
+    fn choose(&self, config: &BrokerConfig, name: &TopicPartition, topic: TopicId, wanted: Option<Uuid>) -> usize {
+        let (found, is_new) = self.found.with(|found| match found {
+            Some(found) => (found.remove(name).unwrap_or_default(), false),
+            None => (Vec::new(), true),
+        });
+        let is_wanted = |one: &Arc<Directory<F>>| one.keeps_partitions && one.id.is_some() && one.id == wanted;
+        let wanted = || self.directories.iter().position(is_wanted);
+        let ours = found.iter().filter(|(_, id)| id.is_none_or(|id| id == topic)).map(|(place, _)| *place);
+        // Of several copies, only the one in the directory that the controller knows is certain to be complete.
+        let here = ours.clone().find(|place| Some(*place) == wanted()).or_else(|| ours.clone().next());
+        let unopened = || self.directories.iter().position(|directory| directory.id.is_none()).filter(|_| !is_new);
+        let preferred = self.preferred.with(|preferred| preferred.remove(name));
+        here.or_else(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| {
+            let mut logs = vec![0usize; self.directories.len()];
+            self.table.read().values().for_each(|partition| logs[partition.directory().place] += 1);
+            let busyness = |place: &usize| {
+                let directory = &self.directories[*place];
+                (directory.health.failure().is_some(), directory.is_cordoned(config), logs[*place])
+            };
+            let places = (0..logs.len()).filter(|place| self.directories[*place].keeps_partitions);
+            places.min_by_key(busyness).unwrap_or(0)
+        })
+    }
+
+    /// Applies a new configuration of the broker to the throttles and to all topics.
+    pub fn reconfigure(&self, config: &BrokerConfig, image: &Image) {
+        self.throttles.configure(config);
+        for topic in image.topics.iter() {
+            self.reconfigure_topic(config, image, topic);
+        }
+    }
+
+    /// Applies the current settings to all partitions of a topic.
+    pub fn reconfigure_topic(&self, config: &BrokerConfig, image: &Image, topic: &Topic) {
+        let settings = settings::of_topic(config, image, &topic.name);
+        for index in topic.partitions.keys() {
+            if let Ok(partition) = self.get(topic.id, *index) {
+                partition.set_settings(&self.disks, settings.clone());
+            }
+        }
+    }
+
+    /// Removes a deleted or reassigned partition and wakes its waiters. Its files are deleted later.
+    pub fn delete(self: &Arc<Self>, topic: TopicId, index: PartitionIndex) {
+        let removed = self.table.write().remove(&(topic, index));
+        let Some(partition) = removed else { return };
+        partition.enter(Phase::Closed);
+        self.relocations.give_up((topic, index));
+        let this = Arc::clone(self);
+        self.disks.queue(partition.disk(), Work::Arrange, move || this.delete_files(&partition, topic));
+    }
+
+    /// Moves the counters of a deleted topic to `other_counts`, so that the sum over all topics never decreases.
+    pub fn absorb_counts(&self, topic: &TopicName) {
+        let removed = self.topic_counts.write().remove(topic);
+        if let Some(counts) = removed {
+            self.other_counts.absorb(counts.read());
+        }
+    }
+
+    /// Returns whether this broker should be fenced because the disks of these directories hang. That is the case if
+    /// another replica can take over a partition on them, and no healthy partition depends on this broker alone.
+    pub fn must_hand_over(&self, hanging: &BTreeSet<usize>) -> bool {
+        if hanging.is_empty() {
+            return false;
+        }
+        let led = self.all().into_iter().map(|one| (one.standing().role, one.directory().place));
+        let led: Vec<(bool, bool)> = led
+            .filter(|(role, _)| role.is_leader)
+            .map(|(role, place)| (hanging.contains(&place), 1 < role.in_sync))
+            .collect();
+        led.contains(&(true, true)) && !led.contains(&(false, false))
+    }
+
+    /// Retries opening the logs that failed to open.
+    pub(crate) fn retry_refused(self: &Arc<Self>, place: usize) {
+        let all = self.table.read();
+        let refused = all.iter().filter(|(_, partition)| partition.directory().place == place);
+        let refused: Vec<_> = refused.map(|((topic, _), partition)| (*topic, Arc::clone(partition))).collect();
+        drop(all);
+        for (topic, partition) in refused {
+            if partition.standing().phase == Phase::Refused {
+                self.open_soon(&partition, topic);
+            }
+        }
+    }
+}

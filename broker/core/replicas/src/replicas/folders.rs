@@ -1,0 +1,161 @@
+//! The folders of local replicas: opening, creating and deleting logs, and setting strays aside. This runs on disk
+//! threads.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use ottla_commit_log::layout::stray_folder;
+use ottla_commit_log::{FileError, Files, Log, LogDirectory};
+use ottla_controller::metadata_partition;
+use ottla_vocabulary::{TopicId, TopicPartition};
+use ottla_waiting::Work;
+
+use super::Replicas;
+use crate::partition::{Partition, Phase};
+use crate::settings::TopicSettings;
+
+impl<F: Files> Replicas<F> {
+    pub(super) fn open_soon(self: &Arc<Self>, partition: &Arc<Partition<F>>, topic: TopicId) {
+        let (this, partition) = (Arc::clone(self), Arc::clone(partition));
+        self.disks.queue(partition.disk(), Work::Arrange, move || this.open(&partition, topic));
+    }
+
+    fn open(&self, partition: &Arc<Partition<F>>, topic: TopicId) {
+        if matches!(partition.standing().phase, Phase::Closed | Phase::Open) {
+            return;
+        }
+        let settings = partition.settings.load_full();
+        let directory = partition.directory();
+        let opened = directory
+            .files
+            .with(|files| files.as_mut().map(|files| self.open_or_create(files, &partition.name, topic, &settings)));
+        match opened {
+            Some(Ok(log)) => partition.open(log),
+            Some(Err(error)) => {
+                // Opening is retried every second, but logged only once.
+                if partition.standing().phase != Phase::Refused {
+                    tracing::error!(partition = %partition.name, "open the partition's log: {error}");
+                }
+                partition.directory().health.on_refusal(&error);
+                partition.enter(Phase::Refused);
+            }
+            None => partition.enter(Phase::Closed),
+        }
+    }
+
+    /// Opens a partition's log if the directory has it, and creates it otherwise.
+    fn open_or_create(
+        &self,
+        directory: &mut LogDirectory<F>,
+        name: &TopicPartition,
+        topic: TopicId,
+        settings: &TopicSettings,
+    ) -> Result<Log<F>, FileError> {
+        let now = self.disks.runtime().now();
+        let folder = directory.path().join(name.to_string());
+        let is_there = self.files.facts(&folder)?.is_some();
+        let mut found = directory.partitions().iter();
+        let is_known = found.any(|found| found.partition == *name && found.topic.is_none_or(|id| id == topic));
+        let log = Arc::clone(&settings.log);
+        if is_known && is_there {
+            directory.adopt(name, topic)?;
+            let (log, recovery) = directory.open_log(name, log, now)?;
+            if recovery.lost_synced {
+                self.note_loss(name);
+            }
+            if 0 < recovery.bytes_cut {
+                let bytes = recovery.bytes_cut;
+                tracing::warn!(partition = %name, bytes, "truncated incomplete batches after an unclean stop");
+            }
+            return Ok(log);
+        }
+        if self.found.with(|found| found.is_some()) && directory.had_records(name) {
+            self.note_loss(name);
+        }
+        // A creation that failed halfway is retried every second, and must not leave a stray folder each time.
+        if is_there && !directory.remove_unused(name, topic)? {
+            self.set_aside(directory.path(), name)?;
+        }
+        directory.create_log(name, topic, log, now)
+    }
+
+    /// Records a loss of data, so that the registration does not claim a clean shutdown.
+    fn note_loss(&self, partition: &TopicPartition) {
+        tracing::error!(%partition, "synced records are missing; this broker will register as stopped uncleanly");
+        self.has_lost.store(true, Ordering::Release);
+    }
+
+    /// Returns whether records that were synced before startup are missing.
+    pub fn has_lost(&self) -> bool {
+        self.has_lost.load(Ordering::Acquire)
+    }
+
+    /// Renames the folder of an unknown topic as a stray instead of deleting it, because an administrator may still
+    /// want the data.
+    fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<(), FileError> {
+        let folder = directory.join(partition.to_string());
+        let stray = directory.join(stray_folder(partition, self.entropy.uuid()));
+        tracing::warn!(folder = %folder.display(), stray = %stray.display(), "renaming the folder of a partition that is not in the metadata");
+        self.files.rename(&folder, &stray)
+    }
+
+    pub(super) fn delete_files(self: &Arc<Self>, partition: &Partition<F>, topic: TopicId) {
+        let (log, unique) = (partition.close(), self.entropy.uuid());
+        let directory = partition.directory();
+        let deleted = directory.files.with(|files| {
+            let files = files.as_mut()?;
+            let deleted = match log {
+                Some(log) => files.delete_log(&partition.name, log, unique).map(Some),
+                // If the folder stayed, it would be mistaken for the replica should the partition ever return.
+                None => files.delete_unopened(&partition.name, topic, unique),
+            };
+            deleted.transpose()
+        });
+        match deleted {
+            Some(Ok(folder)) => self.remove_soon(directory.place, folder),
+            Some(Err(error)) => {
+                tracing::error!(partition = %partition.name, "delete the partition: {error}");
+                partition.directory().health.on_refusal(&error);
+            }
+            None => {}
+        }
+    }
+
+    /// Queues the removal of a folder that was renamed for deletion.
+    pub(crate) fn remove_soon(self: &Arc<Self>, place: usize, folder: String) {
+        let this = Arc::clone(self);
+        self.disks.queue(self.directories[place].disk, Work::Upkeep, move || this.remove(place, folder));
+    }
+
+    /// Sets aside the folders of unknown partitions, and removes those already marked for deletion. Partitions that
+    /// appear after this are new.
+    pub fn set_strays_aside(self: &Arc<Self>) {
+        self.found.with(|found| *found = None);
+        for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
+            let this = Arc::clone(self);
+            self.disks.queue(self.directories[place].disk, Work::Arrange, move || this.set_strays_aside_in(place));
+        }
+    }
+
+    fn set_strays_aside_in(self: &Arc<Self>, place: usize) {
+        let ours = self.of_directory(place);
+        let ours: BTreeSet<&TopicPartition> = ours.iter().map(|one| &one.name).collect();
+        let directory = &self.directories[place];
+        let (found, deleted) = directory.files.with(|files| {
+            let Some(files) = files else { return (Vec::new(), Vec::new()) };
+            let found = files.partitions().iter().filter(|found| found.partition != metadata_partition());
+            let deleted = files.others().iter().filter(|(name, _)| name.ends_with("-delete"));
+            let found: Vec<TopicPartition> = found.map(|found| found.partition.clone()).collect();
+            (found, deleted.map(|(name, _)| name.clone()).collect::<Vec<_>>())
+        });
+        for partition in found.iter().filter(|partition| !ours.contains(partition)) {
+            let is_there = matches!(self.files.facts(&directory.path.join(partition.to_string())), Ok(Some(_)));
+            if is_there && let Err(error) = self.set_aside(&directory.path, partition) {
+                tracing::error!("set a stray partition aside: {error}");
+            }
+        }
+        deleted.into_iter().for_each(|folder| self.remove_soon(place, folder));
+    }
+}

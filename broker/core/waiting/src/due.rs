@@ -1,0 +1,34 @@
+//! A resettable timer for the next deadline of a component.
+
+use ottla_vocabulary::{Instant, Offset};
+
+use crate::{Disks, Watched, Woken, before, ranks};
+
+/// A deadline that any caller can set and one task waits for.
+#[derive(Debug)]
+pub struct Due(Watched<Option<Instant>>);
+
+impl Due {
+    /// Creates a timer with an initial deadline.
+    pub const fn new(at: Option<Instant>) -> Due {
+        Due(Watched::new(ranks::STANDING, at, Offset::ZERO))
+    }
+
+    /// Sets or clears the deadline. The waiting task is woken when the result is dropped.
+    pub fn set(&self, at: Option<Instant>) -> Woken {
+        if self.0.look(|known| *known == at) { Woken::default() } else { self.0.turn(|known| *known = at).1 }
+    }
+
+    /// Waits until the deadline passes or is changed. Returns whether it has passed.
+    pub async fn has_come(&self, disks: &Disks) -> bool {
+        let due = self.0.look(|due| *due);
+        let changed = self.0.until(Offset::ZERO, |now, _| (*now != due).then_some(()));
+        match due {
+            Some(due) => before(disks.runtime().sleep_until(due), changed).await.is_none(),
+            None => {
+                changed.await;
+                false
+            }
+        }
+    }
+}
