@@ -1,7 +1,7 @@
 //! Binds the listening sockets and accepts connections within the configured limits.
 
 use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
@@ -10,7 +10,8 @@ use anyhow::{Context, Result, anyhow};
 use ottla_api::Listener;
 use ottla_config::broker::sections::NetworkConfig;
 use ottla_config::{BrokerConfig, Endpoint};
-use tokio::net::{TcpListener, TcpStream, lookup_host};
+use rustix::net::sockopt;
+use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
 use tokio::sync::Semaphore;
 
 use crate::connection::{Limits, refused, serve};
@@ -149,8 +150,7 @@ pub(crate) fn bind(
     backlog: u32,
     buffers: Buffers,
 ) -> Result<TcpListener> {
-    let socket = if address.is_ipv4() { tokio::net::TcpSocket::new_v4() } else { tokio::net::TcpSocket::new_v6() };
-    let bound = socket.and_then(|socket| {
+    let bound = socket_for(address).and_then(|(socket, address)| {
         socket.set_reuseaddr(true)?;
         if let Some(bytes) = buffers.send {
             socket.set_send_buffer_size(bytes)?;
@@ -170,6 +170,26 @@ pub(crate) fn bind(
     })
 }
 
+/// Creates a socket for an address, and returns it with the address to bind. As in Java, `0.0.0.0` and `::` both stand
+/// for all addresses of both families, unless the kernel has no IPv6.
+fn socket_for(address: SocketAddr) -> std::io::Result<(TcpSocket, SocketAddr)> {
+    if address.ip().is_unspecified()
+        && let Ok(socket) = TcpSocket::new_v6()
+        && sockopt::set_ipv6_v6only(&socket, false).is_ok()
+    {
+        return Ok((socket, SocketAddr::from((Ipv6Addr::UNSPECIFIED, address.port()))));
+    }
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    Ok((socket, address))
+}
+
+/// Accepts one connection. A dual-stack socket reports an IPv4 peer as `::ffff:a.b.c.d`, but quotas, limits and group
+/// descriptions need its IPv4 address.
+async fn next_connection(socket: &TcpListener) -> std::io::Result<(TcpStream, SocketAddr)> {
+    let (stream, address) = socket.accept().await?;
+    Ok((stream, SocketAddr::new(address.ip().to_canonical(), address.port())))
+}
+
 /// Accepts connections until the task is dropped. As in Kafka, the controller's listener has its own `crowd`, so that
 /// clients cannot block access to the controller.
 pub(crate) async fn accept(
@@ -184,7 +204,7 @@ pub(crate) async fn accept(
     loop {
         crowd.rate.wait(name, rate_limits(&shell.node.config(), name)).await;
         crowd.room(name, || admission(&shell.node.config(), name, None)).await;
-        match socket.accept().await {
+        match next_connection(&socket).await {
             Ok((stream, address)) => {
                 // The configuration may have changed while waiting for a connection.
                 let rates = rate_limits(&shell.node.config(), name);
@@ -285,6 +305,21 @@ async fn connection(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn listen_on(address: &str) -> TcpListener {
+        bind("A", address.parse().unwrap(), "", 8, Buffers::default()).unwrap()
+    }
+
+    #[tokio::test]
+    async fn the_wildcard_address_serves_both_families_and_peers_keep_their_own() {
+        let socket = listen_on("0.0.0.0:0");
+        let port = socket.local_addr().unwrap().port();
+        let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
+        for host in ["127.0.0.1"].into_iter().chain(has_ipv6.then_some("::1")) {
+            let client = TcpStream::connect((host, port)).await.unwrap();
+            assert_eq!(next_connection(&socket).await.unwrap().1, client.local_addr().unwrap());
+        }
+    }
 
     #[test]
     fn a_listener_that_is_not_advertised_takes_no_clients_from_the_one_between_brokers() {

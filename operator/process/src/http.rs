@@ -4,6 +4,7 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -43,12 +44,8 @@ impl Readiness {
 ///
 /// # Errors
 /// When the address cannot be bound.
-pub(crate) async fn serve(
-    address: std::net::SocketAddr,
-    metrics: Arc<Metrics>,
-    readiness: Readiness,
-) -> Result<std::net::SocketAddr> {
-    let listener = TcpListener::bind(address).await.with_context(|| format!("listen on {address}"))?;
+pub(crate) async fn serve(address: SocketAddr, metrics: Arc<Metrics>, readiness: Readiness) -> Result<SocketAddr> {
+    let listener = bind(address).await.with_context(|| format!("listen on {address}"))?;
     let bound = listener.local_addr().context("get the listener's address")?;
     tokio::spawn(async move {
         let mut open = VecDeque::<JoinHandle<()>>::new();
@@ -87,6 +84,16 @@ pub(crate) async fn serve(
     Ok(bound)
 }
 
+/// Binds an address. `[::]` serves both families, or only IPv4 if the kernel has no IPv6.
+async fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
+    match TcpListener::bind(address).await {
+        Err(_) if address.ip() == Ipv6Addr::UNSPECIFIED => {
+            TcpListener::bind((Ipv4Addr::UNSPECIFIED, address.port())).await
+        }
+        bound => bound,
+    }
+}
+
 fn answer(path: &str, metrics: &Metrics, readiness: &Readiness) -> Response<Full<Bytes>> {
     let (status, content_type, body) = match path {
         "/healthy" | "/healthz" | "/livez" => (StatusCode::OK, "text/plain", "healthy\n".to_owned()),
@@ -109,6 +116,16 @@ mod tests {
     use tokio::net::TcpStream;
 
     use super::*;
+
+    #[tokio::test]
+    async fn the_wildcard_address_serves_both_families() {
+        let listener = bind("[::]:0".parse().unwrap()).await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let has_ipv6 = TcpListener::bind("[::1]:0").await.is_ok();
+        for host in ["127.0.0.1"].into_iter().chain(has_ipv6.then_some("::1")) {
+            TcpStream::connect((host, port)).await.unwrap();
+        }
+    }
 
     #[tokio::test]
     async fn idle_connections_keep_no_probe_waiting() {

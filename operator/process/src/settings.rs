@@ -70,7 +70,7 @@ impl Settings {
             .text("STRIMZI_OPERATOR_NAME")
             .or_else(|| variables.text("HOSTNAME"))
             .unwrap_or("ottla-operator".into());
-        let http_address = variables.text("OTTLA_HTTP_ADDRESS").unwrap_or_else(|| "0.0.0.0:8080".to_owned());
+        let http_address = variables.text("OTTLA_HTTP_ADDRESS").unwrap_or_else(|| "[::]:8080".to_owned());
         let log_json = match variables.text("OTTLA_LOG_FORMAT").as_deref() {
             None | Some("text") => false,
             Some("json") => true,
