@@ -152,6 +152,8 @@ pub(crate) fn bind(
 ) -> Result<TcpListener> {
     let bound = socket_for(address).and_then(|(socket, address)| {
         socket.set_reuseaddr(true)?;
+        // Connections inherit this. Without an idle timeout, nothing else ends those whose peer has vanished.
+        socket.set_keepalive(true)?;
         if let Some(bytes) = buffers.send {
             socket.set_send_buffer_size(bytes)?;
         }
@@ -319,6 +321,14 @@ mod tests {
             let client = TcpStream::connect((host, port)).await.unwrap();
             assert_eq!(next_connection(&socket).await.unwrap().1, client.local_addr().unwrap());
         }
+    }
+
+    #[tokio::test]
+    async fn accepted_connections_send_keepalive_probes() {
+        let socket = listen_on("127.0.0.1:0");
+        let _client = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
+        let (stream, _) = next_connection(&socket).await.unwrap();
+        assert!(sockopt::socket_keepalive(&stream).unwrap());
     }
 
     #[test]
