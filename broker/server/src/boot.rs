@@ -27,7 +27,7 @@ use crate::host;
 use crate::http::Health;
 use crate::kerberos::Kerberos;
 use crate::key_files;
-use crate::listener::{Buffers, Served, accept, bind, resolve};
+use crate::listener::{Buffers, Served, accept, bind, reject_during_slow_start, resolve};
 use crate::logging::Levels;
 use crate::metrics::Exposition;
 use crate::options::Serve;
@@ -157,7 +157,10 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
         sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
     accept_all(&shell, for_nodes, &Arc::new(Crowd::new(descriptors.controllers)), &mut beside)?;
-    shell.node.enter_service().await?;
+    tokio::select! {
+        entered = shell.node.enter_service() => entered?,
+        never = reject_during_slow_start(&for_clients) => match never {},
+    }
     steps.done("entered service");
     let crowd = Arc::new(Crowd::new(descriptors.clients));
     let (fixed, others): (Vec<_>, Vec<_>) =

@@ -1,9 +1,12 @@
 //! Binds the listening sockets and accepts connections within the configured limits.
 
+use std::convert::Infallible;
+use std::future::poll_fn;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
@@ -24,6 +27,10 @@ use crate::socket::{Reading, Socket};
 
 /// How many connections over their address's quota a listener keeps open at a time. Each takes a file descriptor.
 const THROTTLED_MAX: usize = 256;
+/// How long connections queue for a starting broker. Most starts take far less, and clients wait 30 seconds by default.
+const QUEUE_TIME_MAX: Duration = Duration::from_secs(10);
+/// The pause after a failed `accept`. The process is most likely out of file descriptors, so a retry would spin.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// A listener of this process.
 #[derive(Debug)]
@@ -192,6 +199,23 @@ async fn next_connection(socket: &TcpListener) -> std::io::Result<(TcpStream, So
     Ok((stream, SocketAddr::new(address.ip().to_canonical(), address.port())))
 }
 
+/// Closes the connections to a broker whose start takes long, until the future is dropped. Their clients then try another
+/// bootstrap address instead of waiting for a timeout.
+///
+/// Listening later would refuse them too, but only a listening socket keeps other processes from binding its port.
+pub(crate) async fn reject_during_slow_start(sockets: &[(Arc<Served>, TcpListener)]) -> Infallible {
+    tokio::time::sleep(QUEUE_TIME_MAX).await;
+    loop {
+        let accepted = poll_fn(|context| {
+            let mut polled = sockets.iter().map(|(_, socket)| socket.poll_accept(context));
+            polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
+        });
+        if accepted.await.is_err() {
+            tokio::time::sleep(ACCEPT_PAUSE).await;
+        }
+    }
+}
+
 /// Accepts connections until the task is dropped. As in Kafka, the controller's listener has its own `crowd`, so that
 /// clients cannot block access to the controller.
 pub(crate) async fn accept(
@@ -234,9 +258,8 @@ pub(crate) async fn accept(
                 tokio::spawn(connection(Arc::clone(&shell), stream, address, Arc::clone(&served), limits, counted));
             }
             Err(error) => {
-                // Most likely out of file descriptors: wait for other connections to close.
                 tracing::warn!(listener = %name, "accept a connection: {error}");
-                tokio::time::sleep(Duration::from_millis(100)).await;
+                tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }
     }
@@ -306,7 +329,13 @@ async fn connection(
 
 #[cfg(test)]
 mod tests {
+    use ottla_api::ListenerRole;
+    use ottla_config::SecurityProtocol;
+    use ottla_config::broker::listeners;
+    use tokio::io::AsyncReadExt;
+
     use super::*;
+    use crate::tls::Stores;
 
     fn listen_on(address: &str) -> TcpListener {
         bind("A", address.parse().unwrap(), "", 8, Buffers::default()).unwrap()
@@ -329,6 +358,22 @@ mod tests {
         let _client = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
         let (stream, _) = next_connection(&socket).await.unwrap();
         assert!(sockopt::socket_keepalive(&stream).unwrap());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn connections_queue_for_a_short_start_and_are_closed_during_a_long_one() {
+        let endpoint = Endpoint { name: "A".to_owned(), host: String::new(), port: 0 };
+        let configured = listeners::Listener { endpoint, protocol: SecurityProtocol::Plaintext };
+        let security = Security::of(&configured, &Stores::default()).unwrap();
+        let served = Served::new(Listener { name: "A".to_owned(), role: ListenerRole::Broker }, security);
+        let sockets = [(); 2].map(|()| (Arc::clone(&served), listen_on("127.0.0.1:0")));
+        let mut client = TcpStream::connect(sockets[1].1.local_addr().unwrap()).await.unwrap();
+        let start = tokio::time::Instant::now();
+        tokio::select! {
+            never = reject_during_slow_start(&sockets) => match never {},
+            read = client.read_u8() => assert_eq!(read.unwrap_err().kind(), ErrorKind::UnexpectedEof),
+        }
+        assert!(QUEUE_TIME_MAX <= start.elapsed());
     }
 
     #[test]
