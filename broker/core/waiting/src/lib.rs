@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`join`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -27,6 +27,7 @@ pub mod account;
 pub mod backlog;
 mod due;
 mod entropy;
+pub mod join;
 pub mod lock;
 pub mod ranks;
 pub mod runtime;
@@ -37,7 +38,8 @@ pub mod watched;
 pub use account::Account;
 pub use due::Due;
 pub use entropy::Entropy;
+pub use join::all;
 pub use lock::{Lock, Rank};
-pub use runtime::{BoxFuture, Disk, Disks, Job, Runtime, Soon, Work, all, before};
+pub use runtime::{BoxFuture, Disk, Disks, Job, Runtime, Soon, Work, before};
 pub use wanted::{Claim, Wanted};
 pub use watched::{Inbox, Seen, Ticket, Watched, Woken};

@@ -218,22 +218,3 @@ pub async fn before<T>(deadline: impl Future<Output = ()>, work: impl Future<Out
     })
     .await
 }
-
-/// Waits for all futures concurrently, and returns their results in order.
-pub async fn all<T>(futures: Vec<BoxFuture<T>>) -> Vec<T> {
-    let mut left: Vec<(Option<BoxFuture<T>>, Option<T>)> =
-        futures.into_iter().map(|future| (Some(future), None)).collect();
-    poll_fn(|context| {
-        let mut is_pending = false;
-        for (future, result) in &mut left {
-            let Some(waiting) = future else { continue };
-            match waiting.as_mut().poll(context) {
-                Poll::Ready(done) => (*future, *result) = (None, Some(done)),
-                Poll::Pending => is_pending = true,
-            }
-        }
-        if is_pending { Poll::Pending } else { Poll::Ready(()) }
-    })
-    .await;
-    left.into_iter().filter_map(|(_, result)| result).collect()
-}
