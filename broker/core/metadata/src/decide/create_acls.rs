@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use ottla_authorization::host::{ALL_HOSTS, Range};
 use ottla_authorization::resource::CLUSTER_NAME;
 use ottla_authorization::{Code, Operation, PatternType, Permission, ResourceType, Rule};
-use ottla_vocabulary::Uuid;
 use ottla_wire::ErrorCode;
 
 use super::place::Random;
-use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
+use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
 use crate::image::access_rules::to_record;
 use crate::image::features::MetadataVersion;
 
@@ -37,7 +36,10 @@ pub fn decide_create_acls(
         return outcome(Err(refusal));
     }
     let mut ids = BTreeSet::new();
-    let records = created.into_iter().map(|rule| Record::from(to_record(draw_id(context, random, &mut ids), rule)));
+    let records = created.into_iter().map(|rule| {
+        let id = draw_id(random, |id| context.image.access_rules.get(id).is_none() && ids.insert(id));
+        Record::from(to_record(id, rule))
+    });
     outcome(Ok((records.collect(), results)))
 }
 
@@ -53,19 +55,6 @@ fn check_count(existing: usize, new: usize) -> Result<(), Refusal> {
         return Err(Refusal::new(ErrorCode::PolicyViolation, message));
     }
     Ok(())
-}
-
-/// Returns a random id that no rule has.
-fn draw_id(context: Context<'_>, random: &mut Random<'_>, taken: &mut BTreeSet<Uuid>) -> Uuid {
-    loop {
-        let bytes = ((u128::from(random()) << 64) | u128::from(random())).to_be_bytes();
-        if let Some(id) = Uuid::from_random(bytes)
-            && context.image.access_rules.get(id).is_none()
-            && taken.insert(id)
-        {
-            return id;
-        }
-    }
 }
 
 /// Validates a rule. As in Kafka, it may name an operation that does not apply to its resource.

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::{LeaderEpoch, NodeId, TopicName, Uuid};
+use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId, TopicName, Uuid};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
 use ottla_wire::{ErrorCode, TopicRecord};
@@ -11,7 +11,7 @@ use ottla_wire::{ErrorCode, TopicRecord};
 use super::configs::{ConfigChange, alter_new_topic};
 use super::effective::effective;
 use super::place::{Random, UsableBroker, place};
-use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
+use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
 use crate::image::{Partition, Resource, Settings};
 
 /// Creates topics, or only validates the request. The caller has already removed unauthorized and duplicate topics.
@@ -90,7 +90,7 @@ fn create_topic(
     let partitions =
         if topic.assignments.is_empty() { placed(context, topic, random)? } else { assigned(context, topic)? };
     admit(partitions.len())?;
-    let id = draw_id(context, random, ids);
+    let id = draw_id(random, |id| context.image.topics.get(TopicId(id)).is_none() && ids.insert(id));
     let result = answer(context, &name, id, &partitions, may_describe.then_some(&settings));
     let mut records: Vec<Record> = vec![TopicRecord { name: name.as_str().to_owned().into(), topic_id: id }.into()];
     records.extend(config_records);
@@ -281,19 +281,6 @@ pub(super) fn new_partition(context: Context<'_>, replicas: Vec<NodeId>) -> Opti
         partition_epoch: 0,
         ..Partition::default()
     })
-}
-
-/// Returns a random id that no topic has.
-fn draw_id(context: Context<'_>, random: &mut Random<'_>, taken: &mut BTreeSet<Uuid>) -> Uuid {
-    loop {
-        let bytes = ((u128::from(random()) << 64) | u128::from(random())).to_be_bytes();
-        if let Some(id) = Uuid::from_random(bytes)
-            && context.image.topics.get(ottla_vocabulary::TopicId(id)).is_none()
-            && taken.insert(id)
-        {
-            return id;
-        }
-    }
 }
 
 fn answer(

@@ -33,7 +33,7 @@ pub mod unregister;
 use std::borrow::Cow;
 
 use ottla_config::BrokerConfig;
-use ottla_vocabulary::{BrokerEpoch, NodeId};
+use ottla_vocabulary::{BrokerEpoch, NodeId, Uuid};
 use ottla_wire::{ErrorCode, MetadataRecord};
 
 use crate::image::{Broker, Image, MetadataVersion};
@@ -119,6 +119,18 @@ impl core::fmt::Display for Refusal {
 
 /// The maximum number of records of one decision, which are appended as one batch of at most 8 MiB.
 pub const RECORDS_MAX: usize = 10_000;
+
+/// Draws random ids until one is free, and returns it.
+fn draw_id(random: &mut place::Random<'_>, mut is_free: impl FnMut(Uuid) -> bool) -> Uuid {
+    loop {
+        let bytes = ((u128::from(random()) << 64) | u128::from(random())).to_be_bytes();
+        if let Some(id) = Uuid::from_random(bytes)
+            && is_free(id)
+        {
+            return id;
+        }
+    }
+}
 
 /// Converts a result into a decision: records and a reply, or an error without records.
 fn outcome<Reply>(decided: Result<(Vec<Record>, Reply), Refusal>) -> Outcome<Reply> {

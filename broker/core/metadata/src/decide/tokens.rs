@@ -2,11 +2,11 @@
 
 use ottla_config::broker::tokens::TokenConfig;
 use ottla_sasl::TokenKey;
-use ottla_vocabulary::{Duration, Principal, Timestamp, Uuid};
+use ottla_vocabulary::{Duration, Principal, Timestamp};
 use ottla_wire::{ErrorCode, RemoveDelegationTokenRecord};
 
 use super::place::Random;
-use super::{Context, Outcome, Record, Refusal, outcome};
+use super::{Context, Outcome, Record, Refusal, draw_id, outcome};
 use crate::image::Token;
 
 /// The maximum number of tokens per requester. Creating a token needs no permission, and every node keeps it in memory.
@@ -49,8 +49,8 @@ pub fn decide_create_token(
         let NewToken { owner, requester, renewers, lifetime_ms_max } = new;
         let expires_max = after(now, lifetime_ms_max, config.lifetime_max);
         let expires = after(now, i64::MAX, config.validity).min(expires_max);
-        let token =
-            Token { id: draw_id(context, random), owner, requester, renewers, issued: now, expires, expires_max };
+        let id = draw_id(random, |id| context.image.tokens.get(&id.to_string()).is_none()).to_string();
+        let token = Token { id, owner, requester, renewers, issued: now, expires, expires_max };
         let hmac = TokenKey::new(&config.secret_key).hmac(&token.id);
         (vec![token.to_record().into()], (token, hmac))
     }))
@@ -107,17 +107,6 @@ fn enabled(context: Context<'_>) -> Result<&TokenConfig, Refusal> {
 fn after(now: Timestamp, requested_ms: i64, longest: Duration) -> Timestamp {
     let longest_ms = i64::try_from(longest.as_millis()).unwrap_or(i64::MAX);
     Timestamp(now.0.saturating_add(if 0 < requested_ms { requested_ms.min(longest_ms) } else { longest_ms }))
-}
-
-fn draw_id(context: Context<'_>, random: &mut Random<'_>) -> String {
-    loop {
-        let bytes = ((u128::from(random()) << 64) | u128::from(random())).to_be_bytes();
-        if let Some(id) = Uuid::from_random(bytes).map(|id| id.to_string())
-            && context.image.tokens.get(&id).is_none()
-        {
-            return id;
-        }
-    }
 }
 
 fn find<'a>(context: Context<'a>, id: Option<&String>) -> Result<(&'a TokenConfig, &'a Token), Refusal> {
