@@ -3,8 +3,6 @@
 //!
 //! [`service_account`] grants it exactly the permissions of the chart's roles.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
@@ -165,12 +163,7 @@ impl Operator {
     #[must_use]
     pub fn get(&self, path: &str) -> String {
         let address = self.address().expect("it listens");
-        let mut connection = TcpStream::connect(address).expect("it can be connected to");
-        connection.set_read_timeout(Some(PATIENCE)).expect("a time can be set");
-        write!(connection, "GET {path} HTTP/1.1\r\nHost: operator\r\nConnection: close\r\n\r\n").expect("it listens");
-        let mut answer = String::new();
-        connection.read_to_string(&mut answer).expect("it answers in text");
-        answer
+        ottla_harness::http::get(&address, path).expect("it answers")
     }
 
     /// Sends a signal, given by name.

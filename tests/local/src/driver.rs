@@ -1,10 +1,7 @@
 //! Runs scenario scripts with local processes.
 
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::process::Command;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use ottla_test_scenarios::play::{has, name_of};
@@ -113,13 +110,5 @@ impl Local {
 
 /// Returns whether a node's readiness probe succeeds.
 fn is_ready(health: &str) -> bool {
-    let ask = || {
-        let mut stream = TcpStream::connect(health)?;
-        stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-        write!(stream, "GET /readyz HTTP/1.1\r\nHost: {health}\r\nConnection: close\r\n\r\n")?;
-        let mut line = [0; "HTTP/1.1 200".len()];
-        stream.read_exact(&mut line)?;
-        Ok::<_, std::io::Error>(line.ends_with(b" 200"))
-    };
-    ask().unwrap_or(false)
+    ottla_harness::http::get(health, "/readyz").is_ok_and(|response| response.starts_with("HTTP/1.1 200"))
 }

@@ -91,8 +91,7 @@ async fn a_wrong_password_is_answered_late_and_ends_the_connection() {
     assert_eq!(ErrorCode::from_code(code), ErrorCode::SaslAuthenticationFailed);
     assert_eq!(stream.read(&mut [0]).await.unwrap(), 0);
     drop(log_in(&broker).await);
-    let (page, _) = exchange(broker.http, b"GET /metrics HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").await;
-    let page = String::from_utf8(page).unwrap();
+    let page = get(broker.http, "/metrics");
     assert!(page.contains("ottla_failed_logins_total 1\n") && page.contains("ottla_logins_total 1\n"), "{page}");
     broker.running.stop().await.unwrap();
 }

@@ -236,13 +236,7 @@ async fn a_listener_whose_security_is_not_supported_is_not_opened() {
 
 /// Sends an HTTP request from a thread without a runtime.
 fn get(address: SocketAddr, path: &str) -> String {
-    use std::io::{Read, Write};
-    let mut stream = std::net::TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").unwrap();
-    let mut text = String::new();
-    stream.read_to_string(&mut text).unwrap();
-    text
+    ottla_harness::http::get(&address.to_string(), path).unwrap()
 }
 
 #[test]

@@ -14,13 +14,6 @@ async fn set(stream: &mut TcpStream, entity_type: &str, name: &str, key: &str, v
     assert!(read::<AlterClientQuotasResponse<'_>>(&frame, 1).1.entries.iter().all(|entry| entry.error_code == 0));
 }
 
-pub(super) async fn metrics(broker: &Broker) -> String {
-    let (mut stream, mut page) = (TcpStream::connect(broker.http).await.unwrap(), String::new());
-    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").await.unwrap();
-    stream.read_to_string(&mut page).await.unwrap();
-    page
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_throttled_connection_is_muted_and_an_address_over_its_quota_is_closed() {
     let folder = tempfile::tempdir().unwrap();
@@ -48,7 +41,7 @@ async fn a_throttled_connection_is_muted_and_an_address_over_its_quota_is_closed
         assert!(accepted < 1000, "no connection is refused");
     }
     assert!(10 <= accepted, "the burst is ten seconds' worth, not {accepted}");
-    let page = metrics(&broker).await;
+    let page = get(broker.http, "/metrics");
     for sample in [
         "ottla_quota_throttles_total{quota=\"producer_byte_rate\"} 1\n",
         "ottla_quota_throttles_total{quota=\"connection_creation_rate\"} 1\n",

@@ -32,7 +32,7 @@ async fn the_series_of_two_clients_form_one_family() {
              client_software_name=\"unknown\",client_software_version=\"unknown\",user=\"ANONYMOUS\"}} 3.0\n"
         ));
     }
-    let page = quotas::metrics(&broker).await;
+    let page = get(broker.http, "/metrics");
     assert!(samples.iter().all(|sample| page.contains(sample)), "{page}");
     assert_eq!(page.matches("# TYPE kafka_client_app_sent_total counter\n").count(), 1);
     assert!(page.contains("\nkafka_server_client_metrics_instance_count 2\n"));

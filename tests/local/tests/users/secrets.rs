@@ -2,7 +2,6 @@
 //! responses, statuses, or the dump of all objects.
 
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -182,9 +181,7 @@ async fn no_marked_secret_shows_anywhere() {
     shown += &format!("{}{}{:?}", local.log_of_up(), local.said(&["status"]).unwrap(), local.processes().unwrap());
     for (node, (_, health)) in local.nodes().unwrap() {
         shown += &local.said(&["logs", &node]).unwrap();
-        let mut metrics = std::net::TcpStream::connect(health).unwrap();
-        metrics.write_all(b"GET /metrics HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n").unwrap();
-        metrics.read_to_string(&mut shown).unwrap();
+        shown += &ottla_harness::http::get(&health, "/metrics").unwrap();
     }
     let mut dump = String::new();
     for document in serde_yaml::Deserializer::from_str(&local.said(&["get"]).unwrap()) {
