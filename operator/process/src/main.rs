@@ -20,6 +20,8 @@ mod discovery;
 mod error;
 #[cfg(test)]
 mod fake_api;
+#[cfg(test)]
+mod fake_broker;
 mod finalizer;
 mod glimpse;
 mod http;

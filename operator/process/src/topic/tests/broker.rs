@@ -1,10 +1,8 @@
 //! A fake broker for tests of the topic controller. It keeps topics in memory and records the requests.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard};
 
 use ottla_vocabulary::Uuid;
-use ottla_wire::api_versions_response::{ApiVersion, ApiVersionsResponse};
 use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::delete_topics_response::DeletableTopicResult;
 use ottla_wire::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
@@ -18,8 +16,8 @@ use ottla_wire::{
     IncrementalAlterConfigsResponse, ListPartitionReassignmentsResponse, Message, MetadataRequest, MetadataResponse,
     Reader, RequestHeader,
 };
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
+
+use crate::fake_broker::{Answers, FakeBroker, api_versions};
 
 const KEYS: [ApiKey; 6] = [
     ApiKey::Metadata,
@@ -31,12 +29,7 @@ const KEYS: [ApiKey; 6] = [
 ];
 
 /// A running fake broker.
-#[derive(Clone)]
-pub(super) struct Broker {
-    state: Arc<Mutex<State>>,
-    /// Where it listens.
-    pub(super) address: String,
-}
+pub(super) type Broker = FakeBroker<State>;
 
 /// The broker's contents.
 #[derive(Default)]
@@ -59,59 +52,14 @@ pub(super) struct Topic {
     config: BTreeMap<String, String>,
 }
 
-impl Broker {
-    pub(super) async fn start() -> Broker {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap().to_string();
-        let broker = Broker { state: Arc::default(), address };
-        let serving = broker.clone();
-        tokio::spawn(async move {
-            loop {
-                let (mut stream, _) = listener.accept().await.unwrap();
-                let broker = serving.clone();
-                tokio::spawn(async move {
-                    while let Ok(length) = stream.read_u32().await {
-                        let mut frame = vec![0; length as usize];
-                        stream.read_exact(&mut frame).await.unwrap();
-                        let answer = broker.state().answer(&frame);
-                        stream.write_all(&answer).await.unwrap();
-                    }
-                });
-            }
-        });
-        broker
-    }
-
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap()
-    }
-}
-
-impl State {
-    /// Creates a topic, as a client does.
-    pub(super) fn create(&mut self, name: &str, config: BTreeMap<String, String>) -> ErrorCode {
-        if self.topics.contains_key(name) {
-            return ErrorCode::TopicAlreadyExists;
-        }
-        self.created = self.created.wrapping_add(1);
-        let mut id = [self.created; 16];
-        id[..8].copy_from_slice(&(self.topics.len() as u64).to_be_bytes());
-        self.topics.insert(name.to_owned(), Topic { id: Uuid(id), config });
-        ErrorCode::None
-    }
-
+impl Answers for State {
     fn answer(&mut self, frame: &[u8]) -> Vec<u8> {
         let mut reader = Reader::new(frame);
         let (api, header) = RequestHeader::read_frame(&mut reader).unwrap();
         let (version, correlation) = (header.request_api_version, header.correlation_id);
         self.requests.push(api);
         let framed = match api {
-            ApiKey::ApiVersions => {
-                let api = |key: ApiKey| ApiVersion { api_key: key.key(), min_version: 0, max_version: i16::MAX };
-                let response =
-                    ApiVersionsResponse { api_keys: KEYS.into_iter().map(api).collect(), ..Default::default() };
-                response_frame(&response, version, correlation)
-            }
+            ApiKey::ApiVersions => response_frame(&api_versions(&KEYS), version, correlation),
             ApiKey::Metadata => response_frame(
                 &self.metadata(&MetadataRequest::read(&mut reader, version).unwrap()),
                 version,
@@ -156,6 +104,20 @@ impl State {
             other => panic!("{other:?} is not asked of brokers here"),
         };
         framed.unwrap().into_bytes()
+    }
+}
+
+impl State {
+    /// Creates a topic, as a client does.
+    pub(super) fn create(&mut self, name: &str, config: BTreeMap<String, String>) -> ErrorCode {
+        if self.topics.contains_key(name) {
+            return ErrorCode::TopicAlreadyExists;
+        }
+        self.created = self.created.wrapping_add(1);
+        let mut id = [self.created; 16];
+        id[..8].copy_from_slice(&(self.topics.len() as u64).to_be_bytes());
+        self.topics.insert(name.to_owned(), Topic { id: Uuid(id), config });
+        ErrorCode::None
     }
 
     fn alter_configs(

@@ -1,10 +1,8 @@
 //! A fake broker for tests of the user controller. It keeps ACLs and passwords in memory and records the requests.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
 
 use ottla_wire::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
-use ottla_wire::api_versions_response::{ApiVersion, ApiVersionsResponse};
 use ottla_wire::create_acls_response::AclCreationResult;
 use ottla_wire::delete_acls_response::DeleteAclsFilterResult;
 use ottla_wire::describe_acls_response::{AclDescription, DescribeAclsResource};
@@ -15,8 +13,8 @@ use ottla_wire::{
     DeleteAclsRequest, DeleteAclsResponse, DescribeAclsResponse, DescribeUserScramCredentialsResponse, ErrorCode,
     Message, Reader, RequestHeader,
 };
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
+
+use crate::fake_broker::{Answers, FakeBroker, api_versions};
 
 const KEYS: [ApiKey; 5] = [
     ApiKey::DescribeAcls,
@@ -27,12 +25,7 @@ const KEYS: [ApiKey; 5] = [
 ];
 
 /// A running fake broker.
-#[derive(Clone)]
-pub(super) struct Broker {
-    state: Arc<Mutex<State>>,
-    /// Where it listens.
-    pub(super) address: String,
-}
+pub(super) type Broker = FakeBroker<State>;
 
 /// The broker's contents.
 #[derive(Default)]
@@ -49,47 +42,14 @@ pub(super) struct State {
     pub(super) refusal: Option<ErrorCode>,
 }
 
-impl Broker {
-    pub(super) async fn start() -> Broker {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap().to_string();
-        let broker = Broker { state: Arc::default(), address };
-        let serving = broker.clone();
-        tokio::spawn(async move {
-            loop {
-                let (mut stream, _) = listener.accept().await.unwrap();
-                let broker = serving.clone();
-                tokio::spawn(async move {
-                    while let Ok(length) = stream.read_u32().await {
-                        let mut frame = vec![0; length as usize];
-                        stream.read_exact(&mut frame).await.unwrap();
-                        let answer = broker.state().answer(&frame);
-                        stream.write_all(&answer).await.unwrap();
-                    }
-                });
-            }
-        });
-        broker
-    }
-
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap()
-    }
-}
-
-impl State {
+impl Answers for State {
     fn answer(&mut self, frame: &[u8]) -> Vec<u8> {
         let mut reader = Reader::new(frame);
         let (api, header) = RequestHeader::read_frame(&mut reader).unwrap();
         let (version, correlation) = (header.request_api_version, header.correlation_id);
         self.requests.push(api);
         let framed = match api {
-            ApiKey::ApiVersions => {
-                let api = |key: ApiKey| ApiVersion { api_key: key.key(), min_version: 0, max_version: i16::MAX };
-                let response =
-                    ApiVersionsResponse { api_keys: KEYS.into_iter().map(api).collect(), ..Default::default() };
-                response_frame(&response, version, correlation)
-            }
+            ApiKey::ApiVersions => response_frame(&api_versions(&KEYS), version, correlation),
             ApiKey::DescribeAcls => response_frame(&self.describe_rules(), version, correlation),
             ApiKey::CreateAcls => {
                 let request = CreateAclsRequest::read(&mut reader, version).unwrap();
@@ -147,7 +107,9 @@ impl State {
         };
         framed.unwrap().into_bytes()
     }
+}
 
+impl State {
     fn describe_rules(&self) -> DescribeAclsResponse<'static> {
         let resource = |(principal, topic): &(String, String)| DescribeAclsResource {
             resource_type: 2,
