@@ -25,6 +25,7 @@ mod program;
 mod progress;
 mod test;
 mod tidy;
+mod tree;
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};

@@ -8,6 +8,7 @@ use std::process::Command;
 use anyhow::{Context, Result, bail, ensure};
 
 use super::Files;
+use crate::tree;
 
 pub(super) fn put(root: &Path, place: &Path, files: &Files, check: bool) -> Result<()> {
     let drafts = Drafts::write(files)?;
@@ -79,17 +80,9 @@ impl Drop for Drafts {
 
 fn read_tree(root: &Path) -> Result<BTreeMap<String, String>> {
     let mut files = BTreeMap::new();
-    let mut folders = vec![root.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).with_context(|| format!("list {}", folder.display()))? {
-            let path = entry?.path();
-            if path.is_dir() {
-                folders.push(path);
-            } else {
-                let name = path.strip_prefix(root)?.to_string_lossy().into_owned();
-                files.insert(name, fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?);
-            }
-        }
+    for path in tree::files(root)? {
+        let name = path.strip_prefix(root)?.to_string_lossy().into_owned();
+        files.insert(name, fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?);
     }
     Ok(files)
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
 use super::stage::resolve;
+use crate::tree;
 
 /// The files of a site by their relative paths. Only HTML pages have their text.
 type Site = BTreeMap<PathBuf, String>;
@@ -14,18 +15,10 @@ type Site = BTreeMap<PathBuf, String>;
 /// Returns a finding for each broken link of the site in `root`.
 pub fn broken_links(root: &Path) -> Result<Vec<String>> {
     let mut site = Site::new();
-    let mut folders = vec![root.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).with_context(|| format!("list {}", folder.display()))? {
-            let path = entry?.path();
-            if path.is_dir() {
-                folders.push(path);
-                continue;
-            }
-            let is_page = path.extension().is_some_and(|extension| extension == "html");
-            let text = if is_page { fs::read_to_string(&path)? } else { String::new() };
-            site.insert(path.strip_prefix(root)?.to_owned(), text);
-        }
+    for path in tree::files(root)? {
+        let is_page = path.extension().is_some_and(|extension| extension == "html");
+        let text = if is_page { fs::read_to_string(&path)? } else { String::new() };
+        site.insert(path.strip_prefix(root)?.to_owned(), text);
     }
     Ok(judge(&site))
 }
