@@ -108,14 +108,6 @@ pub enum WireError {
         /// The number.
         key: i32,
     },
-    /// A frame whose length is negative or exceeds the limit.
-    #[error("a frame of {length} bytes, {max} are allowed")]
-    FrameLength {
-        /// The value of the length prefix.
-        length: i32,
-        /// The limit.
-        max: u32,
-    },
     /// An allocation would exceed the frame's memory budget.
     #[error("{wanted} bytes of memory wanted, {left} are left of what the frame may take")]
     Budget {

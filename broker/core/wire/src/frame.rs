@@ -12,15 +12,6 @@ use crate::message::Message;
 use crate::reader::Reader;
 use crate::writer::Writer;
 
-/// Decodes a frame's length prefix, and checks it against the limit.
-pub fn frame_length(prefix: [u8; 4], bytes_max: u32) -> Result<usize, WireError> {
-    let length = i32::from_be_bytes(prefix);
-    match u32::try_from(length) {
-        Ok(bytes) if bytes <= bytes_max => Ok(bytes as usize),
-        _ => Err(WireError::FrameLength { length, max: bytes_max }),
-    }
-}
-
 impl<'a> RequestHeader<'a> {
     /// Reads a request header, and returns it with its API. The version is not checked here: an unsupported one gets a
     /// response for ApiVersions, and closes the connection for all other APIs.
@@ -105,7 +96,7 @@ mod tests {
         for version in [0, 2, 3, 4] {
             let request = ApiVersionsRequest::default();
             let frame = request_frame(&request, version, 7, Some("us")).unwrap().into_bytes();
-            assert_eq!(frame_length(*frame.first_chunk().unwrap(), 1000), Ok(frame.len() - 4));
+            assert_eq!(u32::from_be_bytes(*frame.first_chunk().unwrap()) as usize, frame.len() - 4);
             let mut reader = Reader::new(&frame[4..]);
             let (api, header) = RequestHeader::read_frame(&mut reader).unwrap();
             assert_eq!((api, header.request_api_version, header.correlation_id), (ApiKey::ApiVersions, version, 7));
@@ -122,12 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn http_and_unknown_keys_are_refused() {
-        assert_eq!(
-            frame_length(*b"GET ", 100 << 20),
-            Err(WireError::FrameLength { length: 0x4745_5420, max: 100 << 20 })
-        );
-        assert!(frame_length([255; 4], u32::MAX).is_err());
+    fn unknown_keys_and_truncated_headers_are_refused() {
         let read = |bytes: &[u8]| RequestHeader::read_frame(&mut Reader::new(bytes)).map(|(api, _)| api);
         assert_eq!(read(&[0, 4, 0, 0, 0, 0, 0, 0, 0, 0]), Err(WireError::UnknownKey { what: "API key", key: 4 }));
         assert!(read(&[0, 3]).is_err());

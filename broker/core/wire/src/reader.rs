@@ -153,18 +153,6 @@ impl<'a> Reader<'a> {
         self.long_varint(64)
     }
 
-    /// Reads a zigzag-encoded 32-bit varint.
-    pub fn varint(&mut self) -> Result<i32, WireError> {
-        let zigzag = self.unsigned_varint()?;
-        Ok((zigzag >> 1) as i32 ^ -((zigzag & 1) as i32))
-    }
-
-    /// Reads a zigzag-encoded 64-bit varint.
-    pub fn varlong(&mut self) -> Result<i64, WireError> {
-        let zigzag = self.unsigned_varlong()?;
-        Ok((zigzag >> 1) as i64 ^ -((zigzag & 1) as i64))
-    }
-
     fn long_varint(&mut self, bits: u32) -> Result<u64, WireError> {
         let start = self.at;
         let mut value = 0u64;
@@ -381,8 +369,6 @@ mod tests {
         assert_eq!(Reader::new(&[0xff; 9]).unsigned_varlong().ok(), None);
         let longest = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1];
         assert_eq!(Reader::new(&longest).unsigned_varlong(), Ok(u64::MAX));
-        assert_eq!(Reader::new(&longest).varlong(), Ok(i64::MIN));
-        assert_eq!(Reader::new(&[3]).varint(), Ok(-2));
     }
 
     #[test]

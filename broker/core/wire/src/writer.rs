@@ -142,16 +142,6 @@ impl Writer {
         self.bytes.push(left as u8);
     }
 
-    /// Writes a zigzag-encoded 32-bit varint.
-    pub fn varint(&mut self, value: i32) {
-        self.unsigned_varint(((value << 1) ^ (value >> 31)) as u32);
-    }
-
-    /// Writes a zigzag-encoded 64-bit varint.
-    pub fn varlong(&mut self, value: i64) {
-        self.unsigned_varlong(((value << 1) ^ (value >> 63)) as u64);
-    }
-
     fn length(&mut self, length: Option<usize>, form: Form) -> Result<(), WireError> {
         let signed = match length {
             Some(length) => i32::try_from(length).map_err(|_| WireError::LongLength { length })?,
@@ -315,15 +305,11 @@ mod tests {
         for bits in 0..63 {
             for value in [(1i64 << bits) - 1, -(1i64 << bits), i64::MAX >> bits] {
                 let mut writer = Writer::new();
-                writer.varlong(value);
                 writer.unsigned_varlong(value as u64);
-                writer.varint(value as i32);
                 writer.unsigned_varint(value as u32);
                 let bytes = writer.into_bytes();
                 let mut reader = Reader::new(&bytes);
-                assert_eq!(reader.varlong(), Ok(value));
                 assert_eq!(reader.unsigned_varlong(), Ok(value as u64));
-                assert_eq!(reader.varint(), Ok(value as i32));
                 assert_eq!(reader.unsigned_varint(), Ok(value as u32));
                 assert_eq!(reader.finish(), Ok(()));
             }
