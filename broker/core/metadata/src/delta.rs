@@ -42,13 +42,6 @@ pub struct PartitionDelta {
     pub now: Arc<Partition>,
 }
 
-impl PartitionDelta {
-    /// Returns whether the leader epoch changed.
-    pub fn leader_changed(&self) -> bool {
-        self.before.as_ref().is_none_or(|before| before.leader_epoch != self.now.leader_epoch)
-    }
-}
-
 impl Delta {
     /// Returns the difference from one image to a later one.
     pub fn between(before: &Image, now: &Image) -> Delta {
@@ -163,7 +156,8 @@ mod tests {
         let ids = |topics: &[Arc<Topic>]| topics.iter().map(|topic| topic.id.0.0[0]).collect::<Vec<_>>();
         assert_eq!((ids(&delta.created), ids(&delta.deleted)), (vec![3], vec![2]));
         assert_eq!(delta.partitions.len(), 1);
-        assert!(delta.partitions[0].leader_changed());
+        let changed = &delta.partitions[0];
+        assert_ne!(changed.before.as_ref().map(|before| before.leader_epoch), Some(changed.now.leader_epoch));
         assert_eq!(delta.configs, [Resource::topic("again"), Resource::topic("kept")]);
         assert_eq!((delta.brokers, delta.features, delta.quotas), (vec![NodeId(4)], true, false));
     }

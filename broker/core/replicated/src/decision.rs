@@ -1,14 +1,14 @@
 //! The result of deciding a request: records to append, and the reply to send once they are committed.
 
-use ottla_vocabulary::Offset;
-
 /// Records that are appended atomically, and a reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use = "a decision does nothing until its records are appended and its reply is sent"]
 pub struct Decision<Record, Reply> {
     /// The records, appended in this order as one unit.
     pub records: Vec<Record>,
-    /// The reply, which is valid once the log is committed up to [`Decision::waits_for`].
+    /// The reply, which is valid once the log is committed up to the end of these records. This applies even without
+    /// records, because the decision saw the whole log, some of which may be uncommitted. For example, "topic exists"
+    /// must not be reported for a topic that a new leader might not have.
     pub reply: Reply,
 }
 
@@ -23,14 +23,6 @@ impl<Record, Reply> Decision<Record, Reply> {
         Decision { records: Vec::new(), reply }
     }
 
-    /// Returns the offset up to which the log must be committed before the reply is sent, given that the log ended at
-    /// `end` when the request was decided. This applies even without records, because the decision saw everything
-    /// before `end`, some of which may be uncommitted. For example, "topic exists" must not be reported for a topic
-    /// that a new leader might not have.
-    pub fn waits_for(&self, end: Offset) -> Offset {
-        Offset(end.0 + self.records.len() as i64)
-    }
-
     /// Transforms the reply and keeps the records.
     pub fn map<Other>(self, form: impl FnOnce(Reply) -> Other) -> Decision<Record, Other> {
         Decision { records: self.records, reply: form(self.reply) }
@@ -42,10 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_waits_for_what_it_saw() {
-        let refusal: Decision<(), &str> = Decision::reply("already exists");
-        assert_eq!(refusal.waits_for(Offset(7)), Offset(7));
-        assert_eq!(Decision::new(vec![(), ()], "made").waits_for(Offset(7)), Offset(9));
+    fn mapping_a_reply_keeps_the_records() {
         assert_eq!(Decision::new(vec![1], 2).map(|reply| reply + 1), Decision::new(vec![1], 3));
     }
 }

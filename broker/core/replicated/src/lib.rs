@@ -28,7 +28,7 @@
 //!     Decision::new(vec![number], sum.0 + number)
 //! }
 //! let decision = decide_add(&Sum::default(), 7);
-//! assert_eq!(decision.waits_for(Offset(10)), Offset(11)); // the log ended at 10, and one record follows
+//! assert_eq!((decision.records, decision.reply), (vec![7], 7));
 //! ```
 
 pub mod decision;

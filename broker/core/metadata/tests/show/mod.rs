@@ -125,10 +125,10 @@ pub(crate) fn delta(delta: &Delta) -> Vec<String> {
     lines.extend(named("created", &delta.created));
     lines.extend(named("deleted", &delta.deleted));
     for changed in &delta.partitions {
-        let what = match (&changed.before, changed.leader_changed()) {
-            (None, _) => "added",
-            (_, true) => "new leader epoch of",
-            (_, false) => "changed",
+        let what = match &changed.before {
+            None => "added",
+            Some(before) if before.leader_epoch != changed.now.leader_epoch => "new leader epoch of",
+            Some(_) => "changed",
         };
         lines.push(format!("> {what} {}-{}", changed.topic.name, changed.index));
     }
