@@ -12,7 +12,7 @@ use kube::Resource;
 use kube::api::{Api, ListParams, WatchEvent, WatchParams};
 use ottla_crds::KafkaTopic;
 use ottla_plan::names;
-use ottla_plan::topics::{takes_topic_along, topic_id, topic_name};
+use ottla_plan::topics::{takes_topic_along, topic_name};
 use ottla_vocabulary::TopicId;
 use serde_json::json;
 use tokio::time::sleep;
@@ -43,7 +43,6 @@ pub(super) fn recorded(key: &Key, uid: &str, entry: &Entry) -> Arc<TopicGlimpse>
     let topic = json!({
         "metadata": {"name": entry.topic, "namespace": key.0, "uid": uid, "labels": {names::CLUSTER: key.1}},
         "spec": {"topicName": entry.topic},
-        "status": {"topicName": entry.topic, "topicId": entry.id.to_string()},
     });
     Arc::new(serde_json::from_value(topic).expect("it is a resource"))
 }
@@ -104,12 +103,11 @@ pub(super) async fn topics_to_delete(
     Ok(orphans.collect())
 }
 
-/// Returns the final state of a resource and the id of its topic, if the topic was managed.
+/// Returns the final state of a resource and the id of its topic, if the record has the topic. The id in the status is
+/// not enough: it does not say under which Kafka resource or CRD the topic was managed.
 fn controlled(seen: &TopicGlimpse, record: &Record) -> Option<(KafkaTopic, TopicId)> {
     let last = seen.resource();
-    let entry = last.metadata.uid.as_deref().and_then(|uid| record.entry(uid));
-    // Strimzi also writes the id into the status, so topics that it managed need no entry.
-    let id = entry.map(|entry| entry.id).or_else(|| topic_id(&last))?;
+    let id = record.entry(last.metadata.uid.as_deref()?)?.id;
     Some((last, TopicId(id)))
 }
 

@@ -316,6 +316,30 @@ async fn topics_stay_when_their_namespace_cluster_or_crd_is_deleted() {
     }
 }
 
+/// Deletions wait while the brokers are down, and the record is read again when they return.
+#[tokio::test]
+async fn a_waiting_deletion_is_dropped_when_the_record_is_read_under_a_new_crd() {
+    let server = Server::start().await;
+    let context = server.context();
+    let cluster = (NAMESPACE.to_owned(), "my-cluster".to_owned());
+    let load = async || {
+        let origin = Origin::read(&context, &cluster, NAMESPACE).await.unwrap().unwrap();
+        Record::load(&context, cluster.clone(), origin).await.unwrap()
+    };
+    let id = ottla_vocabulary::Uuid::ONE;
+    let mut record = load().await;
+    record.write(&context, [("uid", "orders", Control::Take(id))]).await.unwrap();
+    let last = json!({
+        "metadata": {"name": "orders", "namespace": NAMESPACE, "uid": "uid", "labels": {names::CLUSTER: "my-cluster"}},
+        "status": {"topicName": "orders", "topicId": id.to_string()},
+    });
+    let gone = [Arc::new(serde_json::from_value::<TopicGlimpse>(last).unwrap())];
+    assert_eq!(departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().len(), 1);
+    server.state().metadata.insert("customresourcedefinitions", json!({"uid": "created again"}));
+    let record = load().await;
+    assert_eq!(departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().len(), 0);
+}
+
 #[tokio::test]
 async fn strimzis_finalizer_is_taken_off() {
     let (server, broker) = (Server::start().await, Broker::start().await);
