@@ -169,9 +169,13 @@ pub fn topic_unserved(resource: &KafkaTopic, message: &str, now: Timestamp) -> V
 }
 
 /// Returns whether the topic of a deleted resource is deleted too. `last` is the resource as last seen, and `others`
-/// are the existing KafkaTopics. If one of them names the same topic, it inherits the topic.
+/// are the existing KafkaTopics. If one of them names the same topic, the topic stays, even if that resource is unmanaged.
 pub fn takes_topic_along(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
-    let inherits = |other: &KafkaTopic| claims_same(last, other) && other.metadata.deletion_timestamp.is_none();
+    let inherits = |other: &KafkaTopic| {
+        // A replacement with another cluster label keeps the topic, as changing the label in place does.
+        let is_related = other.label(names::CLUSTER) == last.label(names::CLUSTER) || other.name() == last.name();
+        is_related && topic_name(other) == topic_name(last) && other.metadata.deletion_timestamp.is_none()
+    };
     // Deleting an internal topic would reset all groups or transactions.
     !is_internal(last) && has_say(last, others) && !others.iter().any(inherits)
 }

@@ -209,6 +209,10 @@ fn a_resource_that_was_replaced_leaves_the_topic_to_its_successor() {
     old.metadata.uid = Some("old".to_owned());
     new.metadata.uid = Some("new".to_owned());
     assert!(!takes_topic_along(&old, &[new.clone()]));
+    new.metadata.annotations = Some([("strimzi.io/managed".to_owned(), "false".to_owned())].into());
+    assert!(!takes_topic_along(&old, &[new.clone()]), "the successor asks to leave the topic alone");
+    new.metadata.labels = None;
+    assert!(!takes_topic_along(&old, &[new.clone()]), "the successor names no cluster");
     new.metadata.deletion_timestamp = Some(Time(jiff::Timestamp::UNIX_EPOCH));
     assert!(takes_topic_along(&old, &[new]), "the successor goes too");
 }
