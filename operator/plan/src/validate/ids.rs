@@ -119,6 +119,38 @@ fn whole(value: &Value) -> Option<i32> {
     value.as_i64().and_then(|number| i32::try_from(number).ok()).filter(|number| 0 <= *number)
 }
 
+/// Refuses to adopt Strimzi's claims if a new pool would leave out the data of a node. Strimzi's ids may have gaps, and
+/// a StatefulSet's ordinals cannot. `status` is that of the KafkaNodePool, where Strimzi lists its nodes.
+pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: &World, findings: &mut Findings) {
+    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(kafka.name(), &pool.name));
+    if kafka.annotation(names::ADOPT_CLAIMS).is_none() || config.is_some() {
+        return;
+    }
+    let claims = world.of_kind(ObjectKind::PersistentVolumeClaim).filter(|(_, claim)| {
+        ownership::is_claim_of(kafka.name(), true, claim) && !world::is_marked_ours(claim, kafka.name())
+    });
+    let of_pool = |(name, claim)| {
+        let (pod, id) = claimed(kafka.name(), (name, claim))?;
+        (pod == names::pod(kafka.name(), &pool.name, id)).then_some((id, name))
+    };
+    let claims: BTreeMap<i32, &str> = claims.filter_map(of_pool).collect();
+    let is_adopted = |node: &&Node| node.id.0 == node.ordinal && claims.contains_key(&node.ordinal);
+    let adopted: BTreeSet<i32> = pool.nodes.iter().filter(is_adopted).map(|node| node.ordinal).collect();
+    // An unused claim alone is no mistake: Strimzi keeps the claims of the nodes that it has removed.
+    let is_needed = |id: i32| {
+        adopted.len() < pool.nodes.len() || status["nodeIds"].as_array().is_some_and(|ids| ids.contains(&id.into()))
+    };
+    if let Some((id, claim)) = claims.iter().find(|(id, _)| !adopted.contains(*id) && is_needed(**id)) {
+        let message = format!(
+            "annotation {}: pool {} would start without node {id} and its claim {claim}, because the ids of a pool must be \
+             consecutive. Delete the claims of all nodes that Strimzi had removed, or renumber the nodes with Strimzi first",
+            names::ADOPT_CLAIMS,
+            pool.name
+        );
+        findings.refuse_as(&Subject::Kafka, Reason::InvalidAnnotation, message);
+    }
+}
+
 /// Returns the ids that a pool's annotation asks for, such as `[0, 1, 10-15]`.
 pub(super) fn next(pool: &KafkaNodePool, subject: &Subject, findings: &mut Findings) -> Vec<i32> {
     let Some(text) = pool.annotation(names::NEXT_NODE_IDS) else { return Vec::new() };

@@ -135,7 +135,9 @@ pub(super) fn read(
 ) -> Vec<Pool> {
     let mut ids = Ids::of_cluster(kafka, world);
     if pools.is_empty() {
-        return vec![read_virtual(kafka, part, &mut ids, world, settings, findings)];
+        let pool = read_virtual(kafka, part, &mut ids, world, settings, findings);
+        ids::check_adoption(kafka, &pool, &Value::Null, world, findings);
+        return vec![pool];
     }
     let read = pools.iter().map(|pool| read_pool(kafka, pool, part, &mut ids, world, settings, findings)).collect();
     check_roles(pools, findings);
@@ -235,6 +237,7 @@ fn read_pool(
         ),
     };
     complete(&mut pool, kafka.name(), world);
+    ids::check_adoption(kafka, &pool, &resource.status, world, findings);
     ids::warn_of_removal(resource, &pool, findings);
     keep_roles(&mut pool, kafka.name(), &subject, world, findings);
     storage::warn_of_others(&pool, &spec.field("storage"), &subject, world, findings);

@@ -129,6 +129,37 @@ fn claims_of_strimzi_are_taken_over_when_an_annotation_asks_for_it() {
 }
 
 #[test]
+fn an_adoption_that_would_leave_out_a_node_of_strimzi_is_refused() {
+    let mut kafka = pooled();
+    kafka.metadata.annotations = Some([(ADOPT.to_owned(), ID.to_owned())].into());
+    let labels =
+        json!({"strimzi.io/cluster": "my-cluster", "app.kubernetes.io/managed-by": "strimzi-cluster-operator"});
+    for (brokers, listed, left_out) in [
+        (&[0, 1][..], json!([0, 1]), None),
+        // The pool has grown after the controller got id 3.
+        (&[2, 4], Value::Null, Some(4)),
+        // Strimzi has removed one of the nodes and kept its claim.
+        (&[0, 1, 2], json!([0, 1]), None),
+        (&[0, 1, 2], json!([1, 2]), Some(2)),
+    ] {
+        let mut namespace = Namespace::default();
+        for pod in brokers.iter().map(|id| format!("b-{id}")).chain(["c-3".to_owned()]) {
+            let key = ObjectKind::PersistentVolumeClaim.named(format!("data-my-cluster-{pod}"));
+            let body = json!({"metadata": {"name": key.name, "uid": pod, "labels": labels}});
+            namespace.world.insert(ottla_plan::Object { key, body });
+        }
+        let mut pools = [pool("b", 2, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
+        pools[0].status = json!({"nodeIds": listed});
+        let plan = namespace.plan(&kafka, &pools);
+        let expected = if left_out.is_some() { "NotReady InvalidAnnotation" } else { "NotReady Creating" };
+        assert_eq!(state(&plan.status), expected, "{brokers:?}: {:#}", plan.status);
+        if let Some(id) = left_out {
+            assert!(messages(&plan.status)[0].contains(&format!("data-my-cluster-b-{id}")), "{:#}", plan.status);
+        }
+    }
+}
+
+#[test]
 fn keys_by_which_gitops_tools_track_objects_never_reach_claims() {
     let tracking = [
         ("argocd.argoproj.io/instance", "kafka"),
