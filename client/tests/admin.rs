@@ -84,6 +84,7 @@ async fn brokers_take_up_settings_while_they_run() {
         let after = admin.broker_config(id, keys).await.unwrap();
         let values = keys.map(|key| (after[key].value.as_deref(), after[key].is_dynamic));
         if values == [(Some("5000"), true), (Some("7"), true)] {
+            assert_eq!(keys.map(|key| after[key].is_per_broker), [false, true]);
             break;
         }
         assert!(tokio::time::Instant::now() < deadline, "{after:?}");

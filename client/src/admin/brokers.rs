@@ -18,6 +18,8 @@ pub struct BrokerSetting {
     pub value: Option<String>,
     /// True if the value was set dynamically, for this broker or cluster-wide.
     pub is_dynamic: bool,
+    /// True if the value was set dynamically for this broker, which overrides a cluster-wide value.
+    pub is_per_broker: bool,
 }
 
 impl Admin {
@@ -30,8 +32,10 @@ impl Admin {
         broker: NodeId,
         keys: impl IntoIterator<Item = &str>,
     ) -> Result<BTreeMap<String, BrokerSetting>, ClientError> {
-        /// Kafka's config sources for dynamic per-broker and cluster-wide values.
-        const DYNAMIC_BROKER_CONFIGS: [i8; 2] = [2, 3];
+        /// Kafka's config source for dynamic per-broker values.
+        const PER_BROKER: i8 = 2;
+        /// Kafka's config source for dynamic cluster-wide values.
+        const CLUSTER_WIDE: i8 = 3;
         let resource = DescribeConfigsResource {
             resource_type: ResourceType::Broker as i8,
             resource_name: broker.to_string().into(),
@@ -44,9 +48,10 @@ impl Admin {
         for result in &response.results {
             check("DescribeConfigs", result.error_code, result.error_message.as_deref())?;
             settings.extend(result.configs.iter().map(|config| {
-                let is_dynamic = DYNAMIC_BROKER_CONFIGS.contains(&config.config_source);
+                let is_per_broker = config.config_source == PER_BROKER;
+                let is_dynamic = is_per_broker || config.config_source == CLUSTER_WIDE;
                 let value = config.value.map(|value| value.into_owned());
-                (config.name.into_owned(), BrokerSetting { value, is_dynamic })
+                (config.name.into_owned(), BrokerSetting { value, is_dynamic, is_per_broker })
             }));
         }
         Ok(settings)

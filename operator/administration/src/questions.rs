@@ -124,6 +124,6 @@ async fn settings(
     keys: &BTreeSet<String>,
 ) -> Result<BTreeMap<String, Setting>, ClientError> {
     let found = connect_for_plan(access).await?.broker_config(broker, keys.iter().map(String::as_str)).await?;
-    let setting = |found: BrokerSetting| Setting { value: found.value, is_dynamic: found.is_dynamic };
+    let setting = |BrokerSetting { value, is_dynamic, is_per_broker }| Setting { value, is_dynamic, is_per_broker };
     Ok(found.into_iter().map(|(key, found)| (key, setting(found))).collect())
 }

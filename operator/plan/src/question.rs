@@ -184,6 +184,8 @@ pub struct Setting {
     pub value: Option<String>,
     /// True if the value was set at run time rather than read from a file.
     pub is_dynamic: bool,
+    /// True if the value was set at run time for this broker, which overrides a cluster-wide value.
+    pub is_per_broker: bool,
 }
 
 /// Looks facts up for one plan, and collects questions for the missing ones.

@@ -164,6 +164,10 @@ fn tell(
             return;
         }
         let is_of_cluster = row.update == Update::ClusterWide && layers::listener_key(name).is_none();
+        if is_of_cluster && setting.is_per_broker {
+            // Strimzi and administrators set values for single brokers, which would hide the cluster-wide change.
+            of_broker.insert(name.clone(), None);
+        }
         let change = if is_of_cluster { &mut of_cluster } else { &mut of_broker };
         change.insert(name.clone(), target.map(str::to_owned));
     }

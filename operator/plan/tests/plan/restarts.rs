@@ -62,6 +62,15 @@ fn settings_that_change_at_run_time_restart_nothing_and_are_in_force_whatever_ca
     }
 }
 
+#[test]
+fn a_value_that_was_set_for_one_broker_does_not_hide_a_changed_setting() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    namespace.dynamic.insert((Some(NodeId(0)), "log.retention.ms".to_owned()), "1000".to_owned());
+    configure(&mut kafka, json!({"log.retention.ms": 5000}));
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
+    assert_eq!(value(&namespace, "log.retention.ms").as_deref(), Some("5000"));
+}
+
 /// With ephemeral storage a restart of the only broker would delete every record.
 #[test]
 fn labels_and_annotations_are_changed_on_running_pods() {

@@ -60,7 +60,8 @@ impl Namespace {
         let base = ottla_config::layers::listener_key(key).map_or(key, |(_, base)| base);
         let row = ottla_config::catalogue::broker_key(base).expect("it is a key of Kafka's");
         let value = dynamic.or_else(|| self.files[pod].get(key)).cloned();
-        Setting { value: value.or(row.default.text().map(str::to_owned)), is_dynamic: dynamic.is_some() }
+        let is_per_broker = self.dynamic.contains_key(&(Some(broker), key.to_owned()));
+        Setting { value: value.or(row.default.text().map(str::to_owned)), is_dynamic: dynamic.is_some(), is_per_broker }
     }
 
     /// Returns the log directories of a pod, with their replicas.

@@ -57,7 +57,7 @@ impl Namespace {
             let loaded = Some(parsed(&self.keystores[pod][place])).filter(|loaded| !loaded.is_empty())?;
             let count = if key.contains("keystore") { 1 } else { loaded.len() };
             let value = loaded[..count].iter().map(Certificate::fingerprint).collect::<Vec<_>>().join(",");
-            Some((key.clone(), Setting { value: Some(value), is_dynamic: false }))
+            Some((key.clone(), Setting { value: Some(value), is_dynamic: false, is_per_broker: false }))
         };
         Ok(keys.iter().filter(|_| !self.has_old_nodes).filter_map(report).collect())
     }
