@@ -88,6 +88,9 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     let is_new = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name)).is_none();
     if is_new && !cluster.founding.is_allowed {
         keys.insert(ALWAYS_SET.to_owned()); // the cluster was founded under another configuration
+        // Cluster-wide values outlive the pools under which they were set.
+        let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
+        keys.extend(configs.filter(|config| world::is_marked_ours(config, &cluster.name)).flat_map(recorded_keys));
     }
     for node in &pool.nodes {
         let pod = world.named(ObjectKind::Pod, &node.pod);
@@ -200,7 +203,11 @@ pub(crate) fn text(settings: &Settings) -> String {
 
 fn remembered(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
-    let text = config.and_then(|config| world::annotation(config, names::SET_AT_RUN_TIME));
+    config.map(recorded_keys).unwrap_or_default()
+}
+
+fn recorded_keys(config: &Value) -> BTreeSet<String> {
+    let text = world::annotation(config, names::SET_AT_RUN_TIME);
     text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
 }
 

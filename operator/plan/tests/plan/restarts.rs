@@ -71,6 +71,19 @@ fn a_value_that_was_set_for_one_broker_does_not_hide_a_changed_setting() {
     assert_eq!(value(&namespace, "log.retention.ms").as_deref(), Some("5000"));
 }
 
+#[test]
+fn a_setting_that_is_removed_together_with_the_last_pool_of_brokers_is_unset() {
+    let mut pools = [pool("a", 1, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
+    let (mut namespace, kafka) = built_of(&mut pools);
+    let mut kafka = with(&kafka, "/kafka/config", json!({"log.retention.ms": 5000}));
+    namespace.converge(&mut kafka, &mut pools);
+    let key = (None, "log.retention.ms".to_owned());
+    assert!(namespace.dynamic.contains_key(&key));
+    pools[0] = pool("b", 1, &json!(["broker"]));
+    namespace.converge(&mut with(&kafka, "/kafka/config", json!({})), &mut pools);
+    assert_eq!(namespace.dynamic.get(&key), None);
+}
+
 /// With ephemeral storage a restart of the only broker would delete every record.
 #[test]
 fn labels_and_annotations_are_changed_on_running_pods() {
