@@ -328,7 +328,7 @@ fn check_availability(
         // If no broker answers, no client is being served either.
         Some(Err(_)) if is_running => Ok(()),
         Some(Err(why)) => Err(Some(Wait::Brokers(pod, why.to_owned()))),
-        Some(Ok(partitions)) => match partitions.iter().find(|partition| !can_lose(partition, next.node.id)) {
+        Some(Ok(partitions)) => match partitions.iter().find(|partition| !can_lose(cluster, partition, next.node.id)) {
             Some(partition) => Err(Some(Wait::InSync(pod, partition.name.clone()))),
             None => Ok(()),
         },
@@ -364,10 +364,14 @@ fn check_quorum(
 
 /// Returns whether a partition accepts writes while a broker is down. A partition with no more replicas than
 /// `min.insync.replicas` never does, and must not block restarts forever; it allows one while all replicas are in sync.
-fn can_lose(partition: &ObservedPartition, broker: NodeId) -> bool {
+/// The replicas that a forced scale-down left on removed nodes never catch up, and do not count.
+fn can_lose(cluster: &Cluster, partition: &ObservedPartition, broker: NodeId) -> bool {
+    let is_removed = |id: &NodeId| {
+        cluster.departing.is_empty() && cluster.pools.iter().flat_map(|pool| &pool.nodes).all(|node| node.id != *id)
+    };
     !partition.in_sync.contains(&broker)
         || partition.in_sync_min < partition.in_sync.len()
-        || partition.in_sync.len() == partition.replicas.len()
+        || partition.replicas.iter().all(|id| partition.in_sync.contains(id) || is_removed(id))
 }
 
 /// Returns whether the StatefulSet controller has observed the latest spec, and so creates pods from the latest

@@ -244,6 +244,20 @@ fn a_forced_scale_down_keeps_the_quorum() {
 }
 
 #[test]
+fn replicas_that_a_forced_scale_down_left_behind_block_no_restart() {
+    let (mut namespace, kafka, pools) = mixed(2);
+    namespace.partitions = vec![ObservedPartition {
+        in_sync: vec![NodeId(0), NodeId(1)],
+        in_sync_min: 2,
+        ..partition("__transaction_state-0", &[0, 1, 2])
+    }];
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-a-1"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    namespace.act(&Action::Annotate { key, annotation, value: Some("true".to_owned()) });
+    let plan = namespace.plan(&kafka, &pools);
+    assert!(matches!(plan.actions.as_slice(), [Action::RestartPod { .. }]), "{plan}");
+}
+
+#[test]
 fn a_controller_votes_until_its_pod_can_stop() {
     let (mut namespace, mut kafka, mut pools) = mixed(5);
     namespace.partitions.push(partition("orders-0", &[0, 1, 2, 4]));
