@@ -1,7 +1,7 @@
 //! Chooses brokers for replicas. It prefers racks without a replica of the partition, then the broker with the fewest
 //! replicas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::NodeId;
 
@@ -12,6 +12,8 @@ use crate::question::ObservedBroker;
 pub struct Placement<'a> {
     racks: BTreeMap<NodeId, Option<&'a str>>,
     loads: BTreeMap<NodeId, usize>,
+    /// The brokers that are down and may come back.
+    fenced: BTreeSet<NodeId>,
 }
 
 impl<'a> Placement<'a> {
@@ -20,13 +22,14 @@ impl<'a> Placement<'a> {
         brokers: impl Iterator<Item = &'a ObservedBroker>,
         replicas: impl Iterator<Item = &'r NodeId>,
     ) -> Placement<'a> {
-        let alive = brokers.filter(|broker| !broker.is_fenced);
-        let racks: BTreeMap<NodeId, Option<&str>> = alive.map(|broker| (broker.id, broker.rack.as_deref())).collect();
+        let (fenced, alive): (Vec<_>, Vec<_>) = brokers.partition(|broker| broker.is_fenced);
+        let racks: BTreeMap<NodeId, Option<&str>> =
+            alive.into_iter().map(|broker| (broker.id, broker.rack.as_deref())).collect();
         let mut loads: BTreeMap<NodeId, usize> = racks.keys().map(|id| (*id, 0)).collect();
         for replica in replicas {
             loads.entry(*replica).and_modify(|load| *load += 1);
         }
-        Placement { racks, loads }
+        Placement { racks, loads, fenced: fenced.iter().map(|broker| broker.id).collect() }
     }
 
     /// Returns the number of unfenced brokers.
@@ -48,8 +51,8 @@ impl<'a> Placement<'a> {
         Some(added)
     }
 
-    /// Changes the number of replicas of a partition. The preferred leader stays. Replicas that are down or share a
-    /// rack are removed first. Returns `None` if too few brokers are up.
+    /// Changes the number of replicas of a partition. Replicas on unregistered brokers are removed first, then those that
+    /// are down or share a rack. A registered preferred leader stays. Returns `None` if too few brokers are up.
     pub fn resize(&mut self, replicas: &[NodeId], count: usize) -> Option<Vec<NodeId>> {
         let mut resized = replicas.to_vec();
         while count.max(1) < resized.len() {
@@ -57,7 +60,8 @@ impl<'a> Placement<'a> {
                 None => (true, 0, *place),
                 Some(rack) => (false, self.count_in_rack(&resized, rack), *place),
             };
-            let place = (1..resized.len()).max_by_key(needlessness)?;
+            let unregistered = resized.iter().position(|id| !self.racks.contains_key(id) && !self.fenced.contains(id));
+            let place = unregistered.or_else(|| (1..resized.len()).max_by_key(needlessness))?;
             let removed = resized.remove(place);
             self.loads.entry(removed).and_modify(|load| *load = load.saturating_sub(1));
         }
@@ -97,6 +101,7 @@ mod tests {
         assert_eq!(resized(&[0, 1, 2, 4], 3, &[]), Some(vec![0, 1, 4]));
         assert_eq!(resized(&[0, 1, 4], 2, &[1]), Some(vec![0, 4]), "the one that is down");
         assert_eq!(resized(&[2, 1, 4], 1, &[2]), Some(vec![2]), "the preferred leader comes back");
+        assert_eq!(resized(&[9, 1, 4], 2, &[1]), Some(vec![1, 4]), "broker 9 was removed for good");
         assert_eq!(resized(&[0, 1], 5, &[3]), None, "four are up");
         assert_eq!(resized(&[0, 1], 2, &[0, 1, 2, 3, 4]), Some(vec![0, 1]));
     }
