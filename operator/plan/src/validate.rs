@@ -73,8 +73,11 @@ pub(crate) fn validate(
     let document = Document::new("spec", &kafka.spec);
     let cluster = read(kafka, pools, &document.place(), world, settings, &mut findings);
     // If reading ended early, unread fields mean nothing.
-    if cluster.is_some() {
+    if let Some(cluster) = &cluster {
         unread::report(&document, &Subject::Kafka, &mut findings);
+        if !settings.network_policies {
+            listeners::warn_of_ignored_peers(&cluster.listeners, &mut findings);
+        }
         if world.ground.machine().is_some() {
             machine::warn(kafka, pools, &mut findings);
         }

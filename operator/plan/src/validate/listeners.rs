@@ -70,6 +70,19 @@ pub(super) fn types(part: &Place<'_>) -> BTreeSet<ListenerType> {
     types.collect()
 }
 
+/// Warns about each listener that names its peers. It is for an operator that creates no NetworkPolicies.
+pub(super) fn warn_of_ignored_peers(listeners: &[Listener], findings: &mut Findings) {
+    for listener in listeners.iter().filter(|listener| listener.peers.is_some()) {
+        let message = format!(
+            "{} has no effect, because the operator's STRIMZI_NETWORK_POLICY_GENERATION is false: restrict access to listener {} \
+             with your own NetworkPolicy",
+            listener.path.field("networkPolicyPeers"),
+            listener.name
+        );
+        findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
+    }
+}
+
 fn of_list<'a>(place: &Place<'a>, findings: &mut Findings) -> Vec<Asked<'a>> {
     let read = |element: Place<'a>| {
         Some(Asked {

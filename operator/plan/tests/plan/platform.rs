@@ -5,6 +5,8 @@ use ottla_plan::{ObjectKind, Settings, World, plan_kafka};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
+use crate::support::{Namespace, messages, smallest, with};
+
 fn pod_security(settings: &Settings) -> Value {
     let listener = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
     let kafka = json!({"replicas": 1, "listeners": [listener], "storage": {"type": "ephemeral"}});
@@ -24,4 +26,18 @@ fn users_and_groups_are_left_to_a_platform_that_assigns_them() {
         assert_eq!(assigned[field], Value::Null, "{field}");
     }
     assert_eq!(assigned["runAsNonRoot"], true);
+}
+
+#[test]
+fn peers_get_a_warning_if_the_operator_creates_no_network_policies() {
+    let peers = json!([{"podSelector": {"matchLabels": {"app": "orders"}}}]);
+    let kafka = with(&smallest(), "/kafka/listeners/0/networkPolicyPeers", peers);
+    for has_policies in [true, false] {
+        let mut namespace = Namespace::default();
+        namespace.settings.network_policies = has_policies;
+        let said = messages(&namespace.plan(&kafka, &[]).status);
+        let is_warned =
+            said.iter().any(|one| one.starts_with("spec.kafka.listeners[0].networkPolicyPeers has no effect"));
+        assert_eq!(is_warned, !has_policies, "{said:?}");
+    }
 }
