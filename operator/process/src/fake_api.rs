@@ -36,6 +36,8 @@ pub(crate) struct Server {
 pub(crate) struct State {
     /// KafkaTopics or KafkaUsers by name.
     pub(crate) resources: BTreeMap<String, Value>,
+    /// The Kafka resources that every list returns, whatever its selector.
+    pub(crate) kafkas: Vec<Value>,
     /// ConfigMaps by name.
     pub(crate) configs: BTreeMap<String, Value>,
     /// Secrets by name.
@@ -223,8 +225,7 @@ impl State {
                 self.apply(name, &change);
                 self.resources.get(*name).cloned()
             }
-            // No Kafka resource matches a selector.
-            ("GET", ["kafkas"]) => Some(json!({"metadata": {}, "items": []})),
+            ("GET", ["kafkas"]) => Some(json!({"metadata": {}, "items": self.kafkas})),
             ("GET", ["configmaps"]) => {
                 let items: Vec<&Value> = self.configs.values().collect();
                 Some(json!({"metadata": {"resourceVersion": "1"}, "items": items}))

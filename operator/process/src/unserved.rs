@@ -63,7 +63,7 @@ pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Optio
     if context.since_start() < SETTLING {
         return Ok(Served::NotYet);
     }
-    match exists(context, namespace, cluster).await? {
+    match exists(context, part, namespace, cluster).await? {
         true => Ok(Served::Elsewhere),
         false => nowhere(
             format!(
@@ -102,19 +102,52 @@ fn has_no_foreign_status<K: Marker>(resource: &CustomResource<K>) -> bool {
     first.is_null() || first["reason"] == "NotServed"
 }
 
-/// Returns whether a Kafka resource of this name exists in any namespace from which it could serve `namespace`.
-async fn exists(context: &Context, namespace: &str, cluster: &str) -> Result<bool, Error> {
+/// Returns whether a Kafka resource of this name exists in `namespace`, or exists elsewhere and watches `namespace`.
+async fn exists(context: &Context, part: Part, namespace: &str, cluster: &str) -> Result<bool, Error> {
     let attempt = || format!("look for a Kafka {cluster}");
     let named = ListParams::default().fields(&format!("metadata.name={cluster}"));
     let namespaces: Vec<Option<&str>> = match &context.settings.scope {
         Scope::All => vec![None],
         Scope::Some(served) => served.iter().map(String::as_str).chain([namespace]).map(Some).collect(),
     };
+    let (_, controller) = part.words();
+    let could_serve = |kafka: &KafkaGlimpse| {
+        let spec = kafka.resource().spec;
+        // The oldest API version has `topicOperator` at the top of the spec.
+        let sections = [&spec["entityOperator"][controller], &spec[controller]];
+        kafka.namespace() == namespace || sections.iter().any(|section| section["watchedNamespace"] == namespace)
+    };
     for namespace in namespaces {
         let api = kubernetes::resources::<KafkaGlimpse>(&context.client, namespace);
-        if !api.list(&named).await.attempt(attempt)?.items.is_empty() {
+        if api.list(&named).await.attempt(attempt)?.items.iter().any(could_serve) {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::fake_api::Server;
+
+    #[tokio::test]
+    async fn a_cluster_of_the_same_name_counts_only_if_it_watches_the_namespace() {
+        let server = Server::start().await;
+        let mut context = server.context();
+        context.settings.scope = Scope::All;
+        for (home, operators, expected) in [
+            ("a", json!({}), true),
+            ("b", json!({"topicOperator": {}}), false),
+            ("b", json!({"topicOperator": {"watchedNamespace": "a"}}), true),
+            ("b", json!({"userOperator": {"watchedNamespace": "a"}}), false),
+        ] {
+            let metadata = json!({"name": "my-cluster", "namespace": home});
+            server.state().kafkas = vec![json!({"metadata": metadata, "spec": {"entityOperator": operators}})];
+            let found = exists(&context, Part::Topics, "a", "my-cluster").await.unwrap();
+            assert_eq!(found, expected, "{home} {operators}");
+        }
+    }
 }
