@@ -17,6 +17,7 @@ use ottla_client::{Admin, ClientError};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
+use self::throttle::Cleanup;
 use crate::help::Examples;
 use crate::output::{Output, Table, Unit, count, nodes, progress};
 use crate::tell::{complain, say};
@@ -126,12 +127,12 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
         }
         Action::Generate(options) => generate(admin, options).await,
         Action::Execute(options) => execute(admin, &options, output).await,
-        Action::Verify(plan) => verify(admin, &plan.read()?, output).await,
+        Action::Verify(plan) => verify(admin, &plan.read()?, Cleanup::Remove, output).await,
         Action::Cancel(plan) => {
             let (plan, moving) = (plan.read()?, admin.reassignments().await?);
             let stopped: BTreeSet<PartitionName> = plan.keys().filter(|name| moving.contains(*name)).cloned().collect();
             ensure_accepted("cancel", admin.cancel_reassignments(&stopped).await?)?;
-            throttle::remove(admin, &plan).await?;
+            throttle::clean_up(admin, &plan, Cleanup::Remove).await?;
             let sentence = format!("cancelled the moves of {}", count(stopped.len(), "partition"));
             output.done(&sentence, &json!({"cancelled": stopped.len()}));
             Ok(())
@@ -173,10 +174,16 @@ async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result
         bail!("the plan names broker {id}, which the cluster does not have");
     }
     output.remark(&format!("to undo the moves, save and execute this plan:\n{}", file::render_plan(&current)));
-    if let Some(rate) = options.throttle {
-        throttle::set(admin, &current, &plan, rate).await.context("cannot set the throttle")?;
+    let cleanup = match options.throttle {
+        Some(rate) => throttle::set(admin, &current, &plan, rate).await.context("cannot set the throttle")?,
+        None => Cleanup::Keep,
+    };
+    if let Err(error) = ensure_accepted("move", admin.reassign(&plan).await?) {
+        if let Err(cause) = throttle::clean_up(admin, &plan, cleanup).await {
+            complain(&format!("cannot remove the throttle: {cause:#}"));
+        }
+        return Err(error);
     }
-    ensure_accepted("move", admin.reassign(&plan).await?)?;
     if options.no_wait {
         let sentence = format!(
             "started the moves of {}; `ottla reassign verify FILE` checks them",
@@ -189,7 +196,7 @@ async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result
         done = wait(admin, &plan) => done.context("the moves go on; `ottla reassign verify FILE` checks them")?,
         _ = tokio::signal::ctrl_c() => bail!("the moves go on; `ottla reassign verify FILE` checks them, `ottla reassign cancel FILE` stops them"),
     }
-    verify(admin, &plan, output).await
+    verify(admin, &plan, cleanup, output).await
 }
 
 /// Waits until no partition of the plan is moving, and shows the bytes that have been copied.
@@ -232,7 +239,7 @@ async fn bytes_left(admin: &mut Admin, moving: &BTreeMap<PartitionName, Reassign
     left.sum()
 }
 
-async fn verify(admin: &mut Admin, plan: &Plan, output: Output) -> Result<()> {
+async fn verify(admin: &mut Admin, plan: &Plan, cleanup: Cleanup, output: Output) -> Result<()> {
     let (moving, current) = (admin.reassignments().await?, replicas(admin, plan).await?);
     let state = |name: &PartitionName| match moving.contains(name) {
         true => "Moving",
@@ -243,7 +250,7 @@ async fn verify(admin: &mut Admin, plan: &Plan, output: Output) -> Result<()> {
         plan.iter().map(|(name, planned)| json!([name.0, name.1, state(name), nodes(&current[name]), nodes(planned)]));
     output.table(&Table::new("topic partition state replicas planned", rows), "");
     ensure!(plan.keys().all(|name| !moving.contains(name)), "partitions are still moving; verify again later");
-    throttle::remove(admin, plan).await.context("cannot remove the throttle")?;
+    throttle::clean_up(admin, plan, cleanup).await.context("cannot remove the throttle")?;
     ensure!(
         current == *plan,
         "some partitions have other replicas than planned; `ottla reassign execute FILE` moves them"

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
-use ottla_client::admin::configs::ResourceType;
+use ottla_client::admin::configs::{Origin, ResourceType};
 use ottla_client::{Admin, ConfigChange, Effect};
 use ottla_vocabulary::NodeId;
 
@@ -13,8 +13,20 @@ use super::Plan;
 const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 const REPLICAS: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 
-/// Throttles replication from the current replicas to the new ones.
-pub(super) async fn set(admin: &mut Admin, current: &Plan, plan: &Plan, rate: u64) -> Result<()> {
+type Changes = BTreeMap<String, ConfigChange>;
+
+/// What happens to throttles once the moves of a plan have ended.
+pub(super) enum Cleanup {
+    /// Nothing, because the command has set no throttle.
+    Keep,
+    /// All throttles of the plan's topics and of the brokers are removed, whoever has set them.
+    Remove,
+    /// These changes restore the throttles that the command has overwritten.
+    Restore { topics: BTreeMap<String, Changes>, brokers: BTreeMap<NodeId, Changes> },
+}
+
+/// Throttles replication from the current replicas to the new ones. Returns how to undo that.
+pub(super) async fn set(admin: &mut Admin, current: &Plan, plan: &Plan, rate: u64) -> Result<Cleanup> {
     // A partition that is already moving lists its new replicas among the current ones.
     let moving = admin.describe_reassignments().await?;
     let mut topics: BTreeMap<&str, [BTreeSet<String>; 2]> = BTreeMap::new();
@@ -31,30 +43,49 @@ pub(super) async fn set(admin: &mut Admin, current: &Plan, plan: &Plan, rate: u6
         destinations.extend(new.clone().map(|id| format!("{}:{id}", name.1)));
         brokers.extend(new.chain(old.iter().copied()).copied());
     }
+    let (mut of_topics, mut of_brokers) = (BTreeMap::new(), BTreeMap::new());
     for (topic, lists) in topics {
         let lists = lists.map(|list| ConfigChange::Set(list.into_iter().collect::<Vec<_>>().join(",")));
         let changes = REPLICAS.map(str::to_owned).into_iter().zip(lists).collect();
-        admin.alter_config((ResourceType::Topic, topic), &changes, Effect::Apply).await?;
+        of_topics.insert(topic.to_owned(), overwrite(admin, (ResourceType::Topic, topic), &changes).await?);
     }
     let changes = RATES.map(|key| (key.to_owned(), ConfigChange::Set(rate.to_string()))).into();
     for broker in admin.cluster().await?.brokers.iter().filter(|id| brokers.contains(id)) {
-        admin.alter_config((ResourceType::Broker, &broker.to_string()), &changes, Effect::Apply).await?;
+        of_brokers.insert(*broker, overwrite(admin, (ResourceType::Broker, &broker.to_string()), &changes).await?);
     }
-    Ok(())
+    // If partitions were moving already, the overwritten throttle was theirs and must not outlive them.
+    Ok(if moving.is_empty() { Cleanup::Restore { topics: of_topics, brokers: of_brokers } } else { Cleanup::Remove })
 }
 
-/// Removes the throttle from the plan's topics that are no longer moving, and from the brokers once no partition is
-/// moving.
-pub(super) async fn remove(admin: &mut Admin, plan: &Plan) -> Result<()> {
+/// Changes settings of a topic or a broker. Returns the changes that undo that.
+async fn overwrite(admin: &mut Admin, (kind, name): (ResourceType, &str), changes: &Changes) -> Result<Changes> {
+    let before = admin.config(kind, name).await?;
+    admin.alter_config((kind, name), changes, Effect::Apply).await?;
+    let undo = |key: &String| {
+        let own = before.get(key).filter(|config| config.origin == Origin::Dynamic(kind));
+        (key.clone(), own.and_then(|config| config.value.clone()).map_or(ConfigChange::Delete, ConfigChange::Set))
+    };
+    Ok(changes.keys().map(undo).collect())
+}
+
+/// Ends the throttle on the plan's topics that are no longer moving, and on the brokers once no partition is moving.
+pub(super) async fn clean_up(admin: &mut Admin, plan: &Plan, cleanup: Cleanup) -> Result<()> {
+    let deleted = |keys: [&str; 2]| Changes::from(keys.map(|key| (key.to_owned(), ConfigChange::Delete)));
+    let running = admin.cluster().await?.brokers;
+    let (topics, brokers): (BTreeMap<String, Changes>, BTreeMap<NodeId, Changes>) = match cleanup {
+        Cleanup::Keep => return Ok(()),
+        Cleanup::Remove => (
+            plan.keys().map(|(topic, _)| (topic.clone(), deleted(REPLICAS))).collect(),
+            running.iter().map(|broker| (*broker, deleted(RATES))).collect(),
+        ),
+        Cleanup::Restore { topics, brokers } => (topics, brokers),
+    };
     let moving: BTreeSet<String> = admin.reassignments().await?.into_iter().map(|(topic, _)| topic).collect();
-    let deleted = |keys: [&str; 2]| keys.map(|key| (key.to_owned(), ConfigChange::Delete)).into();
-    for topic in plan.keys().map(|(topic, _)| topic).filter(|topic| !moving.contains(*topic)).collect::<BTreeSet<_>>() {
-        admin.alter_config((ResourceType::Topic, topic), &deleted(REPLICAS), Effect::Apply).await?;
+    for (topic, changes) in topics.iter().filter(|(topic, _)| !moving.contains(*topic)) {
+        admin.alter_config((ResourceType::Topic, topic), changes, Effect::Apply).await?;
     }
-    if moving.is_empty() {
-        for broker in admin.cluster().await?.brokers {
-            admin.alter_config((ResourceType::Broker, &broker.to_string()), &deleted(RATES), Effect::Apply).await?;
-        }
+    for (broker, changes) in brokers.iter().filter(|(broker, _)| moving.is_empty() && running.contains(*broker)) {
+        admin.alter_config((ResourceType::Broker, &broker.to_string()), changes, Effect::Apply).await?;
     }
     Ok(())
 }

@@ -42,3 +42,16 @@ fn a_plan_is_started_cancelled_and_completed_and_leaves_no_throttle() {
         shell.await_cells(&format!("ottla configs describe {resource}"), "key", "");
     }
 }
+
+#[test]
+fn execute_leaves_the_throttles_of_an_administrator_as_they_were() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run("ottla topics create a --partitions 1");
+    shell.run("ottla configs alter --broker 1 --add-config leader.replication.throttled.rate=777777");
+    shell.await_cells("ottla configs describe --broker 1", "value", "777777");
+    shell.run("ottla reassign generate --topic a > plan.json");
+    shell.run("ottla reassign execute plan.json");
+    shell.await_cells("ottla configs describe --broker 1", "value", "777777");
+    shell.run("ottla reassign execute plan.json --throttle 1MiB");
+    shell.await_cells("ottla configs describe --broker 1", "value", "777777");
+}
