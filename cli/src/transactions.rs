@@ -11,7 +11,7 @@ use clap::{Args, Subcommand};
 use ottla_client::Admin;
 use ottla_client::admin::members::PartitionName;
 use ottla_client::admin::transactions::{ActiveProducer, Transaction, TransactionFilter};
-use ottla_vocabulary::{NodeId, Offset, ProducerId};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, ProducerId};
 use serde_json::{Value, json};
 
 use crate::help::Examples;
@@ -210,18 +210,25 @@ async fn coordinated(
     if producers.is_empty() {
         return Ok(coordinated);
     }
-    ensure_all_coordinators(admin).await?;
+    let before = coordinators(admin).await?;
     let filter = TransactionFilter { producers: producers.into_iter().collect(), ..TransactionFilter::default() };
-    for (id, listed) in admin.transactions(&filter).await? {
+    let by_broker = admin.transactions_by_broker(&filter).await?;
+    let has_asked_all = before.iter().all(|(leader, _)| by_broker.contains_key(leader));
+    for (id, listed) in by_broker.into_values().flatten() {
         let partitions = admin.transaction(&id).await?.map(|found| found.partitions).unwrap_or_default();
         coordinated.extend(partitions.into_iter().map(|name| ((listed.producer_id, name), id.clone())));
     }
+    // A coordinator that stops or moves between the requests is missed, and its live transactions would seem to hang.
+    ensure!(
+        has_asked_all && coordinators(admin).await? == before,
+        "a transaction coordinator has stopped or moved meanwhile; try again"
+    );
     Ok(coordinated)
 }
 
-/// Fails if a coordinator is down. Its transactions would not be listed and would seem to hang, although it may still
-/// commit them.
-async fn ensure_all_coordinators(admin: &mut Admin) -> Result<()> {
+/// Returns the coordinator of each partition of the state topic, with its epoch. Fails if one is down: its transactions
+/// would not be listed and would seem to hang, although it may still commit them.
+async fn coordinators(admin: &mut Admin) -> Result<Vec<(NodeId, LeaderEpoch)>> {
     let state = admin.topic(STATE_TOPIC).await.with_context(|| format!("cannot describe {STATE_TOPIC}"))?;
     let partitions = state.map(|topic| topic.partitions).unwrap_or_default();
     if let Some(number) = partitions.iter().position(|partition| partition.leader == NodeId::NONE) {
@@ -229,7 +236,7 @@ async fn ensure_all_coordinators(admin: &mut Admin) -> Result<()> {
             "{STATE_TOPIC}-{number} has no leader, and its coordinator may still commit open transactions; start its brokers first"
         );
     }
-    Ok(())
+    Ok(partitions.iter().map(|partition| (partition.leader, partition.leader_epoch)).collect())
 }
 
 async fn abort(admin: &mut Admin, name: &PartitionName, start: Offset, output: Output) -> Result<()> {

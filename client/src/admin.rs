@@ -22,7 +22,7 @@ pub mod transactions;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ottla_vocabulary::{Login, NodeId, TopicId};
+use ottla_vocabulary::{LeaderEpoch, Login, NodeId, TopicId};
 use ottla_wire::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
 use ottla_wire::{DeleteTopicsResponse, DescribeClusterRequest, DescribeClusterResponse, ErrorCode};
 
@@ -89,6 +89,8 @@ pub struct Topic {
 pub struct Partition {
     /// Its leader; [`NodeId::NONE`] while it has none.
     pub leader: NodeId,
+    /// Its leader epoch, which rises with each change of the leader.
+    pub leader_epoch: LeaderEpoch,
     /// Its replicas, the preferred leader first.
     pub replicas: Vec<NodeId>,
     /// Its in-sync replicas.

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_vocabulary::{NodeId, TopicId};
+use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
 use ottla_wire::create_partitions_request::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use ottla_wire::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
@@ -55,6 +55,7 @@ impl Admin {
             partitions.sort_by_key(|partition| partition.partition_index);
             let partitions = partitions.into_iter().map(|partition| Partition {
                 leader: NodeId(partition.leader_id),
+                leader_epoch: LeaderEpoch(partition.leader_epoch),
                 replicas: nodes(&partition.replica_nodes),
                 in_sync: nodes(&partition.isr_nodes),
             });

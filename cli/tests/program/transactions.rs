@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::Stdio;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU16, Ordering};
+use std::sync::atomic::{AtomicI32, AtomicI64, AtomicU16, Ordering};
 
 use ottla_client::socket::{Bounds, Socket};
 use ottla_records::{BatchBuilder, BatchOptions};
@@ -112,14 +112,17 @@ async fn a_hanging_transaction_is_found_and_aborted_by_the_command_that_is_sugge
     assert_eq!(shell.cells("ottla transactions find-hanging", "topic"), "");
 }
 
-/// Answers that each requested topic has one partition, which the broker at this port leads.
-fn metadata(asked: &Asked, port: u16) -> Option<Vec<u8>> {
+/// Answers that each requested topic has one partition, which broker 1 at this port leads. `coordinator` is the leader and
+/// the leader epoch of `__transaction_state`.
+fn metadata(asked: &Asked, port: u16, coordinator: (i32, i32)) -> Option<Vec<u8>> {
     let request: MetadataRequest<'_> = asked.read();
     let broker =
         MetadataResponseBroker { node_id: 1, host: "127.0.0.1".into(), port: port.into(), ..Default::default() };
     let mut topics = Vec::new();
     for topic in request.topics.iter().flatten() {
-        let partitions = vec![MetadataResponsePartition { leader_id: 1, ..Default::default() }].into();
+        let is_state = topic.name.as_deref() == Some("__transaction_state");
+        let (leader_id, leader_epoch) = if is_state { coordinator } else { (1, 0) };
+        let partitions = vec![MetadataResponsePartition { leader_id, leader_epoch, ..Default::default() }].into();
         topics.push(MetadataResponseTopic { name: topic.name, partitions, ..Default::default() });
     }
     asked.answer(&MetadataResponse { brokers: vec![broker].into(), topics: topics.into(), ..Default::default() })
@@ -131,7 +134,7 @@ async fn nothing_is_aborted_if_the_producer_begins_another_transaction_meanwhile
     let (port, next_start) = (Arc::new(AtomicU16::new(0)), Arc::new(AtomicI64::new(5)));
     let known = Arc::clone(&port);
     let broker = scripted::broker(move |asked| match asked.api {
-        ApiKey::Metadata => metadata(asked, known.load(Ordering::Relaxed)),
+        ApiKey::Metadata => metadata(asked, known.load(Ordering::Relaxed), (1, 0)),
         ApiKey::ListTransactions => asked.answer(&ListTransactionsResponse::default()),
         ApiKey::DescribeProducers => {
             let current_txn_start_offset = next_start.fetch_add(2, Ordering::Relaxed);
@@ -145,4 +148,32 @@ async fn nothing_is_aborted_if_the_producer_begins_another_transaction_meanwhile
     port.store(broker.await, Ordering::Relaxed);
     let shell = Shell::new(&format!("127.0.0.1:{}", port.load(Ordering::Relaxed)));
     shell.fails("ottla transactions abort a --partition 0 --start-offset 5", "has written to a-0 meanwhile");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn nothing_is_aborted_if_a_coordinator_stops_or_moves_while_transactions_are_listed() {
+    // Broker 2 is no longer among the running brokers. Broker 1 loses the partition and gets it back.
+    for (coordinator, elections) in [(2, 0), (1, 2)] {
+        let (port, epoch) = (Arc::new(AtomicU16::new(0)), Arc::new(AtomicI32::new(0)));
+        let known = Arc::clone(&port);
+        let broker = scripted::broker(move |asked| match asked.api {
+            ApiKey::Metadata => {
+                metadata(asked, known.load(Ordering::Relaxed), (coordinator, epoch.load(Ordering::Relaxed)))
+            }
+            ApiKey::ListTransactions => {
+                epoch.fetch_add(elections, Ordering::Relaxed);
+                asked.answer(&ListTransactionsResponse::default())
+            }
+            ApiKey::DescribeProducers => {
+                let producer = ProducerState { producer_id: 4711, current_txn_start_offset: 5, ..Default::default() };
+                let partition = PartitionResponse { active_producers: vec![producer].into(), ..Default::default() };
+                let topic = TopicResponse { name: "a".into(), partitions: vec![partition].into() };
+                asked.answer(&DescribeProducersResponse { topics: vec![topic].into(), ..Default::default() })
+            }
+            api => panic!("{api:?}"),
+        });
+        port.store(broker.await, Ordering::Relaxed);
+        let shell = Shell::new(&format!("127.0.0.1:{}", port.load(Ordering::Relaxed)));
+        shell.fails("ottla transactions abort a --partition 0 --start-offset 5", "has stopped or moved meanwhile");
+    }
 }

@@ -87,6 +87,17 @@ impl Admin {
         &mut self,
         filter: &TransactionFilter,
     ) -> Result<BTreeMap<String, ListedTransaction>, ClientError> {
+        Ok(self.transactions_by_broker(filter).await?.into_values().flatten().collect())
+    }
+
+    /// Returns the transactional ids of each running broker. A broker that has none has an empty entry.
+    ///
+    /// # Errors
+    /// See [`Admin::transactions`].
+    pub async fn transactions_by_broker(
+        &mut self,
+        filter: &TransactionFilter,
+    ) -> Result<BTreeMap<NodeId, BTreeMap<String, ListedTransaction>>, ClientError> {
         let request = ListTransactionsRequest {
             state_filters: filter.states.iter().map(Into::into).collect(),
             producer_id_filters: filter.producers.iter().map(|id| id.0).collect(),
@@ -108,10 +119,11 @@ impl Admin {
             let states = states.map(|one| (one.transactional_id.into(), one.producer_id, one.transaction_state.into()));
             Ok(states.collect::<Vec<(String, i64, String)>>())
         });
-        let listed = listed.await?.into_iter().flat_map(|(coordinator, states)| {
-            states.into_iter().map(move |(id, producer_id, state)| {
+        let listed = listed.await?.into_iter().map(|(coordinator, states)| {
+            let states = states.into_iter().map(|(id, producer_id, state)| {
                 (id, ListedTransaction { coordinator, producer_id: ProducerId(producer_id), state })
-            })
+            });
+            (coordinator, states.collect::<BTreeMap<_, _>>())
         });
         Ok(listed.collect())
     }
