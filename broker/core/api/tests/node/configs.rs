@@ -335,3 +335,17 @@ fn the_level_of_a_topic_decides_how_hard_its_batches_are_compressed() {
         assert!(hard < fast, "{codec}: {hard} and {fast} bytes");
     }
 }
+
+#[test]
+fn a_list_cannot_be_appended_to_beyond_the_size_of_a_record() {
+    const GROUP: i8 = 32;
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), "");
+    // Each entry has 20,000 bytes, but only 10,000 characters.
+    let mut append = |letter: &str| {
+        let entry = letter.repeat(10_000);
+        alter(&mut world, GROUP, "readers", &[("streams.rack.aware.assignment.tags", APPEND, entry.as_str())]).0
+    };
+    assert_eq!(append("ä"), ErrorCode::None);
+    assert_eq!(append("ö"), ErrorCode::InvalidConfig);
+}

@@ -133,8 +133,8 @@ fn clear_elr_of(context: Context<'_>, name: &str) -> Vec<Record> {
 
 const MIN_ISR: &str = "min.insync.replicas";
 const CORDONED: &str = "cordoned.log.dirs";
-/// Kafka's limit on the length of a value, in UTF-16 code units.
-const VALUE_UNITS_MAX: usize = 32_767;
+/// The longest value that a record can hold. Kafka counts UTF-16 code units here, but the encoding limits bytes.
+const VALUE_BYTES_MAX: usize = 32_767;
 
 fn alter(
     context: Context<'_>,
@@ -248,7 +248,7 @@ fn check_one(
             );
         }
     }
-    if value.is_some_and(|value| VALUE_UNITS_MAX < value.encode_utf16().count()) {
+    if value.is_some_and(|value| VALUE_BYTES_MAX < value.len()) {
         return refuse(
             "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.",
         );
