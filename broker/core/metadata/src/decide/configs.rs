@@ -3,7 +3,7 @@
 //! The resulting configuration of a resource is validated as a whole, then written key by key. Whether a broker can
 //! apply a new value at runtime is checked by that broker before it forwards the request.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::key::{Key, Kind};
 use ottla_config::{Properties, catalogue, validate_topic_configs};
@@ -192,14 +192,27 @@ pub fn changed_value(
     })?;
     let known = before.get(name).or(key.default.text()).unwrap_or_default();
     let mut list: Vec<&str> = known.split(',').filter(|entry| !entry.is_empty()).collect();
-    for entry in entries.split(',') {
-        match (verb, list.iter().position(|known| *known == entry)) {
-            ("APPEND", None) => list.push(entry),
-            ("SUBTRACT", Some(place)) => drop(list.remove(place)),
-            _ => {}
-        }
+    // Both lists can have thousands of entries and this runs on the controller's thread, so neither is searched linearly.
+    if matches!(change.operation, Operation::Append(_)) {
+        let mut present: BTreeSet<&str> = list.iter().copied().collect();
+        list.extend(entries.split(',').filter(|entry| present.insert(*entry)));
+    } else {
+        subtract(&mut list, entries);
     }
     Ok(Some(list.join(",")))
+}
+
+/// Removes one occurrence from the list for each of the comma-separated entries, starting with the first.
+fn subtract<'a>(list: &mut Vec<&'a str>, entries: &'a str) {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    entries.split(',').for_each(|entry| *counts.entry(entry).or_default() += 1);
+    list.retain(|known| match counts.get_mut(known) {
+        Some(0) | None => true,
+        Some(count) => {
+            *count -= 1;
+            false
+        }
+    });
 }
 
 fn key_of(kind: ResourceType, name: &str) -> Option<&'static Key> {
