@@ -156,6 +156,9 @@ pub enum Close {
     /// This node is not the active controller and cannot reach one. The client has to try another node.
     #[error("no controller can be reached")]
     NoController,
+    /// The client's principal is too long to be forwarded or stored.
+    #[error("the principal has {0} bytes, which is too long")]
+    LongPrincipal(usize),
     /// The controller's backlog is full. The client has to retry.
     #[error("too many requests are waiting for the controller")]
     Crowded,

@@ -52,10 +52,14 @@ impl<'a> Body<'a> {
     }
 }
 
+/// The longest principal that is served. Envelopes and delegation tokens hold it in a string of at most 32,767 bytes.
+const PRINCIPAL_BYTES_MAX: usize = 32_000;
+
 /// Reads the header of a request.
 ///
 /// # Errors
-/// Fails if the header is malformed, or if the API or version is not served here. ApiVersions accepts any version.
+/// Fails if the header is malformed, if the API or version is not served here, or if the peer's principal is too long.
+/// ApiVersions accepts any version.
 pub(crate) fn receive<'a>(
     now: Now,
     peer: &'a Peer,
@@ -74,6 +78,10 @@ pub(crate) fn receive<'a>(
     let answers_any_version = api == ApiKey::ApiVersions;
     if !is_served(api, peer.listener.role) || !(answers_any_version || is_version_served(api, version)) {
         return Err(Close::Unserved { key: api.key(), version });
+    }
+    let principal_bytes = peer.principal.kind().len() + peer.principal.name().len();
+    if PRINCIPAL_BYTES_MAX < principal_bytes {
+        return Err(Close::LongPrincipal(principal_bytes));
     }
     let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms: view.throttle_ms_min };
     Ok((Context { now, head, peer, client_id, view, inquiry: None, veto: None }, Body::new(frame, reader.position())))

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_api::peer::Proof;
-use ottla_api::{Listener, ListenerRole, PendingLogin, Session};
+use ottla_api::{Close, Listener, ListenerRole, PendingLogin, Session};
 use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Principal, Secret};
 use ottla_wire::create_delegation_token_request::CreatableRenewers;
@@ -13,7 +13,7 @@ use ottla_wire::frame::request_frame;
 use ottla_wire::*;
 
 use crate::sasl::{CONFIG, converse, set_password};
-use crate::world::{World, read};
+use crate::world::{Came, World, read};
 
 const TOKENS: &str = "delegation.token.secret.key=secret
 delegation.token.expiry.time.ms=10000
@@ -205,4 +205,17 @@ fn the_controller_refuses_a_forwarded_request_of_a_token_login() {
         let response: CreateDelegationTokenResponse<'_> = read(&inner, 3);
         assert_eq!(result(response.error_code, &*response.principal_name), expected);
     }
+}
+
+#[test]
+fn a_principal_that_no_record_can_hold_is_not_served() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), TOKENS);
+    world.peer.principal = Principal::new("User", &"c".repeat(32_767));
+    let request = CreateDelegationTokenRequest {
+        owner_principal_type: Some("User".into()),
+        owner_principal_name: Some("dave".into()),
+        ..Default::default()
+    };
+    assert!(matches!(world.send(&request, 3), Came::Close(Close::LongPrincipal(_))));
 }
