@@ -32,6 +32,8 @@ pub(crate) fn handle<'a, F: Files>(
     budget: &mut Budget,
 ) -> Answered<F> {
     let mut topics = Vec::new();
+    // A search by time reads and decompresses a batch, so repeating a topic must not repeat the search.
+    let mut searched = BTreeSet::new();
     for topic in &request.topics {
         budget.charge::<TopicWork<'_, ()>>(1)?;
         budget.charge::<PartitionWork<Job<Question>>>(topic.partitions.len())?;
@@ -45,8 +47,13 @@ pub(crate) fn handle<'a, F: Files>(
             let question = if duplicates.contains(&partition.partition_index) {
                 Err(ErrorCode::InvalidRequest)
             } else {
-                known.and_then(|found| topics::has_partition(found, index)).and_then(|()| {
+                known.and_then(|found| {
+                    topics::has_partition(found, index)?;
                     let spec = spec_of(context.version(), partition.timestamp)?;
+                    let is_search = matches!(spec, OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp);
+                    if is_search && !searched.insert((found.id, index)) {
+                        return Err(ErrorCode::InvalidRequest);
+                    }
                     Ok((LeaderEpoch(partition.current_leader_epoch), spec))
                 })
             };

@@ -9,6 +9,7 @@ use ottla_wire::describe_configs_request::DescribeConfigsResource;
 use ottla_wire::describe_producers_request::TopicRequest;
 use ottla_wire::describe_quorum_request as quorum;
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
@@ -243,4 +244,22 @@ fn a_repeated_group_is_answered_once() {
     let bytes = world.ask(&DeleteGroupsRequest { groups_names: groups() }, 2);
     let results: Vec<DeletableGroupResult<'_>> = read::<DeleteGroupsResponse<'_>>(&bytes, 2).results.iter().collect();
     assert_eq!(results.iter().map(|one| one.error_code).collect::<Vec<_>>(), [0], "deleted, and not missed afterwards");
+}
+
+#[test]
+fn a_partition_is_searched_by_time_once_per_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("flights", 1), 0);
+    let topic = |timestamp| {
+        let partition = ListOffsetsPartition { partition_index: 0, current_leader_epoch: -1, timestamp };
+        ListOffsetsTopic { name: "flights".into(), partitions: vec![partition].into() }
+    };
+    let topics = [5, -1, 6, -3].map(topic).to_vec().into();
+    let bytes = world.ask(&ListOffsetsRequest { replica_id: -1, topics, ..Default::default() }, 8);
+    let response = read::<ListOffsetsResponse<'_>>(&bytes, 8);
+    let codes: Vec<i16> =
+        response.topics.iter().map(|topic| topic.partitions.iter().next().unwrap().error_code).collect();
+    let refused = ErrorCode::InvalidRequest.code();
+    assert_eq!(codes, [0, 0, refused, refused]);
 }
