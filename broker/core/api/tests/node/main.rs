@@ -14,6 +14,7 @@ mod features;
 mod large;
 mod late;
 mod nearest;
+mod offsets;
 mod quotas;
 mod reassignments;
 mod relocations;

@@ -1,6 +1,6 @@
 //! OffsetDelete and DeleteGroups: an administrator deletes offsets or a whole group.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use ottla_vocabulary::{GroupId, Now, TopicName};
 use ottla_wire::ErrorCode;
@@ -82,10 +82,20 @@ impl<To> Shard<To> {
         if let Some(error) = refusal {
             return self.out(now).reply(to, Reply::Delete(error));
         }
-        let mut records = self.forget_offsets(id, |_| true);
-        records.extend(self.group_tombstones(id));
-        let reply = Reply::Delete(ErrorCode::None);
-        self.out(now).append(records, Purpose::Answer { to, reply, failed: |_, error| Reply::Delete(error) });
+        // The group itself goes last, so that a deletion that fails halfway can be repeated.
+        let mut batches = self.split_tombstones(self.forget_offsets(id, |_| true));
+        let mut last = batches.pop().unwrap_or_default();
+        last.extend(self.group_tombstones(id));
+        batches.push(last);
+        self.continue_deletion(now, batches.into(), to);
+    }
+
+    /// Appends the next batch of a group's deletion, or replies if none is left.
+    pub(crate) fn continue_deletion(&mut self, now: Now, mut rest: VecDeque<Vec<Record>>, to: To) {
+        match rest.pop_front() {
+            Some(records) => self.out(now).append(records, Purpose::Deletion { rest, to }),
+            None => self.out(now).reply(to, Reply::Delete(ErrorCode::None)),
+        }
     }
 
     /// Deletes the offsets of deleted topics in all groups.
@@ -101,11 +111,17 @@ impl<To> Shard<To> {
         self.tombstone_batches(records, || Purpose::Keep)
     }
 
-    /// Splits tombstones that no request waits for into batches of half of `max.message.bytes`.
+    /// Returns the appends for tombstones that no request waits for.
+    pub(super) fn tombstone_batches(&self, tombstones: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
+        let batches = self.split_tombstones(tombstones);
+        batches.into_iter().map(|records| Action::Append { records, then: Then(purpose()) }).collect()
+    }
+
+    /// Splits tombstones into batches of half of `max.message.bytes`.
     ///
     /// The limit is in bytes because each key repeats a group id of up to 32 KiB. A batch that is too large would fail
     /// at every attempt, together with the tombstones of the other groups in it.
-    pub(super) fn tombstone_batches(&self, tombstones: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
+    fn split_tombstones(&self, tombstones: Vec<Record>) -> Vec<Vec<Record>> {
         let (mut batches, mut room) = (Vec::<Vec<Record>>::new(), 0);
         for tombstone in tombstones {
             let bytes = TOMBSTONE_OVERHEAD_BYTES + tombstone.to_bytes().map_or(0, |(key, _)| key.len());
@@ -118,7 +134,7 @@ impl<To> Shard<To> {
             }
             room = room.saturating_sub(bytes);
         }
-        batches.into_iter().map(|records| Action::Append { records, then: Then(purpose()) }).collect()
+        batches
     }
 
     /// Returns whether a commit for the partition carries the id of the topic that has this name now.

@@ -1,0 +1,61 @@
+//! When committed offsets are deleted, and when they are kept.
+
+use std::path::Path;
+
+use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
+use ottla_wire::{
+    DeleteGroupsRequest, DeleteGroupsResponse, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
+    OffsetFetchResponse,
+};
+
+use crate::world::{World, read};
+
+/// Returns a node with a group coordinator and the topic `flights`.
+fn world(folder: &Path, partitions: i32, more: &str) -> World {
+    let mut world = World::new(folder, more);
+    assert_eq!((world.create("__consumer_offsets", 1), world.create("flights", partitions)), (0, 0));
+    world
+}
+
+/// Commits the offset 5 for a partition of `flights`.
+fn commit(world: &mut World, group: &str, partition_index: i32) {
+    let partition = OffsetCommitRequestPartition { partition_index, committed_offset: 5, ..Default::default() };
+    let topic =
+        OffsetCommitRequestTopic { name: "flights".into(), partitions: vec![partition].into(), ..Default::default() };
+    let request = OffsetCommitRequest {
+        group_id: group.to_owned().into(),
+        generation_id_or_member_epoch: -1,
+        topics: vec![topic].into(),
+        ..Default::default()
+    };
+    let bytes = world.ask(&request, 9);
+    let topic = read::<OffsetCommitResponse<'_>>(&bytes, 9).topics.iter().next().unwrap();
+    assert_eq!(topic.partitions.iter().next().unwrap().error_code, 0);
+}
+
+/// Returns the committed offsets of one partition of `flights`, or all offsets of the group.
+fn committed(world: &mut World, group: &str, partition: Option<i32>) -> Vec<i64> {
+    let topic = |index| OffsetFetchRequestTopic { name: "flights".into(), partition_indexes: vec![index].into() };
+    let topics = partition.map(|index| vec![topic(index)].into());
+    let bytes = world.ask(&OffsetFetchRequest { group_id: group.to_owned().into(), topics, ..Default::default() }, 7);
+    let response = read::<OffsetFetchResponse<'_>>(&bytes, 7);
+    assert_eq!(response.error_code, 0);
+    let mut offsets = Vec::new();
+    for topic in &response.topics {
+        offsets.extend(topic.partitions.iter().map(|one| one.committed_offset));
+    }
+    offsets
+}
+
+#[test]
+fn a_group_whose_tombstones_exceed_one_batch_can_be_deleted() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), 8, "message.max.bytes=100000");
+    let group = "g".repeat(30_000);
+    (0..8).for_each(|partition| commit(&mut world, &group, partition));
+    assert_eq!(committed(&mut world, &group, None), [5; 8]);
+    let bytes = world.ask(&DeleteGroupsRequest { groups_names: vec![group.clone().into()].into() }, 2);
+    assert_eq!(read::<DeleteGroupsResponse<'_>>(&bytes, 2).results.iter().next().unwrap().error_code, 0);
+    assert!(committed(&mut world, &group, None).is_empty());
+}
