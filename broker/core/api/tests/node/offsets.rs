@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use ottla_waiting::{Disk, Work};
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_wire::{
-    DeleteGroupsRequest, DeleteGroupsResponse, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
-    OffsetFetchResponse,
+    DeleteGroupsRequest, DeleteGroupsResponse, DeleteTopicsRequest, OffsetCommitRequest, OffsetCommitResponse,
+    OffsetFetchRequest, OffsetFetchResponse,
 };
 
 use crate::world::{World, read};
@@ -58,4 +59,23 @@ fn a_group_whose_tombstones_exceed_one_batch_can_be_deleted() {
     let bytes = world.ask(&DeleteGroupsRequest { groups_names: vec![group.clone().into()].into() }, 2);
     assert_eq!(read::<DeleteGroupsResponse<'_>>(&bytes, 2).results.iter().next().unwrap().error_code, 0);
     assert!(committed(&mut world, &group, None).is_empty());
+}
+
+#[test]
+fn the_offsets_of_a_deleted_topic_do_not_apply_to_its_successor() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), 1, "");
+    commit(&mut world, "readers", 0);
+    // The coordinator dies before it has written the tombstones, and the next one never hears of the deletion.
+    world.runtime.hang(Disk(1), Work::Serve, true);
+    let topic_names = vec!["flights".into()].into();
+    world.ask(&DeleteTopicsRequest { topic_names, timeout_ms: 1000, ..Default::default() }, 5);
+    drop(world);
+
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("flights", 1), 0);
+    assert_eq!(committed(&mut world, "readers", Some(0)), [-1]);
+    assert!(committed(&mut world, "readers", None).is_empty());
+    commit(&mut world, "readers", 0);
+    assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
 }
