@@ -206,3 +206,16 @@ fn a_removed_directory_does_not_block_other_settings() {
     let refused = alter(&mut world, BROKER, "1", &[("cordoned.log.dirs", SET, "/nowhere")]);
     assert!(!is_fine(&refused), "{refused:?}");
 }
+
+/// Otherwise the empty replicas would stay eligible to lead, and the other replicas would truncate their logs to match.
+#[test]
+fn a_broker_that_lacks_the_directory_of_a_replica_does_not_claim_a_clean_stop() {
+    let disks = TwoDisks::begin();
+    disks.world("").stop();
+    let mut world = disks.world("");
+    assert_eq!(world.node.metrics().quorum.unclean_elections, 0);
+    world.stop();
+    drop(world);
+    let world = disks.world(&format!("log.dirs={}\n", disks.path(NAMES[0]).display()));
+    assert_ne!(world.node.metrics().quorum.unclean_elections, 0);
+}

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_controller::{Controller, OWN_TIMEOUT};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
+use ottla_metadata::image::{Image, directory};
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, Offset, Uuid};
 use ottla_waiting::before;
@@ -182,6 +183,9 @@ impl<F: Files> Broker<F> {
     fn former_epoch(&self) -> Option<BrokerEpoch> {
         let past_lives = self.past_lives.as_ref().filter(|_| !self.replicas.has_lost())?;
         let image = self.view.image();
+        if self.lacks_a_directory(&image) {
+            return None;
+        }
         let known = image.cluster.broker(self.view.identity.node_id);
         let is_past = |epoch, incarnation| past_lives.iter().all(|lives| lives.contain(epoch, incarnation));
         match known {
@@ -192,6 +196,15 @@ impl<F: Files> Broker<F> {
                 past_lives.iter().all(|lives| lives.stopped == Some(stopped)).then_some(stopped)
             }
         }
+    }
+
+    /// Returns whether a replica is on record in a directory that is no longer in `log.dirs`. That replica starts empty,
+    /// and the remaining directories know nothing of the loss.
+    fn lacks_a_directory(&self, image: &Image) -> bool {
+        let (own, directories) = (self.view.identity.node_id, self.replicas.directories());
+        let is_present = |id: Uuid| directories.iter().any(|one| one.keeps_partitions && one.id == Some(id));
+        let mut recorded = image.topics.partitions().filter_map(|(_, _, partition)| partition.directory_of(own));
+        recorded.any(|id| !directory::is_reserved(id) && !is_present(id))
     }
 
     /// Returns the log directories that must not get new replicas.
