@@ -197,3 +197,29 @@ fn a_log_that_could_not_be_opened_keeps_its_checkpoint_and_its_directory_gets_no
     world.stop();
     assert!(mark.exists());
 }
+
+#[test]
+fn any_log_that_could_not_be_opened_prevents_the_clean_mark() {
+    let (folder, aside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("flights", 2), 0);
+    drop(world);
+    let logs = ["flights-0", "flights-1"].map(|name| folder.path().join(name));
+    for log in &logs {
+        // No valid segment is this long.
+        let segment = std::fs::OpenOptions::new().write(true).open(log.join("00000000000000000000.log")).unwrap();
+        segment.set_len(3 << 30).unwrap();
+    }
+    // A partition without a folder needs no recovery, but the other one does.
+    for log in &logs {
+        let mut world = World::new(folder.path(), "");
+        std::fs::rename(log, aside.path().join("log")).unwrap();
+        world.stop();
+        drop(world);
+        assert!(!folder.path().join(".kafka_cleanshutdown").exists());
+        if log.exists() {
+            std::fs::remove_dir_all(log).unwrap();
+        }
+        std::fs::rename(aside.path().join("log"), log).unwrap();
+    }
+}

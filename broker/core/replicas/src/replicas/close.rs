@@ -13,8 +13,8 @@ use crate::partition::Phase;
 /// The outcome of closing the logs of a directory.
 struct ClosedLogs {
     positions: Vec<(TopicPartition, LogPositions)>,
-    /// A partition whose log was never opened.
-    unopened: Option<TopicPartition>,
+    /// The partitions whose logs were never opened.
+    unopened: Vec<TopicPartition>,
     failure: Option<FileError>,
 }
 
@@ -58,11 +58,11 @@ impl<F: Files> Replicas<F> {
 
     fn close_logs(&self, place: usize) -> ClosedLogs {
         let now = self.disks.runtime().now();
-        let mut closed = ClosedLogs { positions: Vec::new(), unopened: None, failure: None };
+        let mut closed = ClosedLogs { positions: Vec::new(), unopened: Vec::new(), failure: None };
         for partition in self.of_directory(place) {
             let is_open = partition.standing().phase == Phase::Open;
             let Some(log) = partition.close() else {
-                closed.unopened = closed.unopened.or_else(|| (!is_open).then(|| partition.name.clone()));
+                closed.unopened.extend((!is_open).then(|| partition.name.clone()));
                 continue;
             };
             let told = log.positions();
@@ -95,7 +95,7 @@ impl<F: Files> Replicas<F> {
         // A partition without a folder has no log that needs recovery.
         let has_folder =
             |name: &TopicPartition| !matches!(self.files.facts(&files.path().join(name.to_string())), Ok(None));
-        match closed.unopened.filter(has_folder) {
+        match closed.unopened.into_iter().find(has_folder) {
             None if !is_clean => files.begin_checkpoint(Checkpoint::All).run(positions),
             // The marker claims that no log needs recovery, which is unknown for this one.
             Some(unopened) => {
