@@ -105,6 +105,8 @@ impl<F: Files> Replicas<F> {
         }
         let directories =
             directories.into_iter().enumerate().map(|(place, found)| Arc::new(Directory::new(place, found)));
+        let throttles = Throttles::default();
+        throttles.configure(&view.config());
         Replicas {
             files,
             volumes,
@@ -127,7 +129,7 @@ impl<F: Files> Replicas<F> {
             has_lost: AtomicBool::new(false),
             relocations: Relocations::new(),
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
-            throttles: Throttles::default(),
+            throttles,
             wall_clock: WallClock::new(),
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         }

@@ -4,9 +4,10 @@ use std::path::PathBuf;
 
 use ottla_wire::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use ottla_wire::update_features_request::FeatureUpdateKey;
 use ottla_wire::{
     AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DeleteRecordsRequest, DeleteTopicsRequest,
-    DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode, UpdateFeaturesRequest,
 };
 
 use crate::configs::{BROKER, DELETE, SET, alter, is_fine};
@@ -181,4 +182,25 @@ fn only_directories_that_take_replicas_are_moved_to() {
     moving.world.pass(1000);
     moving.disks.fail(&mut moving.world, 1);
     assert_eq!(moving.relocate(moving.topic, &second), ErrorCode::KafkaStorageError);
+}
+
+#[test]
+fn a_throttle_in_the_file_applies_without_any_dynamic_setting() {
+    const UNSAFE_DOWNGRADE: i8 = 3;
+    let mut moving = Moving::begin("1000");
+    // Eligible leader replicas require a dynamic min.insync.replicas.
+    let update = FeatureUpdateKey {
+        feature: "eligible.leader.replicas.version".into(),
+        max_version_level: 0,
+        upgrade_type: UNSAFE_DOWNGRADE,
+        ..Default::default()
+    };
+    moving.world.ask(&UpdateFeaturesRequest { feature_updates: vec![update].into(), ..Default::default() }, 1);
+    assert!(is_fine(&alter(&mut moving.world, BROKER, "", &[("min.insync.replicas", DELETE, "")])));
+    assert!(is_fine(&alter(&mut moving.world, BROKER, "1", &[(RATE, DELETE, "")])));
+    moving.world.stop();
+    moving.world = moving.disks.world(&format!("{RATE}=1000"));
+    moving.relocate_to(1);
+    moving.world.pass(5000);
+    assert_eq!(moving.described().len(), 2, "it is still moving");
 }
