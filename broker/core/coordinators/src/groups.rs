@@ -15,6 +15,7 @@ use ottla_groups::meters::Meters;
 use ottla_groups::{Action, Pattern, PatternError, Record, Reply, Request, Settings, Shard};
 use ottla_metadata::Image;
 use ottla_peers::ClusterView;
+use ottla_replicas::WallClock;
 use ottla_replicas::partition::Partition;
 use ottla_replicated::Machine;
 use ottla_vocabulary::{Instant, MemberId, Offset, PartitionIndex, TopicName, Uuid};
@@ -43,6 +44,7 @@ pub(crate) struct Shared {
     pub(crate) settings: Settings,
     pub(crate) view: Arc<ClusterView>,
     pub(crate) meters: Arc<Meters>,
+    pub(crate) wall_clock: Arc<WallClock>,
 }
 
 /// The coordinators of this node, by partition of `__consumer_offsets`.
@@ -182,6 +184,7 @@ impl<F: Files> Hosted<F> for GroupShard {
 
     fn tick(&mut self, journal: &Journal<'_, F, Self>) {
         observe(self, journal);
+        self.set_wall_trusted(journal.coordinator.context.wall_clock.is_trusted(journal.now));
         let actions = self.on_time(journal.now);
         carry_out(self, journal, actions);
     }

@@ -38,7 +38,12 @@ impl<F: Files> Coordinators<F> {
         disks: Disks,
     ) -> Coordinators<F> {
         let config = view.config();
-        let shared = Shared { settings: group_settings(&config), view: Arc::clone(&view), meters: Arc::default() };
+        let shared = Shared {
+            settings: group_settings(&config),
+            view: Arc::clone(&view),
+            meters: Arc::default(),
+            wall_clock: replicas.wall_clock(),
+        };
         let groups = Arc::new(GroupCoordinators::new(shared, config.offsets.load_buffer_bytes, disks.clone(), entropy));
         let producer_ids = Arc::new(ProducerIds::new(Arc::clone(&view), controller, disks.clone()));
         let transactions = Transactions::new(

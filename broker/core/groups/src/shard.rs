@@ -102,6 +102,7 @@ pub struct Shard<To> {
     pub(crate) timers: Timers,
     pub(crate) reporter: Reporter,
     pub(crate) actions: Vec<Action<To>>,
+    is_wall_trusted: bool,
 }
 
 impl<To> Shard<To> {
@@ -118,6 +119,7 @@ impl<To> Shard<To> {
             timers: Timers::default(),
             reporter: Reporter::default(),
             actions: Vec::new(),
+            is_wall_trusted: true,
         }
     }
 
@@ -134,6 +136,11 @@ impl<To> Shard<To> {
     /// Updates `max.message.bytes` of `__consumer_offsets`, which can change at any time.
     pub fn set_record_bytes_max(&mut self, bytes: usize) {
         self.settings.record_bytes_max = bytes;
+    }
+
+    /// Sets whether the wall clock can be trusted. While it cannot, no offsets expire.
+    pub fn set_wall_trusted(&mut self, is_trusted: bool) {
+        self.is_wall_trusted = is_trusted;
     }
 
     /// Updates the cluster's metadata and the broker's dynamic configuration. Groups react at their next heartbeat.
@@ -269,7 +276,9 @@ impl<To> Shard<To> {
                 Timer::Join(group) => self.with_group(now, &group, Group::join_is_due),
                 Timer::Sync(group) => self.with_group(now, &group, Group::sync_is_due),
                 Timer::ExpireOffsets => {
-                    self.expire_offsets(now);
+                    if self.is_wall_trusted {
+                        self.expire_offsets(now);
+                    }
                     self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
                 }
             }

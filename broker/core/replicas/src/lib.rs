@@ -34,3 +34,4 @@ mod throttle;
 mod wall_clock;
 
 pub use replicas::{Replicas, Volumes};
+pub use wall_clock::WallClock;

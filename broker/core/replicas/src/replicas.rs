@@ -74,7 +74,7 @@ pub struct Replicas<F: Files> {
     /// The requested directories of replicas that do not exist yet.
     preferred: Lock<BTreeMap<TopicPartition, usize>>,
     pub(crate) throttles: Throttles,
-    pub(crate) wall_clock: WallClock,
+    pub(crate) wall_clock: Arc<WallClock>,
     pub(crate) cleaner: Lock<Schedule<F>>,
 }
 
@@ -130,7 +130,7 @@ impl<F: Files> Replicas<F> {
             relocations: Relocations::new(),
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
             throttles,
-            wall_clock: WallClock::new(),
+            wall_clock: Arc::default(),
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         }
     }
@@ -138,6 +138,11 @@ impl<F: Files> Replicas<F> {
     /// Returns all log directories. Their positions here are their indexes.
     pub fn directories(&self) -> &[Arc<Directory<F>>] {
         &self.directories
+    }
+
+    /// Returns the clock check that all deletions by age share.
+    pub fn wall_clock(&self) -> Arc<WallClock> {
+        Arc::clone(&self.wall_clock)
     }
 
     /// Returns a log directory by its index.

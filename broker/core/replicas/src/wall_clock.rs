@@ -14,7 +14,7 @@ const DOUBT: Duration = Duration::from_secs(60 * 60);
 
 /// Watches the wall clock.
 #[derive(Debug)]
-pub(crate) struct WallClock(Lock<Option<Watch>>);
+pub struct WallClock(Lock<Option<Watch>>);
 
 #[derive(Clone, Copy, Debug)]
 struct Watch {
@@ -23,13 +23,15 @@ struct Watch {
     doubted_until: Instant,
 }
 
-impl WallClock {
-    pub(crate) const fn new() -> WallClock {
+impl Default for WallClock {
+    fn default() -> WallClock {
         WallClock(Lock::new(ranks::TABLE, None))
     }
+}
 
-    /// Returns whether records may be deleted by age. Call it often, so that a jump is noticed.
-    pub(crate) fn is_trusted(&self, now: Now) -> bool {
+impl WallClock {
+    /// Returns whether records and committed offsets may be deleted by age. Call it often, so that a jump is noticed.
+    pub fn is_trusted(&self, now: Now) -> bool {
         let start_ms = now.wall.0.saturating_sub_unsigned(now.instant.as_millis());
         self.0.with(|watch| {
             let watch = watch.get_or_insert(Watch { start_ms, doubted_until: now.instant });
@@ -53,7 +55,7 @@ mod tests {
     #[test]
     fn a_clock_that_jumps_is_distrusted_for_an_hour() {
         const HOUR: u64 = 60 * 60 * 1000;
-        let clock = WallClock::new();
+        let clock = WallClock::default();
         let trusts = |millis: u64, ahead: i64| {
             let wall = Timestamp(1_700_000_000_000 + millis as i64 + ahead);
             clock.is_trusted(Now { instant: Instant::from_millis(millis), wall })

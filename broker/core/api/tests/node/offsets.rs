@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ottla_vocabulary::Timestamp;
 use ottla_waiting::{Disk, Work};
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
@@ -78,4 +79,17 @@ fn the_offsets_of_a_deleted_topic_do_not_apply_to_its_successor() {
     assert!(committed(&mut world, "readers", None).is_empty());
     commit(&mut world, "readers", 0);
     assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
+}
+
+#[test]
+fn offsets_do_not_expire_for_an_hour_after_the_wall_clock_jumps() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), 1, "offsets.retention.check.interval.ms=10000");
+    commit(&mut world, "readers", 0);
+    world.pass(2000);
+    world.runtime.set_wall(Timestamp(world.now.wall.0 + 365 * 24 * 3_600_000));
+    world.pass(30_000);
+    assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
+    world.pass(3_600_000);
+    assert_eq!(committed(&mut world, "readers", Some(0)), [-1]);
 }
