@@ -18,7 +18,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
-use crate::{Broker, Logging, ask, broker, exchange, hear, read};
+use crate::{Broker, Logging, ask, broker, exchange, get, hear, read};
 
 const DELAY: Duration = Duration::from_millis(300);
 const SETTINGS: [&str; 6] = [
