@@ -231,7 +231,7 @@ fn log_of(path: &Path) -> Option<&str> {
     TopicPartition::from_folder(folder).map(|_| folder)
 }
 
-/// Returns whether this error stops all writes to a directory. It duplicates the rule in `node/directory_health.rs` on
+/// Returns whether this error stops all writes to a directory. It duplicates the rule in `replicas/directory_health.rs` on
 /// purpose: a law that used the node's code could not find a bug in it.
 fn fails_directory(error: &FileError) -> bool {
     match error.act {

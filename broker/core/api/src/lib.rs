@@ -2,8 +2,8 @@
 //!
 //! [`Apis::handle`] takes a frame and returns an [`Answer`], immediately or as a future. A handler's arguments show
 //! where the answer comes from: the request context alone, the [`Apis`] (which gives access to the node), or the
-//! controller, in which case the handler runs on the controller thread. The work itself is in `node`, message encoding
-//! in `wire`, and decisions about the cluster in `metadata`.
+//! controller, in which case the handler runs on the controller thread. The work itself is in `replicas`,
+//! `coordinators` and `controller`, message encoding in `wire`, and decisions about the cluster in `metadata`.
 //!
 //! To add an API, write a file like its neighbours, and add one line each to [`served`] and to a dispatch table in
 //! `request`.

@@ -2,7 +2,7 @@
 //! `__cluster_metadata`, `__consumer_offsets` and `__transaction_state` all use it.
 //!
 //! It appends, looks up, retains and removes batches. A read returns a [`Span`] of a file. Batch validation is in
-//! `records`, real files are in `disk`, and `node` decides what each reader may see and when each log is compacted.
+//! `records`, real files are in `disk`, and `replicas` decides what each reader may see and when each log is compacted.
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
 //! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`compaction`], [`truncate`] and [`recover`]; then

@@ -1,7 +1,7 @@
 //! A log directory: the logs of one disk and the small files that describe them. Opening a directory locks it, reads
 //! its owner and lists its partitions; each log is then opened with its checkpointed offsets.
 //!
-//! `node` owns the logs themselves, each under its own lock. Checkpoints are in [`crate::positions`], and deletion is
+//! `replicas` owns the logs themselves, each under its own lock. Checkpoints are in [`crate::positions`], and deletion is
 //! in [`crate::deletion`]. Deleted, future and stray folders are listed but not touched.
 
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! The topic configuration that affects a log, as plain numbers. `node` fills it in from `config`.
+//! The topic configuration that affects a log, as plain numbers. `replicas` fills it in from `config`.
 
 use std::time::Duration;
 

@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use ottla_commit_log::{DirectoryError, FileError, Files};
 use ottla_config::BrokerConfig;
@@ -18,7 +17,6 @@ use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
 use ottla_waiting::{Disks, Entropy, Lock, Runtime, Work, before, ranks};
 
 use crate::broker::{Broker, Life, Stage};
-use crate::client_usage::ClientUsage;
 use crate::directories::open_directories;
 use crate::node::Node;
 use crate::telemetry::Telemetry;
@@ -294,22 +292,12 @@ fn assemble<F: Files>(
         replayed: Lock::new(ranks::REPLAYED, Metadata::default()),
         life: Life::starting(),
         past_lives,
-        controller: Arc::clone(&controller),
-        replicas: Arc::clone(&replicas),
+        controller,
+        replicas,
         coordinators,
         telemetry: Telemetry::new(entropy),
         lifeline: peers.another(),
         disks,
     });
-    Ok(Arc::new(Node {
-        usage: ClientUsage::new(&config),
-        groups: Arc::clone(&broker.coordinators.groups),
-        transactions: broker.coordinators.transactions.clone(),
-        producer_ids: Arc::clone(&broker.coordinators.producer_ids),
-        broker,
-        controller,
-        replicas,
-        fetch_sessions: Arc::new(FetchSessions::new(slots, first_session)),
-        requests: AtomicU64::new(0),
-    }))
+    Ok(Arc::new(Node::around(broker, FetchSessions::new(slots, first_session))))
 }

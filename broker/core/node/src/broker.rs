@@ -1,7 +1,6 @@
-//! The broker's lifecycle in the cluster (registration, heartbeats, controlled shutdown) .
+//! The broker's lifecycle in the cluster (registration, heartbeats, controlled shutdown).
 //!
-//! The broker sends Kafka's requests to the active controller: in process if that is this node's, otherwise over the
-//! network. `session` registers and sends heartbeats, and `follow` replays the metadata log.
+//! `session` registers and sends heartbeats, and `follow` replays the metadata log.
 
 mod session;
 

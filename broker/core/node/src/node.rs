@@ -49,6 +49,21 @@ impl<F: Files> core::fmt::Debug for Node<F> {
 }
 
 impl<F: Files> Node<F> {
+    /// Creates the node that hands out the components of a broker.
+    pub(crate) fn around(broker: Arc<Broker<F>>, fetch_sessions: FetchSessions<F>) -> Node<F> {
+        Node {
+            controller: Arc::clone(&broker.controller),
+            replicas: Arc::clone(&broker.replicas),
+            groups: Arc::clone(&broker.coordinators.groups),
+            transactions: broker.coordinators.transactions.clone(),
+            producer_ids: Arc::clone(&broker.coordinators.producer_ids),
+            fetch_sessions: Arc::new(fetch_sessions),
+            usage: ClientUsage::new(&broker.view.config()),
+            requests: AtomicU64::new(0),
+            broker,
+        }
+    }
+
     /// Returns this node's identity.
     pub fn identity(&self) -> &Identity {
         &self.broker.view.identity

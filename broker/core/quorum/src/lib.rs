@@ -4,7 +4,7 @@
 //! have (KIP-595). The voter set is stored in the log, with each voter's directory id (KIP-853). A replica bumps the
 //! epoch only after a majority has granted a pre-vote (KIP-996).
 //!
-//! There are no bytes, files, sockets or clocks here. `node` turns the actions into file writes and requests, and
+//! There are no bytes, files, sockets or clocks here. `controller` turns the actions into file writes and requests, and
 //! incoming messages into events. This crate does not change the voter set either; it obeys the one in the log.
 //!
 //! Reading order: [`voters`], [`log_view`] (the interface to the log), [`election`] (persistent state), [`event`],

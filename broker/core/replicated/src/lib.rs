@@ -5,7 +5,7 @@
 //! end that it saw, or fails with Kafka's error code at a deadline. Reads of committed state never wait. State
 //! therefore never needs a rollback: when leadership is lost, it is dropped and rebuilt by replay.
 //!
-//! The log, its commits (`quorum`, `node`) and the meaning of records are in other crates.
+//! The log, its commits (`quorum`, `controller`, `coordinators`) and the meaning of records are in other crates.
 //!
 //! Reading order: [`machine`] (the state), [`decision`] (the result of a request), [`shards`] (a copy-on-write map for
 //! such state), [`harness`] (tests the invariant).

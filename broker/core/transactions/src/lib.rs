@@ -5,8 +5,8 @@
 //! Ending a transaction takes two records: one prepares the commit or abort, and one completes it after every partition
 //! has its marker.
 //!
-//! Deliberately not here: the log, sending markers and the partitions' checks (`node`), authorization (`api`), and the offsets of
-//! transactions (`groups`).
+//! Deliberately not here: the log and sending markers (`coordinators`), the partitions' checks (`replicas`),
+//! authorization (`api`), and the offsets of transactions (`groups`).
 //!
 //! Reading order: [`transaction`], [`request`], [`shard`], the decisions in `init`, `add` and `end`, [`table`],
 //! [`record`], [`settings`]. `tests/scenarios` documents the protocol as scripts.
