@@ -228,7 +228,7 @@ fn wander(seed: u64, mut check: impl FnMut(&Shard<()>, &[Record], usize)) {
     for step in 0..300 {
         let generation = shard.groups.get(&GroupId::new("g")).map_or(-1, |group| group.generation);
         let id = ids[ids.len() - 1 - dice.below(ids.len().min(4) as u64) as usize].clone();
-        let mut actions = std::collections::VecDeque::from(if dice.below(3) == 0 {
+        let mut actions = VecDeque::from(if dice.below(3) == 0 {
             millis += dice.below(4000);
             shard.on_time(at(millis))
         } else {
