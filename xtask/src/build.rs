@@ -3,6 +3,10 @@
 //!
 //! Since version 2.34, static glibc resolves names through `/etc/hosts` and DNS without loading modules. We therefore
 //! do not need the musl target, whose allocator is slow with many threads.
+//!
+//! The binaries do not depend on where the checkout, cargo's home or the toolchain are, because rustc is told to replace
+//! these paths. C code needs no such flag: AWS-LC replaces its own paths, and the codecs are compiled with relative ones.
+//! `cargo xtask long reproducible` checks the result.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -32,12 +36,48 @@ pub struct Binary {
     pub crates: BTreeSet<String>,
 }
 
+/// The absolute paths that a build reads and writes.
+pub struct Directories {
+    /// The root of the sources.
+    pub checkout: PathBuf,
+    /// Cargo's target directory.
+    pub output: PathBuf,
+    /// Cargo's home, which holds the sources of dependencies.
+    pub cargo_home: PathBuf,
+}
+
+/// The location and version of rustc.
+struct Toolchain {
+    sysroot: PathBuf,
+    commit: String,
+}
+
+impl Directories {
+    /// Returns the directories of this checkout.
+    pub fn current() -> Result<Self> {
+        let cargo_home = match std::env::var_os("CARGO_HOME") {
+            Some(path) => PathBuf::from(path),
+            None => std::env::home_dir().context("neither CARGO_HOME nor HOME is set")?.join(".cargo"),
+        };
+        Ok(Self {
+            checkout: place::checkout().to_owned(),
+            output: std::path::absolute(place::target()).context("resolve the target directory")?,
+            cargo_home: std::path::absolute(cargo_home).context("resolve CARGO_HOME")?,
+        })
+    }
+}
+
+impl Toolchain {
+    fn current() -> Result<Self> {
+        let sysroot = program::output(Command::new("rustc").args(["--print", "sysroot"]))?;
+        Ok(Self { sysroot: PathBuf::from(sysroot.trim_end()), commit: rustc_property("commit-hash")? })
+    }
+}
+
 impl Target {
     /// Returns this machine's platform.
     pub fn host() -> Result<Self> {
-        let version = program::output(Command::new("rustc").arg("-vV"))?;
-        let triple = version.lines().find_map(|line| line.strip_prefix("host: ")).context("rustc names no host")?;
-        Ok(Self { triple: triple.to_owned() })
+        Ok(Self { triple: rustc_property("host")? })
     }
 
     /// Returns the platform called `triple`.
@@ -86,31 +126,61 @@ pub fn release_binary(package: &str, binary: &str) -> Result<PathBuf> {
 
 /// Builds `binary` of `package` statically.
 pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
-    let mut flags = std::env::var("RUSTFLAGS").unwrap_or_default();
-    flags.push_str(" -C target-feature=+crt-static");
+    release_in(&Directories::current()?, package, binary, target)
+}
+
+/// Builds `binary` of `package` statically, in `directories`.
+pub fn release_in(directories: &Directories, package: &str, binary: &str, target: &Target) -> Result<Binary> {
+    let flags = rustc_flags(&std::env::var("RUSTFLAGS").unwrap_or_default(), directories, &Toolchain::current()?);
     let packages: &[&str] = if IN_IMAGES.contains(&package) { &IN_IMAGES } else { &[package] };
     let step = progress::step(format!("build {binary}"));
     // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts
     // are reported as JSON, and compiler errors as text.
-    let told = program::feed(
+    let messages = program::feed(
         Command::new("cargo")
             .args(["build", "--release", "--locked", "--bin", binary])
             .args(packages.iter().flat_map(|package| ["--package", package]))
             .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])
-            .env("RUSTFLAGS", flags.trim())
-            .current_dir(place::checkout()),
+            // Unlike RUSTFLAGS, this variable allows spaces in paths.
+            .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
+            .env("CARGO_TARGET_DIR", &directories.output)
+            .env("CARGO_HOME", &directories.cargo_home)
+            .current_dir(&directories.checkout),
         "",
     )
     .with_context(|| format!("build {binary}"))?;
-    let built = read_messages(&told, binary, &target.triple).with_context(|| format!("cargo built no {binary}"))?;
+    let built = read_messages(&messages, binary, &target.triple).with_context(|| format!("cargo built no {binary}"))?;
     step.done();
     Ok(built)
 }
 
+/// Returns the user's `flags`, followed by those for static linking and for replacing this machine's paths.
+fn rustc_flags(flags: &str, directories: &Directories, toolchain: &Toolchain) -> Vec<String> {
+    // If rust-src is installed, rustc uses its path in place of the one that the standard library was built with.
+    let (library, built_as) = (toolchain.sysroot.join("lib/rustlib/src/rust"), format!("/rustc/{}", toolchain.commit));
+    let mut paths = [
+        (&directories.checkout, "/ottla"),
+        (&directories.output, "/target"),
+        (&directories.cargo_home, "/cargo"),
+        (&library, built_as.as_str()),
+    ];
+    // One directory may contain another. The last match wins, so the inner one must come later.
+    paths.sort_by_key(|(path, _)| path.components().count());
+    let remapped = paths.iter().map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()));
+    flags.split_whitespace().chain(["-Ctarget-feature=+crt-static"]).map(str::to_owned).chain(remapped).collect()
+}
+
+/// Returns the value of `name` in the output of `rustc -vV`.
+fn rustc_property(name: &str) -> Result<String> {
+    let version = program::output(Command::new("rustc").arg("-vV"))?;
+    let value = version.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
+    value.map(str::to_owned).with_context(|| format!("`rustc -vV` prints no {name}"))
+}
+
 /// Finds the binary and its crates in cargo's messages, which also list crates that were already up to date.
-fn read_messages(told: &str, binary: &str, triple: &str) -> Option<Binary> {
+fn read_messages(messages: &str, binary: &str, triple: &str) -> Option<Binary> {
     let (mut path, mut crates) = (None, BTreeSet::new());
-    for message in told.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+    for message in messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
         // Macros and build scripts are not shipped. Their files are outside the target's folder.
         let files = message["filenames"].as_array().into_iter().flatten().filter_map(Value::as_str);
         if files.map(Path::new).any(|file| file.components().any(|part| part.as_os_str() == triple)) {
@@ -135,17 +205,39 @@ mod tests {
             });
             format!("{message}\n")
         };
-        let told = [
+        let messages = [
             artifact("serde", "serde", "/t/x86_64-unknown-linux-gnu/release/deps/libserde.rlib", None),
             artifact("serde_derive", "serde_derive", "/t/release/deps/libserde_derive.so", None),
             artifact("ring", "build-script-build", "/t/release/build/ring/build-script-build", None),
             artifact("ottla", "ottla", "/t/x86_64-unknown-linux-gnu/release/ottla", Some("/t/ottla")),
         ]
         .concat();
-        let built = read_messages(&told, "ottla", "x86_64-unknown-linux-gnu").unwrap();
+        let built = read_messages(&messages, "ottla", "x86_64-unknown-linux-gnu").unwrap();
         assert_eq!(built.path, Path::new("/t/ottla"));
         assert_eq!(built.crates.into_iter().collect::<Vec<_>>(), ["ottla", "serde"]);
-        assert!(read_messages(&told, "ottla-broker", "x86_64-unknown-linux-gnu").is_none());
+        assert!(read_messages(&messages, "ottla-broker", "x86_64-unknown-linux-gnu").is_none());
+    }
+
+    #[test]
+    fn every_path_of_the_machine_is_replaced_and_inner_directories_win() {
+        let directories = Directories {
+            checkout: "/my home/src/ottla".into(),
+            output: "/my home/src/ottla/target".into(),
+            cargo_home: "/my home".into(),
+        };
+        let toolchain = Toolchain { sysroot: "/my home/rust".into(), commit: "abc".to_owned() };
+        assert_eq!(
+            rustc_flags("-D warnings", &directories, &toolchain),
+            [
+                "-D",
+                "warnings",
+                "-Ctarget-feature=+crt-static",
+                "--remap-path-prefix=/my home=/cargo",
+                "--remap-path-prefix=/my home/src/ottla=/ottla",
+                "--remap-path-prefix=/my home/src/ottla/target=/target",
+                "--remap-path-prefix=/my home/rust/lib/rustlib/src/rust=/rustc/abc",
+            ]
+        );
     }
 
     #[test]

@@ -7,13 +7,11 @@ mod check;
 mod stage;
 
 use std::fs;
-use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use ottla_harness::cache;
 
-use crate::{place, program, progress};
+use crate::{packages, place, program, progress};
 
 const MDBOOK_VERSION: &str = "0.5.2";
 
@@ -30,7 +28,7 @@ pub struct Arguments {
 /// # Errors
 /// Fails if mdBook cannot be installed or warns about a page, if a page is missing from the summary, or if a link is broken.
 pub fn run(arguments: &Arguments) -> Result<()> {
-    let mdbook = mdbook()?;
+    let mdbook = packages::rust_program("mdbook", MDBOOK_VERSION)?;
     let step = progress::step("build the documentation site");
     let root = place::target().join("docs");
     if root.exists() {
@@ -51,30 +49,4 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     step.done();
     println!("the site starts at {}", site.join("index.html").display());
     Ok(())
-}
-
-/// Returns the path of mdBook, which is installed into the cache on first use.
-fn mdbook() -> Result<PathBuf> {
-    let folder = cache::folder("programs")?.join(format!("mdbook-{}", MDBOOK_VERSION.replace('.', "-")));
-    let (mdbook, complete) = (folder.join("bin/mdbook"), folder.join("complete"));
-    let _lock = cache::fill(&folder)?;
-    if complete.exists() {
-        return Ok(mdbook);
-    }
-    if folder.exists() {
-        fs::remove_dir_all(&folder).with_context(|| format!("clear {}", folder.display()))?;
-    }
-    let step = progress::step(format!("install mdbook {MDBOOK_VERSION}"));
-    let mut download = Command::new("micromamba");
-    download.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"]);
-    download.arg(&folder).arg(format!("mdbook=={MDBOOK_VERSION}"));
-    // Downloading takes seconds and compiling takes minutes, but not every machine has micromamba.
-    if program::run(&mut download).is_err() {
-        let mut compile = Command::new(env!("CARGO"));
-        compile.args(["install", "--locked", "mdbook", "--version", MDBOOK_VERSION, "--root"]).arg(&folder);
-        program::run(&mut compile)?;
-    }
-    fs::write(&complete, "").with_context(|| format!("write {}", complete.display()))?;
-    step.done();
-    Ok(mdbook)
 }

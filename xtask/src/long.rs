@@ -5,6 +5,7 @@
 //! reproduces the failure.
 
 mod hostile;
+mod supply_chain;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -91,6 +92,8 @@ enum Run {
         #[arg(long)]
         advisories: bool,
     },
+    /// Build the release binaries here and in a clone with another cargo home, and compare them.
+    Reproducible,
 }
 
 /// The version that `upgrade` starts from: the first that ran three brokers on Kubernetes.
@@ -127,7 +130,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             hostile::attack("scanners", "scanners")?
         }
         Run::Keycloak => keycloak()?,
-        Run::Dependencies { advisories } => dependencies(*advisories)?,
+        Run::Dependencies { advisories } => supply_chain::dependencies(*advisories)?,
+        Run::Reproducible => supply_chain::reproducible()?,
     };
     note(&finding, &commit)?;
     match finding.failure {
@@ -265,17 +269,6 @@ fn listen(
     });
     step.done();
     Ok((figures, ran.err().map(|error| format!("{error:#}"))))
-}
-
-fn dependencies(advisories: bool) -> Result<Finding> {
-    ensure_subcommand("deny", "0.18.9")?;
-    let checks: &[&str] =
-        if advisories { &["licenses", "bans", "sources", "advisories"] } else { &["licenses", "bans", "sources"] };
-    // It ends with: bans ok, licenses ok, sources ok
-    let (lines, failure) =
-        listen(cargo(&["deny", "check"]).args(checks), "dependencies", "dependencies against deny.toml", |_| true)?;
-    let last = lines.last().cloned().unwrap_or_default();
-    Ok(Finding { name: "dependencies", seeds: checks.join(" "), figures: last, failure })
 }
 
 fn ensure_subcommand(name: &str, version: &str) -> Result<()> {

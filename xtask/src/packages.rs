@@ -1,9 +1,11 @@
-//! The Debian packages that commands and tests need, and their installation.
+//! The Debian packages and Rust programs that commands and tests need, and their installation.
 
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail};
+use ottla_harness::cache;
 
 use crate::{program, progress};
 
@@ -112,4 +114,31 @@ pub fn ensure(packages: &[Package]) -> Result<()> {
         .context("install Debian packages; on another system install their like by hand")?;
     step.done();
     Ok(())
+}
+
+/// Returns the path of the program `name`, which is installed into the cache on first use. The name and the version must
+/// be the same on conda-forge and crates.io.
+pub fn rust_program(name: &str, version: &str) -> Result<PathBuf> {
+    let folder = cache::folder("programs")?.join(format!("{name}-{}", version.replace('.', "-")));
+    let (path, complete) = (folder.join("bin").join(name), folder.join("complete"));
+    let _lock = cache::fill(&folder)?;
+    if complete.exists() {
+        return Ok(path);
+    }
+    if folder.exists() {
+        fs::remove_dir_all(&folder).with_context(|| format!("clear {}", folder.display()))?;
+    }
+    let step = progress::step(format!("install {name} {version}"));
+    let mut download = Command::new("micromamba");
+    download.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"]);
+    download.arg(&folder).arg(format!("{name}=={version}"));
+    // Downloading takes seconds and compiling takes minutes, but not every machine has micromamba.
+    if program::run(&mut download).is_err() {
+        let mut compile = Command::new(env!("CARGO"));
+        compile.args(["install", "--locked", name, "--version", version, "--root"]).arg(&folder);
+        program::run(&mut compile)?;
+    }
+    fs::write(&complete, "").with_context(|| format!("write {}", complete.display()))?;
+    step.done();
+    Ok(path)
 }
