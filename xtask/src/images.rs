@@ -2,11 +2,12 @@
 //! its SBOM on an empty base. Any other builder produces the same from the contexts that `--prepare` writes (see
 //! images/README.md).
 //!
-//! An image's tag ends in a digest of its contents, so a changed binary causes a rollout and an unchanged one is not
+//! An image's tag ends in a digest of its inputs, so a changed binary causes a rollout and an unchanged one is not
 //! built again. In a registry and on the nodes of the local cluster, the image is also tagged with the plain project
 //! version, which is the chart's default.
 
-use std::fs;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::str::FromStr;
@@ -157,17 +158,17 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             Name::Operator => &OPERATOR,
         };
         if arguments.prepare {
-            println!("{}", prepare(recipe, &host)?.0.display());
+            let binary = build::release(recipe.package, recipe.binary, &host)?;
+            println!("{}", prepare(recipe, &binary, &host)?.display());
             continue;
         }
         let image = image(recipe, &host)?;
-        let context = place::target().join("images").join(recipe.name);
         println!(
             "{}  {:.1} MiB, unpacked {:.1} MiB  {}",
             image.reference(),
             mebibytes(&image.archive)?,
             // The SBOM beside it is negligible.
-            mebibytes(&context.join(recipe.binary))?,
+            mebibytes(&image.binary.path)?,
             image.archive.display()
         );
         if let Some(to) = &arguments.push {
@@ -205,14 +206,15 @@ pub fn both(target: &Target) -> Result<[Image; 2]> {
 }
 
 fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
-    let (context, binary) = prepare(recipe, target)?;
-    let tag = format!("{VERSION}-{}", digest(&context, recipe)?);
+    let binary = build::release(recipe.package, recipe.binary, target)?;
+    let tag = format!("{VERSION}-{}", digest(recipe, &binary)?);
     let directory = place::target().join("images");
     let archive = directory.join(format!("{}-{tag}.tar", recipe.name));
     let image = Image { name: recipe.name.to_owned(), tag, archive, binary };
     if !image.archive.exists() {
         packages::ensure(packages::IMAGES)?;
         let step = progress::step(format!("image {}", recipe.name));
+        let context = prepare(recipe, &image.binary, target)?;
         remove_older(&directory, recipe.name)?;
         build_archive(&context, &image.reference(), &image.archive, target)?;
         step.done();
@@ -221,23 +223,33 @@ fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
 }
 
 /// Writes the build context of `recipe`: a folder with the static binary, its SBOM and its Dockerfile.
-fn prepare(recipe: &Recipe, target: &Target) -> Result<(PathBuf, Binary)> {
-    let binary = build::release(recipe.package, recipe.binary, target)?;
+fn prepare(recipe: &Recipe, binary: &Binary, target: &Target) -> Result<PathBuf> {
     let context = place::target().join("images").join(recipe.name);
     fs::create_dir_all(&context).with_context(|| format!("make {}", context.display()))?;
-    let dockerfile = place::checkout().join("images").join(recipe.name).join("Dockerfile");
-    for (from, to) in [(&binary.path, context.join(recipe.binary)), (&dockerfile, context.join("Dockerfile"))] {
+    for (from, to) in [(&binary.path, context.join(recipe.binary)), (&dockerfile(recipe), context.join("Dockerfile"))] {
         fs::copy(from, &to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
     }
-    let listed = sbom::render(&sbom::metadata()?, &binary.crates, &sbom::system(target)?)?;
+    let listed = sbom::render(sbom::metadata()?, &binary.crates, &sbom::system(target)?)?;
     fs::write(context.join(SBOM), listed).with_context(|| format!("write {SBOM} to {}", context.display()))?;
-    Ok((context, binary))
+    // The image keeps these permissions, which would otherwise depend on the umask.
+    for (name, mode) in [(recipe.binary, 0o755), (SBOM, 0o644)] {
+        fs::set_permissions(context.join(name), Permissions::from_mode(mode))
+            .with_context(|| format!("set the permissions of {name} in {}", context.display()))?;
+    }
+    Ok(context)
+}
+
+fn dockerfile(recipe: &Recipe) -> PathBuf {
+    place::checkout().join("images").join(recipe.name).join("Dockerfile")
 }
 
 /// Returns a twelve-character digest of the image's inputs.
-fn digest(context: &Path, recipe: &Recipe) -> Result<String> {
-    let sums =
-        program::output(Command::new("sha256sum").args([recipe.binary, SBOM, "Dockerfile"]).current_dir(context))?;
+fn digest(recipe: &Recipe, binary: &Binary) -> Result<String> {
+    // The SBOM is represented by its sources, because rendering it needs `cargo metadata`, which is slow.
+    let sbom = ["Cargo.lock", "xtask/src/dist/sbom.rs"].map(|file| place::checkout().join(file));
+    let lines = program::output(Command::new("sha256sum").arg(&binary.path).arg(dockerfile(recipe)).args(sbom))?;
+    // Each line also has the file's path, which must not affect the digest.
+    let sums: String = lines.lines().filter_map(|line| line.split_whitespace().next()).collect();
     let sum = program::feed(&mut Command::new("sha256sum"), &sums)?;
     sum.get(..12).map(str::to_owned).context("sha256sum gives 64 characters")
 }

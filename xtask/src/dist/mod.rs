@@ -84,7 +84,7 @@ impl Release {
         let images = images::both(target)?;
         let step = progress::step(format!("pack for {}", target.triple));
         let (metadata, system) = (sbom::metadata()?, sbom::system(target)?);
-        let notices = notices::render(&metadata, &ottla.crates, &system)?;
+        let notices = notices::render(metadata, &ottla.crates, &system)?;
         self.add_program(&ottla.path, &notices, target)?;
         let mut crates = ottla.crates;
         for image in images {
@@ -93,7 +93,7 @@ impl Release {
         }
         let description = format!("the {} crates in them, as CycloneDX", crates.len());
         let path = self.add(format!("ottla-{VERSION}-{}.cdx.json", target.triple), description);
-        write(&path, &sbom::render(&metadata, &crates, &system)?)?;
+        write(&path, &sbom::render(metadata, &crates, &system)?)?;
         step.done();
         Ok(())
     }

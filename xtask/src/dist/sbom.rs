@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
+use std::sync::OnceLock;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -13,11 +14,16 @@ use serde_json::{Value, json};
 use crate::build::Target;
 use crate::{place, program};
 
-/// Returns cargo's metadata for the workspace.
-pub fn metadata() -> Result<Value> {
+/// Returns cargo's metadata for the workspace. Cargo runs only on the first call.
+pub fn metadata() -> Result<&'static Value> {
+    static METADATA: OnceLock<Value> = OnceLock::new();
+    if let Some(metadata) = METADATA.get() {
+        return Ok(metadata);
+    }
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["metadata", "--format-version", "1", "--locked"]).current_dir(place::checkout());
-    serde_json::from_str(&program::output(&mut cargo)?).context("read cargo's metadata")
+    let metadata = serde_json::from_str(&program::output(&mut cargo)?).context("read cargo's metadata")?;
+    Ok(METADATA.get_or_init(|| metadata))
 }
 
 /// Returns the components that come with the toolchain: Rust's standard library and the C library.
