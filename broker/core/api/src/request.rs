@@ -234,6 +234,6 @@ pub(crate) fn decide<'a, F: Files>(
             registration::assign_directories(controller, context, &read(context, reader)?, budget)
         }
         ApiKey::AllocateProducerIds => registration::allocate(controller, context, &read(context, reader)?),
-        api => Err(WireError::UnknownKey { what: "served API", key: i32::from(api.key()) }.into()),
+        api => Err(WireError::UnknownKey { what: "API key", key: i32::from(api.key()) }.into()),
     }
 }

@@ -7,7 +7,7 @@
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
     /// A length extends past the end of the input.
-    #[error("at byte {at}: {wanted} bytes are announced and {left} are left")]
+    #[error("at byte {at}: expected {wanted} bytes, but only {left} remain")]
     Truncated {
         /// The start of the announced bytes.
         at: usize,
@@ -17,7 +17,7 @@ pub enum WireError {
         left: usize,
     },
     /// An array claims more elements than there are bytes left. Each element takes at least one byte.
-    #[error("at byte {at}: an array of {count} elements in {left} bytes")]
+    #[error("at byte {at}: array claims {count} elements, but only {left} bytes remain")]
     Count {
         /// The start of the elements.
         at: usize,
@@ -27,37 +27,37 @@ pub enum WireError {
         left: usize,
     },
     /// A null in a field that is not nullable in this version.
-    #[error("at byte {at}: null where a value must be")]
+    #[error("at byte {at}: null in a field that is not nullable")]
     Null {
         /// The position after the null.
         at: usize,
     },
     /// A variable-length number of more than 32 or 64 bits.
-    #[error("at byte {at}: a variable-length number that is too long")]
+    #[error("at byte {at}: varint is too long")]
     Varint {
         /// The start of the number.
         at: usize,
     },
     /// A string that is not UTF-8.
-    #[error("at byte {at}: a string that is not UTF-8")]
+    #[error("at byte {at}: string is not valid UTF-8")]
     NotUtf8 {
         /// The start of the string.
         at: usize,
     },
     /// A string that is longer than 32767 bytes, which no version can carry.
-    #[error("a string of {length} bytes, 32767 are allowed")]
+    #[error("string length must be at most 32767 bytes (got {length})")]
     LongString {
         /// Its length.
         length: usize,
     },
     /// A byte string or array whose length does not fit in a signed 32-bit integer.
-    #[error("a length of {length}, 2147483647 is the largest")]
+    #[error("length must be at most 2147483647 (got {length})")]
     LongLength {
         /// Its length.
         length: usize,
     },
     /// A tagged field that ends before or after its announced size.
-    #[error("at byte {at}: tagged field {tag} does not end where its size says")]
+    #[error("at byte {at}: tagged field {tag} does not match its declared size")]
     TagSize {
         /// The position at which the field ended.
         at: usize,
@@ -65,7 +65,7 @@ pub enum WireError {
         tag: u32,
     },
     /// Unexpected bytes after the end of a message.
-    #[error("at byte {at}: {left} bytes behind the end")]
+    #[error("at byte {at}: {left} unexpected bytes after the end of the message")]
     Trailing {
         /// The start of the extra bytes.
         at: usize,
@@ -81,7 +81,7 @@ pub enum WireError {
         version: i16,
     },
     /// A field is set, but does not exist in this version.
-    #[error("{message} has no {field} in version {version}, and it may not be dropped")]
+    #[error("{field} of {message} is set, but version {version} does not support it")]
     Lacks {
         /// Kafka's name of the message.
         message: &'static str,
@@ -101,7 +101,7 @@ pub enum WireError {
         version: i16,
     },
     /// An unknown API key or record type.
-    #[error("{key} is no {what}")]
+    #[error("unknown {what} {key}")]
     UnknownKey {
         /// The kind of key that was expected: `API key`, `metadata record`, …
         what: &'static str,
@@ -109,7 +109,7 @@ pub enum WireError {
         key: i32,
     },
     /// An allocation would exceed the frame's memory budget.
-    #[error("{wanted} bytes of memory wanted, {left} are left of what the frame may take")]
+    #[error("decoding needs {wanted} bytes of memory, but only {left} remain in the frame's budget")]
     Budget {
         /// The size of the allocation.
         wanted: usize,

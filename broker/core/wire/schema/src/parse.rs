@@ -29,7 +29,7 @@ pub fn parse(text: &str) -> Result<Message, ParseError> {
     let first_block = lines
         .iter()
         .position(|line| line.text == "fields" || line.text.starts_with("struct "))
-        .ok_or_else(|| ParseError { line: 1, what: "a message has a line `fields`".to_owned() })?;
+        .ok_or_else(|| ParseError { line: 1, what: "missing the line `fields`".to_owned() })?;
     let (head, body) = lines.split_at(first_block);
     let mut message = parse_head(head)?;
     parse_body(&mut message, body)?;
@@ -37,7 +37,7 @@ pub fn parse(text: &str) -> Result<Message, ParseError> {
         for field in &part.fields {
             check_struct_exists(&message, &field.ty).map_err(|name| ParseError {
                 line: 1,
-                what: format!("{}.{} is of a struct `{name}` that is nowhere", part.name, field.name),
+                what: format!("{}.{} refers to the undefined struct `{name}`", part.name, field.name),
             })?;
         }
     }
@@ -52,7 +52,7 @@ struct Line<'t> {
 }
 
 impl Line<'_> {
-    fn wrong(&self, what: impl Into<String>) -> ParseError {
+    fn error(&self, what: impl Into<String>) -> ParseError {
         ParseError { line: self.number, what: what.into() }
     }
 }
@@ -60,8 +60,9 @@ impl Line<'_> {
 fn parse_head(lines: &[Line<'_>]) -> Result<Message, ParseError> {
     let (first, rest) = lines
         .split_first()
-        .ok_or_else(|| ParseError { line: 1, what: "the first line says kind and name".to_owned() })?;
-    let (kind, name) = first.text.split_once(' ').ok_or_else(|| first.wrong("the first line says kind and name"))?;
+        .ok_or_else(|| ParseError { line: 1, what: "expected `KIND NAME` on the first line".to_owned() })?;
+    let (kind, name) =
+        first.text.split_once(' ').ok_or_else(|| first.error("expected `KIND NAME` on the first line"))?;
     let kind = match kind {
         "request" => Kind::Request,
         "response" => Kind::Response,
@@ -70,7 +71,7 @@ fn parse_head(lines: &[Line<'_>]) -> Result<Message, ParseError> {
         "metadata" => Kind::Metadata,
         "coordinator-key" => Kind::CoordinatorKey,
         "coordinator-value" => Kind::CoordinatorValue,
-        other => return Err(first.wrong(format!("`{other}` is no kind of message"))),
+        other => return Err(first.error(format!("unknown message kind `{other}`"))),
     };
     let mut message = Message {
         kind,
@@ -83,14 +84,14 @@ fn parse_head(lines: &[Line<'_>]) -> Result<Message, ParseError> {
         structs: Vec::new(),
     };
     for line in rest {
-        let (word, value) = line.text.split_once(' ').ok_or_else(|| line.wrong("a word and its value"))?;
+        let (word, value) = line.text.split_once(' ').ok_or_else(|| line.error("expected `PROPERTY VALUE`"))?;
         match word {
-            "key" => message.key = Some(value.parse().map_err(|_| line.wrong("a key is a number"))?),
+            "key" => message.key = Some(value.parse().map_err(|_| line.error("the key must be a number"))?),
             "versions" => message.versions = parse_versions(line, value)?,
             "flexible" => message.flexible = parse_versions(line, value)?,
             "listeners" => message.listeners = value.split(' ').map(str::to_owned).collect(),
             "latest-unstable" => message.latest_unstable = value == "true",
-            other => return Err(line.wrong(format!("`{other}` says nothing about a message"))),
+            other => return Err(line.error(format!("unknown message property `{other}`"))),
         }
     }
     message.structs.push(Struct { name: message.name.clone(), versions: message.versions, fields: Vec::new() });
@@ -114,7 +115,7 @@ fn parse_body(message: &mut Message, lines: &[Line<'_>]) -> Result<(), ParseErro
                 let versions = parse_versions(&line, versions)?;
                 add_struct(message, &line, name, versions, block, 1)?;
             }
-            _ => return Err(line.wrong("a block begins with `fields` or `struct NAME VERSIONS`")),
+            _ => return Err(line.error("a block must begin with `fields` or `struct NAME VERSIONS`")),
         }
     }
     Ok(())
@@ -129,7 +130,7 @@ fn add_struct(
     depth: usize,
 ) -> Result<(), ParseError> {
     if message.structs.iter().any(|part| part.name == name) {
-        return Err(line.wrong(format!("a second struct `{name}`")));
+        return Err(line.error(format!("duplicate struct `{name}`")));
     }
     let place = message.structs.len();
     message.structs.push(Struct { name: name.to_owned(), versions, fields: Vec::new() });
@@ -143,7 +144,7 @@ fn parse_fields(message: &mut Message, lines: &[Line<'_>], depth: usize) -> Resu
     while at < lines.len() {
         let line = lines[at];
         if line.depth != depth {
-            return Err(line.wrong("indented too deep for what stands above"));
+            return Err(line.error("unexpected indentation"));
         }
         let length = lines[at + 1..].iter().take_while(|line| line.depth > depth).count();
         let block = &lines[at + 1..at + 1 + length];
@@ -151,7 +152,7 @@ fn parse_fields(message: &mut Message, lines: &[Line<'_>], depth: usize) -> Resu
         let field = parse_field(&line)?;
         if !block.is_empty() {
             let name =
-                struct_of(&field.ty).ok_or_else(|| line.wrong("only a struct has fields of its own"))?.to_owned();
+                struct_of(&field.ty).ok_or_else(|| line.error("only a struct can have nested fields"))?.to_owned();
             add_struct(message, &line, &name, field.versions, block, depth + 1)?;
         }
         fields.push(field);
@@ -162,7 +163,7 @@ fn parse_fields(message: &mut Message, lines: &[Line<'_>], depth: usize) -> Resu
 fn parse_field(line: &Line<'_>) -> Result<Field, ParseError> {
     let mut pieces = line.text.split(", ");
     let [name, ty, versions] = pieces.next().unwrap_or_default().split(' ').collect::<Vec<_>>()[..] else {
-        return Err(line.wrong("a field is `Name TYPE VERSIONS`, then attributes after commas"));
+        return Err(line.error("expected `Name TYPE VERSIONS`, followed by comma-separated attributes"));
     };
     let mut field = Field {
         name: name.to_owned(),
@@ -180,7 +181,7 @@ fn parse_field(line: &Line<'_>) -> Result<Field, ParseError> {
         match piece.split(' ').collect::<Vec<_>>()[..] {
             ["nullable", versions] => field.nullable = parse_versions(line, versions)?.and(field.versions),
             ["tag", number, versions] => {
-                let number = number.parse().map_err(|_| line.wrong("a tag is a number"))?;
+                let number = number.parse().map_err(|_| line.error("the tag must be a number"))?;
                 field.tag = Some((number, parse_versions(line, versions)?.and(field.versions)));
             }
             ["default", value] => field.default = Some(value.trim_matches('"').to_owned()),
@@ -190,7 +191,7 @@ fn parse_field(line: &Line<'_>) -> Result<Field, ParseError> {
             ["key"] => field.key = true,
             // Byte strings are always borrowed anyway.
             ["zero-copy"] => {}
-            _ => return Err(line.wrong(format!("`{piece}` says nothing about a field"))),
+            _ => return Err(line.error(format!("unknown field attribute `{piece}`"))),
         }
     }
     Ok(field)
@@ -218,7 +219,7 @@ fn parse_type(text: &str) -> Type {
 }
 
 fn parse_versions(line: &Line<'_>, text: &str) -> Result<Versions, ParseError> {
-    let number = |text: &str| text.parse::<i16>().map_err(|_| line.wrong(format!("`{text}` is no version")));
+    let number = |text: &str| text.parse::<i16>().map_err(|_| line.error(format!("invalid version `{text}`")));
     if text == "none" {
         Ok(Versions::NONE)
     } else if let Some(min) = text.strip_suffix('+') {
