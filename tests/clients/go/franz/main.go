@@ -13,6 +13,7 @@ import (
 	krb5 "github.com/jcmturner/gokrb5/v8/client"
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/kerberos"
@@ -109,6 +110,13 @@ func produce(bootstrap, topic, codec string) (int, error) {
 	return count, err
 }
 
+// isRejoining reports whether an error only says that the member has to join again, which franz-go then does. This happens
+// when the coordinator moves before the generation is replicated. The other clients do not report it to the application.
+func isRejoining(err error) bool {
+	var session *kgo.ErrGroupSession
+	return errors.As(err, &session) && (errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration))
+}
+
 func consume(bootstrap, topic, group string, count int) (int, error) {
 	assigned := make(chan struct{}, 16)
 	onAssigned := kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned <- struct{}{} })
@@ -126,7 +134,9 @@ func consume(bootstrap, topic, group string, count int) (int, error) {
 		fetches := client.PollFetches(poll)
 		cancel()
 		for _, failure := range fetches.Errors() {
-			if failure.Err != context.DeadlineExceeded {
+			if isRejoining(failure.Err) {
+				fmt.Fprintln(os.Stderr, "joining again:", failure.Err)
+			} else if failure.Err != context.DeadlineExceeded {
 				return seen, fmt.Errorf("%s-%d: %w", failure.Topic, failure.Partition, failure.Err)
 			}
 		}
