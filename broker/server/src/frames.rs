@@ -4,9 +4,9 @@
 //! Deliberately not here: decoding (`ottla_api`) and responding (`connection`).
 //!
 //! While a connection receives small frames (heartbeats, fetches, single records), one system call reads both length
-//! and frame into the connection's own small buffer. While it receives large frames, it reads the length first and then
-//! exactly the frame into a buffer borrowed from a [`Pool`]. This way record bytes are not copied, and idle connections
-//! use little memory.
+//! and frame into the connection's own small buffer. While it receives large frames, it reads each into a buffer borrowed
+//! from a [`Pool`], together with the length of the next. This way record bytes are not copied, and idle connections use
+//! little memory.
 
 use std::io;
 use std::pin::Pin;
@@ -27,8 +27,8 @@ const FIRST_BYTES_MAX: usize = 1 << 20;
 /// indefinitely.
 const FRAME_TIME_MAX: Duration = Duration::from_secs(30);
 
-/// The budget that a large frame reserves up front. Each further reservation matches the bytes received so far, so a
-/// peer that announces a length and sends nothing holds only this much.
+/// The budget that a large frame reserves up front when memory is scarce. Each further reservation matches the bytes
+/// received so far, so a peer that announces a length and sends nothing holds only this much.
 const FIRST_SHARE_BYTES: usize = 16 << 10;
 
 /// Large buffers shared by all connections, so that memory scales with the frames in flight rather than with open
@@ -38,6 +38,8 @@ pub(crate) struct Pool {
     idle: Mutex<Vec<Vec<u8>>>,
     /// The memory budget of all large frames, in kibibytes.
     budget: Arc<Semaphore>,
+    /// Half of the budget, in kibibytes. It is never reserved ahead of the bytes that need it.
+    half: usize,
     /// Allows one frame to exceed the budget. Without it, partly received frames could exhaust the budget and deadlock.
     overdraft: Arc<Semaphore>,
 }
@@ -65,8 +67,19 @@ impl Pool {
         Arc::new(Pool {
             idle: Mutex::new(Vec::new()),
             budget: Arc::new(Semaphore::new(permits)),
+            half: permits / 2,
             overdraft: Arc::new(Semaphore::new(1)),
         })
+    }
+
+    /// Reserves a whole frame if memory is plentiful, so that one system call can read it.
+    fn admit_whole(&self, length: usize) -> Option<Share> {
+        let kibibytes = length.div_ceil(1024);
+        if FIRST_BYTES_MAX < length || self.budget.available_permits() < self.half + kibibytes {
+            return None;
+        }
+        let paid = Arc::clone(&self.budget).try_acquire_many_owned(kibibytes as u32).ok()?;
+        Some(Share { paid: Some(paid), overdraft: None })
     }
 
     /// Waits until `bytes` more can be reserved, or until this frame gets the overdraft.
@@ -143,6 +156,18 @@ impl Ended {
     }
 }
 
+/// A large frame that is being received.
+#[derive(Debug)]
+struct Partial {
+    buffer: Vec<u8>,
+    length: usize,
+    share: Share,
+    /// How many bytes the share covers.
+    paid: usize,
+    /// When the frame began to wait for memory, while it does.
+    starved_since: Option<Instant>,
+}
+
 /// The frames of one connection.
 #[derive(Debug)]
 pub(crate) struct Frames {
@@ -151,6 +176,9 @@ pub(crate) struct Frames {
     consumed: usize,
     /// Whether the last frame was small, which predicts the size of the next one.
     expect_small: bool,
+    /// When the first byte of an incomplete frame was seen.
+    begun: Option<Instant>,
+    partial: Option<Partial>,
     length_max: usize,
     idle_max: Duration,
     pool: Arc<Pool>,
@@ -160,7 +188,17 @@ pub(crate) struct Frames {
 impl Frames {
     pub(crate) fn new(pool: Arc<Pool>, length_max: usize, idle_max: Duration) -> Frames {
         let alarm = Box::pin(tokio::time::sleep(idle_max));
-        Frames { small: Vec::new(), consumed: 0, expect_small: true, length_max, idle_max, pool, alarm }
+        Frames {
+            small: Vec::new(),
+            consumed: 0,
+            expect_small: true,
+            begun: None,
+            partial: None,
+            length_max,
+            idle_max,
+            pool,
+            alarm,
+        }
     }
 
     /// Returns the bytes of a frame.
@@ -190,91 +228,87 @@ impl Frames {
         self.consumed == self.small.len()
     }
 
-    /// Waits for the next frame and reads all of it.
+    /// Waits for the next frame and reads all of it. If the future is dropped, the next call continues the frame.
     pub(crate) async fn next<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<Frame, Ended> {
+        if self.partial.is_none() {
+            let length = self.length(stream).await?;
+            self.expect_small = 4 + length <= SMALL_BYTES;
+            if self.expect_small {
+                return self.rest_of_small(stream, length).await;
+            }
+            let mut buffer = self.pool.take(length + 4);
+            // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames
+            // to large.
+            buffer.extend_from_slice(&self.small[4..]);
+            self.small.clear();
+            let (share, paid) = self.pool.admit_whole(length).map_or((Share::default(), 0), |share| (share, length));
+            self.partial = Some(Partial { buffer, length, share, paid, starved_since: None });
+        }
+        self.rest_of_large(stream).await
+    }
+
+    /// Reads until the small buffer begins with a frame's length, and returns that.
+    async fn length<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<usize, Ended> {
         self.small.drain(..self.consumed);
         self.consumed = 0;
         self.small.reserve_exact(SMALL_BYTES.saturating_sub(self.small.len()));
-        let mut waiting_since = Instant::now();
-        let mut begun = !self.small.is_empty();
         while self.small.len() < 4 {
             // If a large frame is expected, read only its length, so that its bytes need not be copied out of this
             // buffer.
             let room = if self.expect_small { SMALL_BYTES - self.small.len() } else { 4 - self.small.len() };
-            let wait_max = if begun { FRAME_TIME_MAX } else { self.idle_max };
-            let read = read_some(stream, &mut self.small, room, &mut self.alarm, waiting_since, wait_max).await;
-            match read {
-                Ok(0) if self.small.is_empty() => return Err(Ended::Closed),
-                Ok(0) => return Err(Ended::Broken(io::ErrorKind::UnexpectedEof.into())),
-                Ok(_) => {}
-                Err(error) if error.kind() == io::ErrorKind::TimedOut && !begun => return Err(Ended::Idle),
-                Err(error) if error.kind() == io::ErrorKind::TimedOut => {
-                    return Err(Ended::Slow { length: 0, received: self.small.len() });
-                }
-                Err(error) => return Err(Ended::Broken(error)),
-            }
-            if !begun {
-                begun = true;
-                waiting_since = Instant::now();
+            let is_idle = self.small.is_empty();
+            let (since, wait_max) = match is_idle {
+                true => (Instant::now(), self.idle_max),
+                false => (*self.begun.get_or_insert_with(Instant::now), FRAME_TIME_MAX),
+            };
+            match read_some(stream, &mut self.small, room, &mut self.alarm, since, wait_max).await {
+                Ok(0) if is_idle => return Err(Ended::Closed),
+                Err(error) if is_idle && error.kind() == io::ErrorKind::TimedOut => return Err(Ended::Idle),
+                read => refuse_short(read, 0, self.small.len())?,
             }
         }
         let first = [self.small[0], self.small[1], self.small[2], self.small[3]];
-        let length = match usize::try_from(i32::from_be_bytes(first)) {
-            Ok(length) if length <= self.length_max => length,
-            _ => return Err(Ended::Length(first)),
-        };
-        self.expect_small = 4 + length <= SMALL_BYTES;
-        if self.expect_small {
-            self.rest_of_small(stream, length, waiting_since).await
-        } else {
-            self.rest_of_large(stream, length, waiting_since).await
-        }
+        let length = usize::try_from(i32::from_be_bytes(first)).ok();
+        length.filter(|length| *length <= self.length_max).ok_or(Ended::Length(first))
     }
 
-    async fn rest_of_small<S: AsyncRead + Unpin>(
-        &mut self,
-        stream: &mut S,
-        length: usize,
-        since: Instant,
-    ) -> Result<Frame, Ended> {
+    async fn rest_of_small<S: AsyncRead + Unpin>(&mut self, stream: &mut S, length: usize) -> Result<Frame, Ended> {
         while self.small.len() < 4 + length {
-            let room = SMALL_BYTES - self.small.len();
+            let (room, since) = (SMALL_BYTES - self.small.len(), *self.begun.get_or_insert_with(Instant::now));
             let read = read_some(stream, &mut self.small, room, &mut self.alarm, since, FRAME_TIME_MAX).await;
             refuse_short(read, length, self.small.len() - 4)?;
         }
+        self.begun = None;
         Ok(Frame::Small { start: 4, end: 4 + length })
     }
 
-    async fn rest_of_large<S: AsyncRead + Unpin>(
-        &mut self,
-        stream: &mut S,
-        length: usize,
-        since: Instant,
-    ) -> Result<Frame, Ended> {
-        let (mut since, mut share, mut paid) = (since, Share::default(), 0);
-        let mut buffer = self.pool.take(length);
-        // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames to
-        // large.
-        buffer.extend_from_slice(&self.small[4..]);
-        self.small.clear();
+    async fn rest_of_large<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<Frame, Ended> {
+        let since = self.begun.get_or_insert_with(Instant::now);
+        let Partial { buffer, length, share, paid, starved_since } = self.partial.as_mut().expect("a frame has begun");
+        let length = *length;
         while buffer.len() < length {
-            if paid <= buffer.len() {
-                let waiting_since = Instant::now();
-                let more = buffer.len().max(FIRST_SHARE_BYTES).min(length - paid);
-                let admitted = tokio::time::timeout(FRAME_TIME_MAX, self.pool.admit(&mut share, more)).await;
+            if *paid <= buffer.len() {
+                let starved = *starved_since.get_or_insert_with(Instant::now);
+                let more = buffer.len().max(FIRST_SHARE_BYTES).min(length - *paid);
+                let admitted = tokio::time::timeout_at(starved + FRAME_TIME_MAX, self.pool.admit(share, more)).await;
                 admitted.map_err(|_elapsed| Ended::Slow { length, received: buffer.len() })?;
-                paid += more;
+                *paid += more;
                 // Time spent waiting for memory does not count against the peer.
-                since += waiting_since.elapsed();
+                *since += starved.elapsed();
+                *starved_since = None;
             }
             if buffer.len() == buffer.capacity() {
-                buffer.reserve_exact(buffer.len().min(length - buffer.len()));
+                buffer.reserve_exact(buffer.len().min(length + 4 - buffer.len()));
             }
-            let room = paid - buffer.len();
-            let read = read_some(stream, &mut buffer, room, &mut self.alarm, since, FRAME_TIME_MAX).await;
+            // The last read also asks for the next length. That saves a system call whether or not one has arrived.
+            let room = *paid - buffer.len() + if *paid == length { 4 } else { 0 };
+            let read = read_some(stream, buffer, room, &mut self.alarm, *since, FRAME_TIME_MAX).await;
             refuse_short(read, length, buffer.len())?;
         }
-        Ok(Frame::Large { buffer, _share: share })
+        self.small.extend(buffer.drain(length..));
+        let frame = Frame::Large { buffer: std::mem::take(buffer), _share: std::mem::take(share) };
+        (self.begun, self.partial) = (None, None);
+        Ok(frame)
     }
 }
 
@@ -324,167 +358,4 @@ async fn read_some<S: AsyncRead + Unpin>(
 }
 
 #[cfg(test)]
-mod tests {
-    use tokio::io::AsyncWriteExt;
-
-    use super::*;
-
-    fn frames(length_max: usize) -> Frames {
-        Frames::new(Pool::new(BUDGET_BYTES), length_max, Duration::from_secs(600))
-    }
-
-    async fn read_all(mut input: &[u8], length_max: usize) -> (Vec<Vec<u8>>, Ended) {
-        let mut frames = frames(length_max);
-        let mut found = Vec::new();
-        loop {
-            match frames.next(&mut input).await {
-                Ok(frame) => {
-                    found.push(frames.bytes(&frame).to_vec());
-                    frames.done(frame);
-                }
-                Err(ended) => return (found, ended),
-            }
-        }
-    }
-
-    fn encode(lengths: &[usize]) -> (Vec<u8>, Vec<Vec<u8>>) {
-        let mut bytes = Vec::new();
-        let mut bodies = Vec::new();
-        for (turn, length) in lengths.iter().enumerate() {
-            let body: Vec<u8> = (0..*length).map(|place| (place * 7 + turn) as u8).collect();
-            bytes.extend_from_slice(&u32::try_from(*length).unwrap().to_be_bytes());
-            bytes.extend_from_slice(&body);
-            bodies.push(body);
-        }
-        (bytes, bodies)
-    }
-
-    #[tokio::test]
-    async fn frames_of_all_sizes_come_whole_and_in_order() {
-        let lengths = [0, 1, 2044, 2045, 5, 100_000, 100_000, 3, 3, 2_500_000, 7];
-        let (bytes, bodies) = encode(&lengths);
-        let (found, ended) = read_all(&bytes, 3_000_000).await;
-        assert!(found == bodies);
-        assert!(matches!(ended, Ended::Closed));
-    }
-
-    #[tokio::test]
-    async fn a_truncated_frame_is_not_returned() {
-        let (bytes, _) = encode(&[10]);
-        for cut in [2, 4, 13] {
-            let (found, ended) = read_all(&bytes[..cut], 100).await;
-            assert!(found.is_empty() && matches!(ended, Ended::Broken(_)), "{cut}");
-        }
-    }
-
-    #[tokio::test]
-    async fn a_length_above_the_limit_or_below_zero_is_refused() {
-        for first in [[0, 0, 0, 101], [0xff; 4], *b"GET ", [0x16, 3, 1, 2]] {
-            let (found, ended) = read_all(&first, 100).await;
-            assert!(found.is_empty() && matches!(ended, Ended::Length(bytes) if bytes == first));
-        }
-        assert_eq!(Ended::foreign(*b"GET "), Some("HTTP"));
-        assert_eq!(Ended::foreign([0x16, 3, 1, 2]), Some("TLS"));
-        assert_eq!(Ended::foreign([0; 4]), None);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_frame_that_does_not_end_is_given_up() {
-        let (mut near, mut far) = tokio::io::duplex(64);
-        near.write_all(&[0, 0, 0, 50, 1, 2, 3]).await.unwrap();
-        let ended = frames(100).next(&mut far).await.unwrap_err();
-        assert!(matches!(ended, Ended::Slow { length: 50, received: 3 }), "{ended:?}");
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_silent_connection_ends_as_idle() {
-        let (_near, mut far) = tokio::io::duplex(64);
-        assert!(matches!(frames(100).next(&mut far).await, Err(Ended::Idle)));
-    }
-
-    #[tokio::test]
-    async fn a_claimed_length_takes_no_memory() {
-        let pool = Pool::new(BUDGET_BYTES);
-        assert!(pool.take(100 << 20).capacity() <= FIRST_BYTES_MAX);
-    }
-
-    fn frames_of(pool: &Arc<Pool>) -> Frames {
-        Frames::new(Arc::clone(pool), 100 << 20, Duration::from_secs(600))
-    }
-
-    fn claim(length: u32) -> [u8; 4] {
-        length.to_be_bytes()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn lengths_that_are_claimed_and_not_sent_keep_nobody_waiting() {
-        let pool = Pool::new(4 << 20);
-        let silent = async {
-            let (mut near, mut far) = tokio::io::duplex(64);
-            near.write_all(&claim(3 << 20)).await.unwrap();
-            let ended = frames_of(&pool).next(&mut far).await;
-            assert!(matches!(ended, Err(Ended::Slow { received: 0, .. })), "{ended:?}");
-        };
-        let honest = async {
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            let (bytes, _) = encode(&[3 << 20]);
-            let mut frames = frames_of(&pool);
-            let mut input = bytes.as_slice();
-            let frame = tokio::time::timeout(Duration::from_secs(1), frames.next(&mut input)).await;
-            assert!(matches!(frame, Ok(Ok(_))), "{frame:?}");
-        };
-        tokio::join!(silent, honest);
-        assert_eq!(pool.budget.available_permits(), 4 << 10, "all is given back");
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn partly_received_frames_do_not_deadlock() {
-        let pool = Pool::new(4 << 20);
-        let whole = |place: u64| {
-            let pool = Arc::clone(&pool);
-            async move {
-                let (bytes, _) = encode(&[3 << 20]);
-                let (mut near, mut far) = tokio::io::duplex(1 << 20);
-                let send = async {
-                    let (first, rest) = bytes.split_at(2 << 20);
-                    near.write_all(first).await.unwrap();
-                    tokio::time::sleep(Duration::from_secs(1 + place)).await;
-                    near.write_all(rest).await.unwrap();
-                };
-                let mut frames = frames_of(&pool);
-                let (frame, ()) = tokio::join!(frames.next(&mut far), send);
-                assert!(frame.is_ok(), "{frame:?}");
-            }
-        };
-        tokio::join!(whole(0), whole(1), whole(2));
-        assert_eq!((pool.budget.available_permits(), pool.overdraft.available_permits()), (4 << 10, 1));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn time_spent_waiting_for_memory_does_not_count_against_the_peer() {
-        let pool = Pool::new(0);
-        let overdraft = pool.overdraft.try_acquire().unwrap();
-        let (mut near, mut far) = tokio::io::duplex(8192);
-        let send = async {
-            near.write_all(&claim(4096)).await.unwrap();
-            tokio::time::sleep(FRAME_TIME_MAX * 2 / 3).await;
-            drop(overdraft);
-            tokio::time::sleep(FRAME_TIME_MAX * 2 / 3).await;
-            near.write_all(&[0; 4096]).await.unwrap();
-        };
-        let mut frames = frames_of(&pool);
-        let (frame, ()) = tokio::join!(frames.next(&mut far), send);
-        assert!(frame.is_ok(), "{frame:?}");
-    }
-
-    #[tokio::test]
-    async fn every_large_frame_counts_while_it_is_in_work() {
-        let pool = Pool::new(4 << 20);
-        let (bytes, _) = encode(&[100_000, 3]);
-        let (mut frames, mut input) = (frames_of(&pool), bytes.as_slice());
-        let frame = frames.next(&mut input).await.unwrap();
-        assert_eq!(pool.budget.available_permits(), (4 << 10) - 98);
-        frames.done(frame);
-        assert_eq!(pool.budget.available_permits(), 4 << 10);
-    }
-}
+mod tests;
