@@ -1,22 +1,26 @@
-//! The request loop of one connection: reads a request, handles it, writes the response, and only then reads the next.
+//! The request loop of one connection: reads a request, handles it, and writes the response.
 //!
-//! Responses therefore go out in request order, as Kafka guarantees, and a peer that sends too fast is held back by
-//! TCP.
+//! Requests take effect and are answered in their order, as Kafka guarantees. The next request is normally read only after
+//! the response, so a peer that sends too fast is held back by TCP. Produces are the exception: a few of them may wait for
+//! their commits together (decision 0053).
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ottla_api::{Answer, Close, Peer, Session, expects_no_answer};
+use ottla_api::{Answer, Close, Handled, Peer, Session, expects_no_answer, is_produce};
 use ottla_config::broker::sections::NetworkConfig;
-use ottla_waiting::{BoxFuture, Soon};
+use ottla_waiting::Soon;
 use tokio::io::Interest;
+use tokio::time::timeout;
 
 use crate::crowd::Activity;
 use crate::frames::{Ended, Frames};
 use crate::login::Client;
+use crate::responses::Responses;
 use crate::send::send;
 use crate::shell::{OpenFile, Shell};
 use crate::stream::Stream;
@@ -49,7 +53,7 @@ pub(crate) async fn serve(
     limits: Limits,
     activity: &Activity,
 ) {
-    if let Some(reason) = requests(shell, stream, peer, session, limits, activity).await {
+    if let Err(Some(reason)) = requests(shell, stream, peer, session, limits, activity).await {
         shell.traffic.refused.fetch_add(1, Ordering::Relaxed);
         shell.audit.on_closed(peer.address, &peer.listener.name, &reason);
     }
@@ -61,7 +65,10 @@ pub(crate) fn refused(shell: &Shell, peer: SocketAddr, listener: &str, reason: &
     shell.audit.on_refused(peer, listener, reason);
 }
 
-/// Serves requests. Returns why the connection was closed, or `None` if the peer disconnected.
+/// Why a connection ends: a reason to log, or `None` if the peer disconnected or was idle.
+type End = Option<String>;
+
+/// Serves requests until the connection ends.
 async fn requests(
     shell: &Shell,
     stream: &mut Stream,
@@ -69,15 +76,25 @@ async fn requests(
     mut session: Option<Session>,
     limits: Limits,
     activity: &Activity,
-) -> Option<String> {
+) -> Result<Infallible, End> {
     // A re-authentication brings a new token.
     let peer = &mut peer.clone();
     let mut frames = Frames::new(Arc::clone(&shell.pool), limits.frame_bytes_max, limits.idle_max);
+    let mut out = Output { shell, owed: Responses::new(), idle_max: limits.idle_max };
     loop {
-        let frame = match frames.next(stream).await {
-            Ok(frame) => frame,
-            Err(ended) => return why(&ended, limits, stream.form()),
+        let frame = tokio::select! {
+            // Requests that have already arrived come first, so that their responses are sent together.
+            biased;
+            frame = frames.next(stream) => frame,
+            answer = out.owed.next() => {
+                out.deliver(stream, answer).await?;
+                continue;
+            }
         };
+        if !frame.as_ref().is_ok_and(|frame| is_produce(frames.bytes(frame))) {
+            out.flush(stream).await?;
+        }
+        let frame = frame.map_err(|ended| why(&ended, limits, stream.form()))?;
         let frame = match &mut session {
             Some(session) => {
                 let mut client = Client { shell, stream, frames: &mut frames, limits, peer };
@@ -88,38 +105,62 @@ async fn requests(
                         continue;
                     }
                     Err(reason) => {
-                        let reason = format!("re-authentication of {}: {}", peer.principal, reason?);
+                        let reason = format!("re-authentication of {}: {}", peer.principal, reason.ok_or(None)?);
                         refused(shell, peer.address, &peer.listener.name, &reason);
-                        return None;
+                        return out.flush(stream).await.and(Err(None));
                     }
                 }
             }
             None => frame,
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
-        let answer = guarded(shell, peer, frames.bytes(&frame));
-        let outlives_peer = matches!(answer, Ok(Soon::Later(_))) && expects_no_answer(frames.bytes(&frame));
+        let Handled { answer, may_overlap } = guarded(shell, peer, frames.bytes(&frame))?;
+        let outlives_peer = !may_overlap && matches!(answer, Soon::Later(_)) && expects_no_answer(frames.bytes(&frame));
         frames.done(frame);
-        let answer = match answer {
-            Ok(Soon::Now(answer)) => answer,
-            Ok(Soon::Later(answer)) if outlives_peer => tokio::time::timeout(limits.idle_max, answer).await.ok()?,
-            Ok(Soon::Later(answer)) => wait(stream, answer, limits.idle_max).await?,
-            Err(panic) => return Some(panic),
-        };
+        out.owed.push(match answer {
+            Soon::Later(answer) if outlives_peer => Soon::Now(timeout(limits.idle_max, answer).await.or(Err(None))?),
+            answer => answer,
+        });
+        if !may_overlap {
+            out.flush(stream).await?;
+        } else if out.owed.is_full() {
+            out.send_oldest(stream).await?;
+        }
+    }
+}
+
+/// The sending side of a connection.
+struct Output<'a> {
+    shell: &'a Shell,
+    owed: Responses<OpenFile>,
+    idle_max: Duration,
+}
+
+impl Output<'_> {
+    /// Waits for all responses, and sends them.
+    async fn flush(&mut self, stream: &mut Stream) -> Result<(), End> {
+        while !self.owed.is_empty() {
+            self.send_oldest(stream).await?;
+        }
+        Ok(())
+    }
+
+    async fn send_oldest(&mut self, stream: &mut Stream) -> Result<(), End> {
+        let answer = wait(stream, self.owed.next(), self.idle_max).await.ok_or(None)?;
+        self.deliver(stream, answer).await
+    }
+
+    /// Sends an answer, and then waits for its throttle time.
+    async fn deliver(&mut self, stream: &mut Stream, answer: Answer<OpenFile>) -> Result<(), End> {
         let reply = match answer {
             Answer::Reply(reply) => reply,
-            Answer::Silent { mute_ms } => {
-                hold_back(mute_ms, limits.idle_max).await?;
-                continue;
-            }
-            Answer::Close(Close::UnacknowledgedProduce) => return None,
-            Answer::Close(reason) => return Some(reason.to_string()),
+            Answer::Silent { mute_ms } => return hold_back(mute_ms, self.idle_max).await.ok_or(None),
+            Answer::Close(Close::UnacknowledgedProduce) => return Err(None),
+            Answer::Close(reason) => return Err(Some(reason.to_string())),
         };
-        let muted = hold_back(reply.mute_ms, limits.idle_max);
-        if let Err(error) = send(stream, &shell.disks, reply).await {
-            return unsent(&error);
-        }
-        muted.await?;
+        let muted = hold_back(reply.mute_ms, self.idle_max);
+        send(stream, &self.shell.disks, reply).await.map_err(|error| unsent(&error))?;
+        muted.await.ok_or(None)
     }
 }
 
@@ -144,8 +185,8 @@ fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()
 
 /// Handles a request. A panic closes this connection instead of ending the process, except in builds that abort on
 /// panic.
-fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Soon<Answer<OpenFile>>, String> {
-    catch_unwind(AssertUnwindSafe(|| shell.apis.handle(shell.clocks.now(), peer, frame))).map_err(|_panic| {
+fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Handled<OpenFile>, String> {
+    catch_unwind(AssertUnwindSafe(|| shell.apis.handle_pipelined(shell.clocks.now(), peer, frame))).map_err(|_panic| {
         shell.traffic.panics.fetch_add(1, Ordering::Relaxed);
         let key = frame.first_chunk().map_or(-1, |key| i16::from_be_bytes(*key));
         tracing::error!(api_key = key, frame_bytes = frame.len(), "a request's handling broke an invariant");
@@ -153,14 +194,15 @@ fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Soon<Answer<OpenF
     })
 }
 
-/// Waits for a deferred response. Abandons the request and returns `None` if the peer disconnects or, as in Kafka, the
+/// Waits for a response. Abandons the request and returns `None` if the peer disconnects or, as in Kafka, the
 /// idle timeout expires.
-async fn wait(stream: &Stream, answer: BoxFuture<Answer<OpenFile>>, idle_max: Duration) -> Option<Answer<OpenFile>> {
+async fn wait<T>(stream: &Stream, answer: impl Future<Output = T>, idle_max: Duration) -> Option<T> {
     tokio::select! {
         biased;
         answer = answer => Some(answer),
         () = hang_up(stream) => None,
-        () = tokio::time::sleep(idle_max) => None,
+        // In a block, so that a response that is ready does not even read the clock.
+        () = async { tokio::time::sleep(idle_max).await } => None,
     }
 }
 
@@ -225,8 +267,8 @@ mod tests {
         // The peer sends its next request and is then cut off.
         near.write_all(&[0]).await.unwrap();
         far.socket().readable().await.unwrap();
-        let waited = wait(&far, Box::pin(pending()), Duration::from_secs(600));
-        let waited = tokio::time::timeout(Duration::from_secs(601), waited).await;
+        let waited = wait(&far, pending::<()>(), Duration::from_secs(600));
+        let waited = timeout(Duration::from_secs(601), waited).await;
         assert!(matches!(waited, Ok(None)), "it ends as idle");
     }
 
@@ -249,8 +291,8 @@ mod tests {
                 near.write_all(&[7]).await.unwrap();
             }
             drop(near);
-            let waited = wait(&far, Box::pin(pending()), Duration::from_secs(600));
-            let waited = tokio::time::timeout(Duration::from_secs(60), waited).await;
+            let waited = wait(&far, pending::<()>(), Duration::from_secs(600));
+            let waited = timeout(Duration::from_secs(60), waited).await;
             assert!(matches!(waited, Ok(None)), "after {frame_bytes} bytes, next: {sends_next}");
         }
     }

@@ -7,8 +7,8 @@
 //!
 //! - The process: [`program`], [`options`], [`settings`], [`boot`], [`format`].
 //! - Shared state and threads: `shell`, [`threads`], `reserve`.
-//! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `send`, over a `stream` and its
-//!   `socket`.
+//! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `responses`, `send`, over a
+//!   `stream` and its `socket`.
 //! - Limits on connections: `crowd`, `connection_rate`, `login_memory`.
 //! - Dynamic configuration: `preflight`, `dynamic_listeners`.
 //! - Connections to other nodes, and certificates: [`peers`], [`tls`].
@@ -39,6 +39,7 @@ mod providers;
 mod rack;
 mod random;
 mod reserve;
+mod responses;
 mod security;
 mod send;
 pub mod settings;

@@ -2,8 +2,10 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
-use ottla_test_cluster::leader::Leader;
-use ottla_test_cluster::questions::{Acks, produce};
+use std::io::Read;
+
+use ottla_test_cluster::leader::{Leader, connect};
+use ottla_test_cluster::questions::{Acks, produce, send};
 use ottla_test_cluster::writers::stray;
 use ottla_test_cluster::{Cluster, Shape};
 use ottla_wire::ErrorCode;
@@ -25,4 +27,18 @@ fn an_isolated_leader_acknowledges_for_itself_and_not_for_others() {
     }
     assert_eq!(write(Acks::All).0, ErrorCode::RequestTimedOut);
     assert_eq!(write(Acks::Leader), (ErrorCode::None, 2));
+
+    // The produces of one connection wait for their commits together, and are answered in order.
+    let (mut peer, batch) = (connect(&cluster.brokers()[&leader]).unwrap(), stray().unwrap());
+    (0..3).for_each(|_| send(&mut peer, TOPIC, 0, &batch).unwrap());
+    let mut next_correlation_id = || {
+        let mut length = [0; 4];
+        peer.stream.read_exact(&mut length).unwrap();
+        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
+        peer.stream.read_exact(&mut frame).unwrap();
+        i32::from_be_bytes(*frame.first_chunk().unwrap())
+    };
+    let first = next_correlation_id();
+    assert_eq!(cluster.files_of(leader, TOPIC, 0).unwrap().len(), 6 * batch.len());
+    assert_eq!([next_correlation_id(), next_correlation_id()], [first + 1, first + 2]);
 }

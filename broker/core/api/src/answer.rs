@@ -86,6 +86,15 @@ impl<D> From<Encoded> for Answer<D> {
     }
 }
 
+/// A request that has been handled as far as possible without waiting.
+pub struct Handled<D> {
+    /// The answer. Dropping it cancels the request.
+    pub answer: Soon<Answer<D>>,
+    /// Whether the connection's next produce may be handled before this answer is sent. This holds for a produce whose
+    /// batches are all in their logs, and whose client is not throttled.
+    pub may_overlap: bool,
+}
+
 /// The return type of handlers that call the node: an answer that is available now or later.
 pub(crate) type Answered<F> = Result<Soon<Answer<DescriptorOf<F>>>, Failure>;
 

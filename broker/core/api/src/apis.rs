@@ -4,6 +4,7 @@
 //! future, which owns its data and takes a fresh view of the broker's state after waiting.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use ottla_authorization::policy::Policy;
 use ottla_commit_log::Files;
@@ -14,7 +15,7 @@ use ottla_vocabulary::Now;
 use ottla_waiting::Soon;
 use ottla_waiting::backlog::Backlog;
 
-use crate::answer::{Answer, Answered, DescriptorOf, Failure, now};
+use crate::answer::{Answer, Answered, DescriptorOf, Failure, Handled, now};
 use crate::audit::{Audit, NoAudit};
 use crate::authorizer::{Authorizer, StandardAuthorizer};
 use crate::auto_create::InFlight;
@@ -119,13 +120,24 @@ impl<F: Files> Apis<F> {
 
     /// Handles one request. Returns a future if the request has to wait; dropping the future cancels the request.
     pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Soon<Answer<DescriptorOf<F>>> {
+        self.handle_pipelined(now, peer, frame).answer
+    }
+
+    /// Like [`Apis::handle`], for a shell that can work on several requests of a connection at once.
+    pub fn handle_pipelined(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Handled<DescriptorOf<F>> {
         self.node.count_request();
-        let known = self.known();
-        let (context, body) = match receive(now, peer, known.view(self), frame) {
-            Ok(received) => received,
-            Err(close) => return Soon::Now(Answer::Close(close)),
+        let (known, may_overlap) = (self.known(), AtomicBool::new(false));
+        let answer = match receive(now, peer, known.view(self), frame) {
+            Ok((context, body)) => {
+                let context = Context { may_overlap: Some(&may_overlap), ..context };
+                match known.image.quotas.is_empty() {
+                    true => self.dispatch(&context, body),
+                    false => self.handle_throttled(context, body),
+                }
+            }
+            Err(close) => Soon::Now(Answer::Close(close)),
         };
-        if known.image.quotas.is_empty() { self.dispatch(&context, body) } else { self.handle_throttled(context, body) }
+        Handled { answer, may_overlap: may_overlap.into_inner() }
     }
 
     /// Answers a request, consulting the policy if one applies to the peer.

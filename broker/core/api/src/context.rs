@@ -1,6 +1,7 @@
 //! The input of every handler besides the request: the client's identity and the broker's current state.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use ottla_authorization::ResourceType;
 use ottla_authorization::policy::{Action, Ruling};
@@ -62,6 +63,8 @@ pub(crate) struct Context<'a> {
     pub(crate) inquiry: Option<&'a Arc<Inquiry>>,
     /// Why the shell cannot use the configuration that the request sets for this node.
     pub(crate) veto: Option<&'a str>,
+    /// Set by a handler to become [`crate::Handled::may_overlap`]. A request that has already waited has none.
+    pub(crate) may_overlap: Option<&'a AtomicBool>,
 }
 
 /// Kafka's value for an authorized-operations field that was not requested.
@@ -229,6 +232,7 @@ impl Late {
             view,
             inquiry: self.inquiry.as_ref(),
             veto: self.veto.as_deref(),
+            may_overlap: None,
         }
     }
 }

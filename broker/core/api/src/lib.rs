@@ -66,11 +66,11 @@ mod transaction;
 mod unregister;
 mod update_features;
 
-pub use answer::{Answer, Close, DescriptorOf, Reply, Splice};
+pub use answer::{Answer, Close, DescriptorOf, Handled, Reply, Splice};
 pub use apis::{Apis, Hooks};
 pub use audit::{Audit, NoAudit};
 pub use authorizer::{Authorizer, StandardAuthorizer};
 pub use configs::{FixedLoggers, Loggers, Preflight, Reports};
 pub use peer::{Listener, ListenerRole, Peer, Proof};
-pub use produce::expects_no_answer;
+pub use produce::{expects_no_answer, is_produce};
 pub use sasl::{PendingLogin, Session, Step};

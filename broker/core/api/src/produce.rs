@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Files;
 use ottla_records::{BatchView, Codec};
@@ -37,8 +38,16 @@ const BY_ID: i16 = 13;
 /// all of its records.
 const RECORD_ERRORS_MAX: usize = 1000;
 
+/// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
+const OVERLAPPING_BATCHES_MAX: usize = 1000;
+
 /// The result of appending a batch.
 type Outcome = Result<Written, NotWritten>;
+
+/// Returns whether a frame is a produce.
+pub fn is_produce(frame: &[u8]) -> bool {
+    frame.starts_with(&ApiKey::Produce.key().to_be_bytes())
+}
 
 /// Returns whether a frame is a produce with acks 0. Its client may disconnect at once, which does not cancel the
 /// request.
@@ -86,13 +95,7 @@ pub(crate) fn handle<'a, F: Files>(
     };
     let written = match transactional_id.filter(|_| is_transactional) {
         Some(id) => Err(in_transaction(apis, id, topics, options.clone(), context.now)),
-        None => {
-            let produce = |id, index, batch: Job<&[u8]>| match batch {
-                Ok(batch) => apis.node.replicas.produce(id, index, batch, &options, context.now),
-                Err(code) => Soon::Now(Err(code.into())),
-            };
-            all_results(topics.into_iter().map(|topic| topic.map(produce)).collect())
-        }
+        None => all_results(append(apis, context, topics, &options)),
     };
     let throttle_ms = context.head.throttle_ms;
     match written {
@@ -109,6 +112,33 @@ pub(crate) fn handle<'a, F: Files>(
             }))
         }
     }
+}
+
+/// Appends the batches of a request without transactions, and decides whether the next request may overlap with it.
+fn append<'a, F: Files>(
+    apis: &Apis<F>,
+    context: &Context<'_>,
+    topics: Vec<TopicWork<'a, Job<&[u8]>>>,
+    options: &ProduceOptions,
+) -> Vec<TopicWork<'a, Soon<Outcome>>> {
+    let mut appended = 0;
+    let mut produce = |id, index, batch: Job<&[u8]>| match batch {
+        Ok(batch) => {
+            let produced = apis.node.replicas.produce(id, index, batch, options, context.now);
+            appended += usize::from(produced.is_appended);
+            produced.outcome
+        }
+        Err(code) => Soon::Now(Err(code.into())),
+    };
+    let outcomes: Vec<_> = topics.into_iter().map(|topic| topic.map(&mut produce)).collect();
+    // A topic without partitions counts as a batch that was not appended, because nothing has checked its name's length.
+    let batches: usize = outcomes.iter().map(|topic| topic.partitions.len().max(1)).sum();
+    let is_unthrottled = context.head.throttle_ms == 0;
+    let overlaps = appended == batches && batches <= OVERLAPPING_BATCHES_MAX && options.acks != Acks::None;
+    if let Some(may_overlap) = context.may_overlap {
+        may_overlap.store(overlaps && is_unthrottled, Ordering::Relaxed);
+    }
+    outcomes
 }
 
 /// Appends the batches of a request in which at least one batch is transactional.

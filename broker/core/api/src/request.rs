@@ -84,7 +84,8 @@ pub(crate) fn receive<'a>(
         return Err(Close::LongPrincipal(principal_bytes));
     }
     let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms: view.throttle_ms_min };
-    Ok((Context { now, head, peer, client_id, view, inquiry: None, veto: None }, Body::new(frame, reader.position())))
+    let context = Context { now, head, peer, client_id, view, inquiry: None, veto: None, may_overlap: None };
+    Ok((context, Body::new(frame, reader.position())))
 }
 
 fn read<'a, M: Message<'a>>(context: &Context<'a>, reader: &mut Reader<'a>) -> Result<M, WireError> {

@@ -62,6 +62,20 @@ impl Expansion {
     }
 }
 
+/// The state of a batch when [`Replicas::produce`] returns.
+pub struct Produced {
+    /// Whether the batch is in the log. If it is not, it was refused, or `outcome` still has to append it.
+    pub is_appended: bool,
+    /// The result, once the batch can be acknowledged.
+    pub outcome: Soon<Result<Written, NotWritten>>,
+}
+
+impl Produced {
+    fn now(outcome: Result<Written, NotWritten>) -> Produced {
+        Produced { is_appended: outcome.is_ok(), outcome: Soon::Now(outcome) }
+    }
+}
+
 /// Counts a produce request while it waits.
 #[derive(Debug)]
 pub struct WaitingProduce(Arc<AtomicUsize>);
@@ -88,10 +102,10 @@ impl<F: Files> Replicas<F> {
         batch: &[u8],
         options: &ProduceOptions,
         now: Now,
-    ) -> Soon<Result<Written, NotWritten>> {
+    ) -> Produced {
         let partition = match self.get(topic, index) {
             Ok(partition) => partition,
-            Err(code) => return Soon::Now(Err(code.into())),
+            Err(code) => return Produced::now(Err(code.into())),
         };
         let appended = partition.now(&self.disks, |_| self.append(&partition, batch, options, now));
         let waits = |appended: &Appended| match options.acks {
@@ -100,8 +114,8 @@ impl<F: Files> Replicas<F> {
             Acks::All => !partition.is_committed(appended.last_offset, appended.led_since),
         };
         match appended {
-            Some(Ok(appended)) if !waits(&appended) => return Soon::Now(Ok(appended.written)),
-            Some(Err(refused)) => return Soon::Now(Err(refused)),
+            Some(Ok(appended)) if !waits(&appended) => return Produced::now(Ok(appended.written)),
+            Some(Err(refused)) => return Produced::now(Err(refused)),
             Some(Ok(_)) | None => {}
         }
         // From here on, the batch is no longer borrowed from the request frame.
@@ -109,12 +123,13 @@ impl<F: Files> Replicas<F> {
             Some(appended) => Ok(appended),
             None => match partition.hold(batch) {
                 Some(waiting) => Err(waiting),
-                None => return Soon::Now(Err(ErrorCode::RequestTimedOut.into())), // waiting would end in the same error
+                None => return Produced::now(Err(ErrorCode::RequestTimedOut.into())), // waiting would end in the same error
             },
         };
+        let is_appended = appended.is_ok();
         let (this, options) = (Arc::clone(self), options.clone());
         let deadline = self.disks.runtime().sleep_until(now.instant + options.timeout);
-        Soon::Later(Box::pin(async move {
+        let outcome = Soon::Later(Box::pin(async move {
             let written = async {
                 let appended = match appended {
                     Ok(appended) => appended?,
@@ -129,7 +144,8 @@ impl<F: Files> Replicas<F> {
                 Ok(appended.written)
             };
             before(deadline, written).await.unwrap_or_else(|| Err(ErrorCode::RequestTimedOut.into()))
-        }))
+        }));
+        Produced { is_appended, outcome }
     }
 
     /// Appends on a disk thread, once the log is open.

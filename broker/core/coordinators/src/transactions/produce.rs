@@ -52,14 +52,14 @@ impl<F: Files> Transactions<F> {
         let (mut held, mut admissions) = (Vec::new(), Vec::new());
         let mut begin = |place, topic, index, bytes| {
             let Some(header) = transactional(bytes).filter(|_| self.enlists(version)) else {
-                return Ok(replicas.produce(topic, index, bytes, &options, now));
+                return Ok(replicas.produce(topic, index, bytes, &options, now).outcome);
             };
             let (partition, first) =
                 (replicas.get(topic, index)?, FirstBatch { producer, sequence: header.base_sequence, version });
             match partition.soon(&self.shared.disks, move |partition| partition.admission(first, now.instant)) {
-                Soon::Now(Ok(admission @ Admission::Open)) => {
-                    Ok(replicas.produce(topic, index, bytes, &ProduceOptions { admission, ..options.clone() }, now))
-                }
+                Soon::Now(Ok(admission @ Admission::Open)) => Ok(replicas
+                    .produce(topic, index, bytes, &ProduceOptions { admission, ..options.clone() }, now)
+                    .outcome),
                 Soon::Now(Err(refused)) => Err(refused),
                 admission => {
                     let bytes = partition.hold(bytes).ok_or(ErrorCode::RequestTimedOut)?;
@@ -121,7 +121,7 @@ impl<F: Files> Transactions<F> {
         match admitted {
             Ok(admission) => {
                 let options = ProduceOptions { admission, timeout, ..options.clone() };
-                self.shared.replicas.produce(held.topic, held.partition.index(), &held.bytes, &options, now)
+                self.shared.replicas.produce(held.topic, held.partition.index(), &held.bytes, &options, now).outcome
             }
             Err(refused) => {
                 held.partition.count_rejected(&held.bytes);

@@ -1,0 +1,104 @@
+//! The responses that a connection still owes, in request order.
+//!
+//! Responses that are ready at the same time are joined, so that they take one system call and wake the client once.
+
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::task::{Context, Poll};
+
+use ottla_api::Answer;
+use ottla_waiting::Soon;
+
+/// How many responses a connection may owe. Idempotent producers have at most five requests in flight.
+const OWED_MAX: usize = 8;
+
+/// A queue of answers, each available or pending.
+pub(crate) struct Responses<D>(VecDeque<Soon<Answer<D>>>);
+
+impl<D> Responses<D> {
+    pub(crate) fn new() -> Responses<D> {
+        Responses(VecDeque::new())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        OWED_MAX <= self.0.len()
+    }
+
+    pub(crate) fn push(&mut self, answer: Soon<Answer<D>>) {
+        self.0.push_back(answer);
+    }
+
+    /// Waits for the oldest answer, and joins it with the replies behind it that are ready too. Never completes if the
+    /// queue is empty. Dropping the future loses nothing.
+    pub(crate) fn next(&mut self) -> impl Future<Output = Answer<D>> {
+        poll_fn(|task| {
+            let Some(mut answer) = self.pop_ready(task, |_| true) else { return Poll::Pending };
+            if let Answer::Reply(reply) = &mut answer {
+                let is_plain = |next: &Answer<D>| matches!(next, Answer::Reply(next) if next.splices.is_empty());
+                while let Some(Answer::Reply(next)) = self.pop_ready(task, is_plain) {
+                    reply.bytes.extend_from_slice(&next.bytes);
+                    reply.mute_ms = reply.mute_ms.max(next.mute_ms);
+                }
+            }
+            Poll::Ready(answer)
+        })
+    }
+
+    /// Removes the oldest answer if it is available and wanted.
+    fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer<D>) -> bool) -> Option<Answer<D>> {
+        let oldest = self.0.front_mut()?;
+        if let Soon::Later(pending) = oldest
+            && let Poll::Ready(answer) = pending.as_mut().poll(task)
+        {
+            *oldest = Soon::Now(answer);
+        }
+        match self.0.pop_front_if(|oldest| matches!(oldest, Soon::Now(answer) if is_wanted(answer)))? {
+            Soon::Now(answer) => Some(answer),
+            Soon::Later(_) => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::task::Waker;
+
+    use ottla_api::{Close, Reply};
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    fn reply(byte: u8) -> Answer<()> {
+        Answer::Reply(Reply { bytes: vec![byte], splices: Vec::new(), mute_ms: 0 })
+    }
+
+    /// Polls once, and returns the bytes to send. They are empty for an answer that is no reply.
+    fn ready(responses: &mut Responses<()>) -> Option<Vec<u8>> {
+        match pin!(responses.next()).poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(Answer::Reply(reply)) => Some(reply.bytes),
+            Poll::Ready(_) => Some(Vec::new()),
+            Poll::Pending => None,
+        }
+    }
+
+    #[test]
+    fn ready_replies_are_joined_and_never_overtake_a_pending_one() {
+        let (mut responses, (commit, committed)) = (Responses::new(), oneshot::channel());
+        responses.push(Soon::Now(reply(1)));
+        responses.push(Soon::Now(reply(2)));
+        responses.push(Soon::Later(Box::pin(async { reply(committed.await.unwrap()) })));
+        responses.push(Soon::Now(reply(4)));
+        responses.push(Soon::Now(Answer::Close(Close::NoController)));
+        assert_eq!(ready(&mut responses), Some(vec![1, 2]));
+        assert_eq!(ready(&mut responses), None);
+        commit.send(3).unwrap();
+        assert_eq!(ready(&mut responses), Some(vec![3, 4]));
+        assert_eq!(ready(&mut responses), Some(Vec::new()));
+        assert!(responses.is_empty());
+    }
+}
