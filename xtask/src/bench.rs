@@ -29,6 +29,9 @@ pub struct Arguments {
     /// The size of the log of the scenario `compaction`, in MiB. It has a million keys for each GiB.
     #[arg(long, default_value_t = 10_240)]
     compacted_mib: u64,
+    /// Add a round of Ottla under `perf`, and show where its CPU time goes. Needs root.
+    #[arg(long)]
+    profile: bool,
     /// Only this server: kafka or ottla.
     #[arg(long, requires = "scenarios")]
     only: Option<String>,
@@ -49,7 +52,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
     let mut bench = Command::new(build::release_binary("ottla-performance", "ottla-performance")?);
     bench.arg("--rounds").arg(arguments.rounds.to_string()).env("OTTLA_BROKER", broker).current_dir(place::checkout());
-    bench.args(arguments.brief.then_some("--brief"));
+    bench.args(arguments.brief.then_some("--brief")).args(arguments.profile.then_some("--profile"));
     bench.args(["--kills", &arguments.kills.to_string()]);
     bench.args(["--compacted-mib", &arguments.compacted_mib.to_string()]);
     bench.args(arguments.only.iter().flat_map(|server| ["--only", server]));

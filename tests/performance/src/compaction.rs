@@ -48,7 +48,7 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     fill(&mut connection, 1)?;
     settle()?;
 
-    let (began, processor) = (Instant::now(), server.processor_time()?);
+    let (meter, began) = (server.meter(report)?, Instant::now());
     set(&mut connection, "cleanup.policy", "compact")?;
     let data = folder.join("data");
     while cleaned(&data) < records {
@@ -56,7 +56,8 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
         std::thread::sleep(Duration::from_millis(50));
     }
     report.push(TIME, whose, began.elapsed().as_secs_f64());
-    report.push(PROCESSOR, whose, server.processor_time()?.saturating_sub(processor).as_secs_f64());
+    let cpu = meter.stop(PROCESSOR, report)?;
+    report.push(PROCESSOR, whose, cpu.as_secs_f64());
     report.push(RESIDENT, whose, server.peak_resident_bytes()? as f64 / MIB);
     let files = std::fs::read_dir(data.join(format!("{TOPIC}-0")))?.flatten();
     let segments = files.filter(|file| file.path().extension().is_some_and(|suffix| suffix == "log"));

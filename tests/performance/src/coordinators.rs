@@ -43,15 +43,11 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
     let (server, _) = Server::start(whose, folder, &[])?;
     load::create_topic(&mut server.connect()?, "orders", CLIENTS as i32)?;
-    let mut measure = |(rate, cpu): (Figure, Figure), (a_second, cpu_micros): (f64, f64)| {
-        report.push(rate, whose, a_second);
-        report.push(cpu, whose, cpu_micros);
-    };
     let mut producers = (0..CLIENTS).map(|number| Producer::start(&server, number)).collect::<Result<Vec<_>>>()?;
-    measure(TRANSACTIONS, rate(&server, extent, || transact(&mut producers))?);
+    repeat(whose, &server, extent, TRANSACTIONS, report, || transact(&mut producers))?;
     let mut committers = (0..CLIENTS).map(|number| committer(&server, number)).collect::<Result<Vec<_>>>()?;
     committers.iter_mut().try_for_each(|committer| committer.connection.send(&committer.request))?;
-    measure(COMMITS, rate(&server, extent, || commit(&mut committers))?);
+    repeat(whose, &server, extent, COMMITS, report, || commit(&mut committers))?;
 
     load::create_topic(&mut server.connect()?, "wide", PARTITIONS as i32)?;
     settle(&server, "warm-up")?;
@@ -59,18 +55,30 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     Ok(())
 }
 
-/// Repeats a turn of all clients, first to warm up. Returns operations a second, and the server's microseconds for each.
-fn rate(server: &Server, extent: Extent, mut turn: impl FnMut() -> Result<()>) -> Result<(f64, f64)> {
+/// Repeats a turn of all clients, first to warm up. Reports operations a second, and the server's microseconds for each.
+fn repeat(
+    whose: Whose,
+    server: &Server,
+    extent: Extent,
+    (rate_figure, cpu_figure): (Figure, Figure),
+    report: &mut Report,
+    mut turn: impl FnMut() -> Result<()>,
+) -> Result<()> {
     let mut run = |seconds: u64| {
-        let (cpu, began, mut count) = (server.processor_time()?, Instant::now(), 0.0);
+        let (began, mut count) = (Instant::now(), 0.0);
         while began.elapsed() < Duration::from_secs(seconds) {
             turn()?;
             count += CLIENTS as f64;
         }
-        Ok((count / began.elapsed().as_secs_f64(), (server.processor_time()? - cpu).as_secs_f64() * 1e6 / count))
+        anyhow::Ok((count / began.elapsed().as_secs_f64(), count))
     };
     run(2 * extent.seconds)?;
-    run(extent.seconds)
+    let meter = server.meter(report)?;
+    let (rate, count) = run(extent.seconds)?;
+    let cpu = meter.stop(cpu_figure, report)?;
+    report.push(rate_figure, whose, rate);
+    report.push(cpu_figure, whose, cpu.as_secs_f64() * 1e6 / count);
+    Ok(())
 }
 
 /// Repeats a request until its coordinator has loaded.

@@ -85,9 +85,9 @@ pub fn waiting(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
         let time = Duration::from_secs((extent.seconds / 2).max(1));
         let measured = (|| {
             produce_steadily(&server, time)?; // the warm-up, while all sessions begin
-            let cpu = server.processor_time()?;
+            let meter = server.meter(report)?;
             let count = produce_steadily(&server, time)?;
-            Ok::<_, anyhow::Error>((server.processor_time()? - cpu, count))
+            Ok::<_, anyhow::Error>((meter.stop(WAITING, report)?, count))
         })();
         over.store(true, Ordering::Relaxed);
         consumers.join().expect("the consumers do not panic")?;

@@ -2,8 +2,8 @@
 //! as the table of `docs/performance.md`.
 //!
 //! Reading order: [`scenario`] and the modules that it calls are the measurements; [`server`] and [`floor`] are their
-//! subjects; [`load`], [`mod@batch`] and [`connection`] generate the load; [`statistics`] and [`report`] present the
-//! results.
+//! subjects; [`load`], [`mod@batch`] and [`connection`] generate the load; [`statistics`], [`profile`] and [`report`]
+//! present the results.
 
 // A command: printing is its output.
 #![allow(clippy::print_stdout)]
@@ -19,6 +19,7 @@ mod floor;
 mod large;
 mod load;
 mod operator;
+mod profile;
 mod replicated;
 mod report;
 mod scenario;
@@ -71,6 +72,9 @@ struct Arguments {
     /// Also measure the operator's memory, which needs an API server.
     #[arg(long)]
     operator: bool,
+    /// Add a round of Ottla under `perf`, and show where its CPU time goes.
+    #[arg(long)]
+    profile: bool,
     /// Write the page to this file. Without it, the table is only printed.
     #[arg(long)]
     page: Option<PathBuf>,
@@ -112,12 +116,7 @@ fn main() -> Result<()> {
             let wanted = arguments.only.as_deref().is_none_or(|only| (only == "kafka") == (whose == Whose::Kafka));
             if wanted {
                 println!("round {round} of {}: {whose}", arguments.rounds);
-                for scenario in scenarios {
-                    let folder = tempfile::tempdir().context("make a folder for the server's data")?;
-                    scenario
-                        .run(whose, folder.path(), extent, &mut report)
-                        .with_context(|| format!("measure {whose}: {scenario:?}"))?;
-                }
+                run_round(scenarios, whose, extent, &mut report)?;
             }
         }
     }
@@ -129,13 +128,27 @@ fn main() -> Result<()> {
         println!("the operator");
         operator::measure(&mut report)?;
     }
-    let table = report.table();
+    let mut table = report.table();
+    if arguments.profile {
+        println!("profiles of Ottla");
+        let mut profiled = Report::with_profiles();
+        run_round(scenarios, Whose::Ottla, extent, &mut profiled)?;
+        table += "\nWhere Ottla's CPU time goes, in percent. The first five columns are in the kernel.\n\n";
+        table += &profile::table(&profiled.profiles.unwrap_or_default());
+    }
     println!("{table}");
     if let Some(page) = arguments.page {
         std::fs::write(&page, render(&table, arguments.rounds)).with_context(|| format!("write {}", page.display()))?;
         println!("written to {}", page.display());
     }
     Ok(())
+}
+
+fn run_round(scenarios: &[Scenario], whose: Whose, extent: Extent, report: &mut Report) -> Result<()> {
+    scenarios.iter().try_for_each(|scenario| {
+        let folder = tempfile::tempdir().context("make a folder for the server's data")?;
+        scenario.run(whose, folder.path(), extent, report).with_context(|| format!("measure {whose}: {scenario:?}"))
+    })
 }
 
 /// The whole page.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use ottla_harness::ottla_broker::{peak_resident_bytes, processor_time};
+use ottla_harness::ottla_broker::peak_resident_bytes;
 use ottla_test_cluster::leader::{self, Leader};
 use ottla_test_cluster::questions::{self, Acks};
 use ottla_test_cluster::{Cluster, Shape, until};
@@ -16,6 +16,7 @@ use crate::batch;
 use crate::connection::Connection;
 use crate::floor::Floor;
 use crate::load;
+use crate::profile::Meter;
 use crate::report::{Figure, Report};
 use crate::scenario::{Extent, MIB, settle, tail};
 use crate::server::Whose;
@@ -155,13 +156,13 @@ fn produced(whose: Whose, leaders: [&str; 2], processes: &[u32], extent: Extent,
     let count = (extent.produced_bytes / 4).div_ceil(batch.len());
     let produce =
         |leader, topic| load::pipeline(&mut Connection::open(leader)?, &load::produce(topic, 0, -1, &batch)?, count);
-    let processor_times = || processes.iter().copied().map(processor_time).sum::<Result<Duration>>();
     produce(leaders[0], "warm-up")?;
     settle()?;
-    let (cpu, began) = (processor_times()?, Instant::now());
+    let (meter, began) = (Meter::start(processes, report)?, Instant::now());
     produce(leaders[1], "small")?;
     let megabytes = (count * batch.len()) as f64 / 1e6;
     report.push(RATE, whose, megabytes / began.elapsed().as_secs_f64());
-    report.push(COST, whose, (processor_times()? - cpu).as_secs_f64() * 1e3 / megabytes);
+    let cpu = meter.stop(COST, report)?;
+    report.push(COST, whose, cpu.as_secs_f64() * 1e3 / megabytes);
     settle()
 }

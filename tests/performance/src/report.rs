@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use crate::profile::Profile;
 use crate::server::Whose;
 use crate::statistics::Samples;
 
@@ -25,9 +26,16 @@ pub struct Report {
     samples: BTreeMap<(Figure, Whose), Samples>,
     /// The figures that could not be measured on this machine, with the reasons.
     skipped: BTreeMap<Figure, String>,
+    /// The profile of each CPU time, in a report that collects them. Profiling makes the figures themselves useless.
+    pub profiles: Option<Vec<(Figure, Profile)>>,
 }
 
 impl Report {
+    /// Creates a report that collects profiles.
+    pub fn with_profiles() -> Report {
+        Report { profiles: Some(Vec::new()), ..Report::default() }
+    }
+
     /// Adds one round's value.
     pub fn push(&mut self, figure: Figure, whose: Whose, value: f64) {
         if !self.order.contains(&figure) {

@@ -158,9 +158,7 @@ fn under_load(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) 
     consumed(whose, &server, "large", CONSUME, report)?;
 
     settle()?;
-    let (rate, cpu) = requests_a_second(&server, extent)?;
-    report.push(REQUESTS.1, whose, rate);
-    report.push(REQUESTS.0, whose, cpu);
+    requested(whose, &server, extent, report)?;
     report.push(TAIL, whose, tail(server.bootstrap(), "tail", 0, extent.seconds)?);
     settle()?;
     let began = Instant::now();
@@ -179,17 +177,19 @@ fn floor(folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
         produced(Whose::Floor, &server, topic, &batch::of(kibibytes, 1000)?, extent, figures, report)?;
     }
     settle()?;
-    let (rate, cpu) = requests_a_second(&server, extent)?;
-    report.push(REQUESTS.1, Whose::Floor, rate);
-    report.push(REQUESTS.0, Whose::Floor, cpu);
+    requested(Whose::Floor, &server, extent, report)?;
     report.push(TAIL, Whose::Floor, tail(server.bootstrap(), "tail", 0, extent.seconds)?);
     Ok(())
 }
 
 /// Flushes all dirty pages, so that one scenario's writes do not slow down the next.
+///
+/// It also uses and frees more memory than a measurement writes. A virtual machine may return free pages to its host, and
+/// whichever server touches them first would pay for getting them back: up to twice its own CPU time.
 pub fn settle() -> Result<()> {
     let status = Command::new("sync").status().context("start sync")?;
     ensure!(status.success(), "sync ended with {status}");
+    drop(std::hint::black_box(vec![1_u8; 1 << 30]));
     Ok(())
 }
 
@@ -201,11 +201,11 @@ pub fn consumed(
     (cpu_figure, rate_figure): (Figure, Figure),
     report: &mut Report,
 ) -> Result<()> {
-    let cpu = server.processor_time()?;
-    let began = Instant::now();
+    let (meter, began) = (server.meter(report)?, Instant::now());
     let bytes = consume_through(server, topic)? as f64 / MB;
     report.push(rate_figure, whose, bytes / began.elapsed().as_secs_f64());
-    report.push(cpu_figure, whose, (server.processor_time()? - cpu).as_secs_f64() * 1e3 / bytes);
+    let cpu = meter.stop(cpu_figure, report)?;
+    report.push(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes);
     Ok(())
 }
 
@@ -219,11 +219,11 @@ pub fn produced(
     (cpu_figure, rate_figure): (Figure, Figure),
     report: &mut Report,
 ) -> Result<()> {
-    let cpu = server.processor_time()?;
-    let began = Instant::now();
+    let (meter, began) = (server.meter(report)?, Instant::now());
     let bytes = produce_through(server, topic, batch, extent.produced_bytes)? as f64 / MB;
     report.push(rate_figure, whose, bytes / began.elapsed().as_secs_f64());
-    report.push(cpu_figure, whose, (server.processor_time()? - cpu).as_secs_f64() * 1e3 / bytes);
+    let cpu = meter.stop(cpu_figure, report)?;
+    report.push(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes);
     Ok(())
 }
 
@@ -255,9 +255,19 @@ pub fn consume_through(server: &Server, topic: &str) -> Result<usize> {
     Ok(total)
 }
 
+/// Sends the smallest produces, and reports their rate and cost.
+fn requested(whose: Whose, server: &Server, extent: Extent, report: &mut Report) -> Result<()> {
+    let meter = server.meter(report)?;
+    let (rate, count) = requests_a_second(server, extent)?;
+    let cpu = meter.stop(REQUESTS.0, report)?;
+    report.push(REQUESTS.1, whose, rate);
+    report.push(REQUESTS.0, whose, cpu.as_secs_f64() * 1e6 / count as f64);
+    Ok(())
+}
+
 /// Runs eight clients that each send one record and wait for its acknowledgement. One thread drives all of them, so
-/// that the load generator takes only one core.
-pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, f64)> {
+/// that the load generator takes only one core. Returns the rate and the number of requests.
+pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, usize)> {
     const CLIENTS: usize = 8;
     let batch = batch::of(0, 100)?;
     let mut clients = (0..CLIENTS)
@@ -266,7 +276,6 @@ pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, f64)> 
             Ok((server.connect()?, frame))
         })
         .collect::<Result<Vec<_>>>()?;
-    let cpu = server.processor_time()?;
     let began = Instant::now();
     let mut count = 0;
     while began.elapsed() < Duration::from_secs(extent.seconds) {
@@ -278,9 +287,7 @@ pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, f64)> 
         }
         count += CLIENTS;
     }
-    let rate = count as f64 / began.elapsed().as_secs_f64();
-    let cpu = server.processor_time()? - cpu;
-    Ok((rate, cpu.as_secs_f64() * 1e6 / count as f64))
+    Ok((count as f64 / began.elapsed().as_secs_f64(), count))
 }
 
 /// Returns the p99 latency of a produce in milliseconds, at a low fixed rate. A request that is delayed by the previous

@@ -7,12 +7,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use ottla_harness::apache_kafka::Setup;
-use ottla_harness::ottla_broker::{peak_resident_bytes, processor_time, resident_bytes};
+use ottla_harness::ottla_broker::{peak_resident_bytes, resident_bytes};
 use ottla_harness::{ApacheKafka, OttlaBroker};
 use rustls::ClientConfig;
 
 use crate::connection::Connection;
 use crate::floor::Floor;
+use crate::profile::Meter;
+use crate::report::Report;
 
 /// The server that is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,11 +135,11 @@ impl Server {
         peak_resident_bytes(self.process_id())
     }
 
-    /// Processor time used so far.
+    /// Starts to measure the server's CPU time.
     ///
     /// # Errors
     /// When the process has ended.
-    pub fn processor_time(&self) -> Result<Duration> {
-        processor_time(self.process_id())
+    pub fn meter(&self, report: &Report) -> Result<Meter> {
+        Meter::start(&[self.process_id()], report)
     }
 }

@@ -59,10 +59,11 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     settle()?;
     let time = Duration::from_secs(extent.seconds);
     shake_hands(&server, time)?; // the warm-up
-    let (cpu, began) = (server.processor_time()?, Instant::now());
+    let (meter, began) = (server.meter(report)?, Instant::now());
     let count = f64::from(shake_hands(&server, time / 2)?);
     report.push(HANDSHAKES.1, whose, count / began.elapsed().as_secs_f64());
-    report.push(HANDSHAKES.0, whose, (server.processor_time()? - cpu).as_secs_f64() * 1e3 / count);
+    let cpu = meter.stop(HANDSHAKES.0, report)?;
+    report.push(HANDSHAKES.0, whose, cpu.as_secs_f64() * 1e3 / count);
     Ok(())
 }
 
