@@ -5,7 +5,14 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-use crate::cache;
+use crate::apache_kafka::{CLUSTER_ID, Setup, render_properties};
+use crate::{cache, ports};
+
+/// The file, in a folder of jars, with their classes already parsed and verified (class data sharing).
+const ARCHIVE: &str = "classes.jsa";
+
+/// Tunes a JVM for a run of a few seconds: it compiles quickly rather than well, and starts no threads for collecting garbage.
+const SHORT_RUN: [&str; 2] = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
 /// The sets of jars that tests use, each a POM in `tests/harness/java/`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,12 +92,53 @@ impl Jars {
 /// When the jars cannot be downloaded.
 pub fn java(jars: Jars) -> Result<Command> {
     let mut command = Command::new("java");
-    command
-        .arg("-XX:+UseSerialGC")
-        .arg("-XX:TieredStopAtLevel=1") // programs of a second or two: compile quickly, not well
-        .arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")
-        .args(["-cp", &jars.class_path()?]);
+    command.args(SHORT_RUN).arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=warn").args(["-cp", &jars.class_path()?]);
+    let archive = jars.folder()?.join(ARCHIVE);
+    if archive.exists() {
+        // The JVM ignores an archive that does not fit, and must not say so in the output that tests read.
+        command.arg(format!("-XX:SharedArchiveFile={}", archive.display())).arg("-Xlog:cds*=off");
+    }
     Ok(command)
+}
+
+/// Archives the classes that a node and its clients load, unless a usable archive exists. This halves the CPU time of later
+/// short runs of [`java`]. `jars` must contain a whole Kafka.
+///
+/// # Errors
+/// When the jars cannot be downloaded, or Java fails. The error includes its output.
+pub fn archive_classes(jars: Jars) -> Result<()> {
+    let archive = jars.folder()?.join(ARCHIVE);
+    let _filling = cache::fill(&archive)?;
+    if archive.exists() {
+        // An archive fits only the JVM that wrote it.
+        if run(java(jars)?.args(["-Xshare:on", "-version"])).is_ok() {
+            return Ok(());
+        }
+        std::fs::remove_file(&archive).with_context(|| format!("remove {}", archive.display()))?;
+    }
+    let folder = tempfile::tempdir_in(jars.folder()?).context("create a folder for the training run")?;
+    let [broker, controller] = ports::free()?;
+    let properties = ["offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"].map(str::to_owned);
+    let setup = Setup { properties: properties.into(), ..Setup::default() };
+    let properties = render_properties(broker, controller, &folder.path().join("data"), &setup);
+    std::fs::write(folder.path().join("server.properties"), properties).context("write server.properties")?;
+
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("java/Training.java");
+    let mut training = compiled(jars, &[source], "Training")?;
+    training.args(["server.properties", CLUSTER_ID, &format!("127.0.0.1:{broker}")]);
+    run(training.env("JAVA_TOOL_OPTIONS", "-XX:DumpLoadedClassList=classes.txt").current_dir(&folder))?;
+    let dump = ["-Xshare:dump", "-XX:SharedClassListFile=classes.txt", "-XX:SharedArchiveFile=new.jsa"];
+    run(java(jars)?.args(dump).current_dir(&folder))?;
+    std::fs::rename(folder.path().join("new.jsa"), &archive).with_context(|| format!("create {}", archive.display()))
+}
+
+fn run(command: &mut Command) -> Result<()> {
+    let output = command.output().context("run java; install it with: apt-get install default-jdk-headless")?;
+    if !output.status.success() {
+        let text = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
+        bail!("{command:?} ended with {}:\n{text}", output.status);
+    }
+    Ok(())
 }
 
 /// Compiles our sources into a cache folder named after their content. Returns a `java` command for `main`, with them
@@ -112,6 +160,7 @@ pub fn compiled(jars: Jars, sources: &[PathBuf], main: &str) -> Result<Command> 
     let complete = classes.join("complete");
     if !complete.exists() {
         let output = Command::new("javac")
+            .args(SHORT_RUN.map(|option| format!("-J{option}")))
             .args(["-nowarn", "-cp", &class_path, "-d"])
             .arg(&classes)
             .args(sources)
@@ -123,6 +172,7 @@ pub fn compiled(jars: Jars, sources: &[PathBuf], main: &str) -> Result<Command> 
         std::fs::write(&complete, b"").with_context(|| format!("write {}", complete.display()))?;
     }
     let mut command = java(jars)?;
-    command.args(["-cp", &format!("{}:{class_path}", classes.display()), main]);
+    // The archive of classes is used only if the class path starts with its jars.
+    command.args(["-cp", &format!("{class_path}:{}", classes.display()), main]);
     Ok(command)
 }
