@@ -1,5 +1,5 @@
 //! A namespace for one test. It enforces the *restricted* Pod Security level, so pods admitted here are admitted
-//! anywhere. It is deleted if the test passes, and left for inspection if it fails.
+//! anywhere. It is deleted if the test passes, and diagnosed and left for inspection if it fails.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -12,8 +12,10 @@ use crate::kubernetes::{Kubernetes, checkout, feed, kubernetes, run};
 
 /// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
 const PATIENCE: Duration = Duration::from_secs(180);
-/// The polling interval.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The polling interval. Each poll starts kubectl, which takes CPU time away from the pods.
+const POLL_INTERVAL: Duration = Duration::from_millis(600);
+/// The most lines in one section of a diagnosis: enough for the logs of three pods.
+const SECTION_LINES_MAX: usize = 80;
 
 /// The name of the cluster in the examples.
 pub const CLUSTER: &str = "my-cluster";
@@ -101,7 +103,7 @@ impl Namespace {
     /// Waits until a resource satisfies a condition, and returns it.
     ///
     /// # Errors
-    /// On timeout. The error includes the resource and diagnostics.
+    /// On timeout. The error includes the resource.
     pub fn wait(&self, resource: &str, what: &str, is_so: impl Fn(&Value) -> bool) -> Result<Value> {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -109,7 +111,7 @@ impl Namespace {
             if is_so(&found) {
                 return Ok(found);
             }
-            ensure!(Instant::now() < deadline, "{resource} is not {what} in time: {found:#}\n{}", self.diagnosis());
+            ensure!(Instant::now() < deadline, "{resource} is not {what} in time: {found:#}");
             std::thread::sleep(POLL_INTERVAL);
         }
     }
@@ -208,19 +210,41 @@ impl Namespace {
         run(self.kubernetes.command("kubectl").args(["delete", "namespace", &self.name, "--wait=false"])).map(drop)
     }
 
-    /// Returns diagnostics for a failed test.
+    /// Returns diagnostics for a failed test: objects, conditions, events, and the logs of its pods and of the operator.
     pub(crate) fn diagnosis(&self) -> String {
-        let questions: [&[&str]; 4] = [
-            &["get", "kafka,kafkanodepool,kafkatopic,statefulset,pod,pvc"],
+        let pods = "--selector=strimzi.io/cluster";
+        let questions: [&[&str]; 5] = [
+            &["get", "kafka,kafkanodepool,kafkatopic,statefulset,pod,pvc,service", "--output=wide"],
+            &["get", "kafka,kafkatopic", "--output=jsonpath={.items[*].status.conditions}"],
             &["get", "events", "--sort-by=.lastTimestamp"],
-            &["logs", "--selector", "strimzi.io/broker-role=true", "--all-containers", "--tail=20"],
-            &["--namespace", "kafka", "logs", "--selector", "strimzi.io/kind=cluster-operator", "--tail=20"],
+            &["logs", pods, "--all-containers", "--prefix", "--ignore-errors", "--tail=25"],
+            &["logs", pods, "--all-containers", "--prefix", "--ignore-errors", "--tail=10", "--previous"],
         ];
-        let answers = questions.map(|question| {
-            let answer = self.ask(question).unwrap_or_else(|error| format!("{error:#}"));
-            format!("── kubectl {}\n{answer}", question.join(" "))
-        });
-        answers.join("\n")
+        let answers =
+            questions.map(|question| section(&format!("kubectl {}", question.join(" ")), self.ask(question), |_| true));
+        // The operator serves other tests too.
+        let is_relevant = |line: &str| line.contains(&self.name) || line.contains("ERROR") || line.contains("panicked");
+        answers.concat() + &section("the operator's log", self.kubernetes.operator_log(), is_relevant)
+    }
+}
+
+impl Drop for Namespace {
+    fn drop(&mut self) {
+        // In CI, the Kubernetes is gone before anybody can inspect it.
+        if std::thread::panicking() {
+            eprintln!("the namespace {} after the failure:\n{}", self.name, self.diagnosis());
+        }
+    }
+}
+
+/// Formats the last relevant lines of a command's output, or its error, under a title.
+fn section(title: &str, output: Result<String>, is_relevant: impl Fn(&str) -> bool) -> String {
+    match output {
+        Ok(text) => {
+            let lines: Vec<&str> = text.lines().filter(|line| is_relevant(line)).collect();
+            format!("── {title}\n{}\n", lines[lines.len().saturating_sub(SECTION_LINES_MAX)..].join("\n"))
+        }
+        Err(error) => format!("── {title}\n{error:#}\n"),
     }
 }
 

@@ -22,6 +22,8 @@ const PATIENCE: Duration = Duration::from_secs(180);
 const FINAL_STATUS_TIMEOUT: Duration = Duration::from_secs(20);
 /// The polling interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The polling interval for the most expensive checks.
+const POLL_INTERVAL_MAX: Duration = Duration::from_millis(600);
 
 /// The JVM for Kafka's tools. It exits with this process.
 static TOOLS: Mutex<Option<Tools>> = Mutex::new(None);
@@ -228,11 +230,15 @@ impl<'d> Player<'d> {
 
     fn wait(&self, mut is_so: impl FnMut(&Self) -> Result<bool>) -> Result<()> {
         let deadline = Instant::now() + PATIENCE;
-        while !is_so(self)? {
+        loop {
+            let began = Instant::now();
+            if is_so(self)? {
+                return Ok(());
+            }
             ensure!(Instant::now() < deadline, "timed out after {} s", PATIENCE.as_secs());
-            std::thread::sleep(POLL_INTERVAL);
+            // A check that starts kubectl would otherwise keep a core busy.
+            std::thread::sleep((began.elapsed() * 2).clamp(POLL_INTERVAL, POLL_INTERVAL_MAX));
         }
-        Ok(())
     }
 }
 
