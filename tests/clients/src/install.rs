@@ -7,6 +7,10 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use ottla_harness::cache;
 
+/// Makes Go compile faster: no debug information and no inlining. The clients and the programs of Kubernetes share these flags, so
+/// that the standard library is compiled once.
+pub const GO_COMPILER_FLAGS: &str = "-gcflags=all=-dwarf=false -l";
+
 /// The folder of the programs in the source tree.
 pub fn sources() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -70,7 +74,8 @@ pub fn go() -> Result<PathBuf> {
     installed("go", &files, |folder| {
         std::fs::create_dir_all(folder)?;
         let mut go = Command::new("go");
-        go.args(["build", "-o"]).arg(folder).args(["./franz", "./sarama", "./follow"]).current_dir(&module);
+        go.args(["build", "-trimpath", GO_COMPILER_FLAGS, "-o"]).env("GOGC", "300");
+        go.arg(folder).args(["./franz", "./sarama", "./follow"]).current_dir(&module);
         run(&mut go, "build the Go clients; apt-get install golang")
     })
 }

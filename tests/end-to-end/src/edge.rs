@@ -85,7 +85,7 @@ impl Router {
 }
 
 /// Waits for objects, and returns their names and specs. Bootstrap objects come first: brokers start once they have
-/// their own addresses, and the kubelet takes a minute to deliver a certificate to which a name was added later.
+/// their own addresses, and the kubelet is slow to deliver a certificate to which a name was added later.
 fn await_objects(
     namespace: &Namespace,
     kind: &str,

@@ -171,7 +171,8 @@ fn pod_network(layout: &Layout, node: u8) -> String {
 }
 
 /// Image garbage collection is off (100): our images come from archives, so they could not be pulled again. Each node
-/// has its own log directory, because a kubelet removes the logs of pods that it does not know.
+/// has its own log directory, because a kubelet removes the logs of pods that it does not know. A changed Secret reaches
+/// a pod at the next sync, which by default takes up to a minute and a half.
 fn kubelet_settings(layout: &Layout, node: u8) -> String {
     let file = |name: &str| layout.certificates().join(name).display().to_string();
     format!(
@@ -181,6 +182,7 @@ fn kubelet_settings(layout: &Layout, node: u8) -> String {
          authorization: {{mode: Webhook}}\n\
          address: {address}\n\
          healthzPort: 0\n\
+         syncFrequency: 15s\n\
          cgroupDriver: cgroupfs\n\
          cgroupRoot: /{cgroup}\n\
          failCgroupV1: false\n\

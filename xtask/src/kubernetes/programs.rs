@@ -11,6 +11,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 use ottla_harness::cache;
+use ottla_test_clients::install::GO_COMPILER_FLAGS;
 
 use crate::{program, progress};
 
@@ -223,8 +224,7 @@ fn go_build(family: &Family, directory: &Path, programs: &Path) -> Command {
     let mut command = Command::new("nice");
     command
         .args(["-n", "15", "go", "build", "-v", "-mod=readonly", "-trimpath", "-buildvcs=false", "-tags", family.tags])
-        // The linker drops debug information, so the compiler need not produce it.
-        .arg("-gcflags=all=-dwarf=false")
+        .arg(GO_COMPILER_FLAGS)
         .args(["-ldflags", &format!("-s -w {}", family.stamps)])
         .arg("-o")
         .arg(format!("{}/", programs.display()))
