@@ -6,7 +6,6 @@
 // Nothing depends on a binary, so `pub` only means that another module may use the item.
 #![allow(unreachable_pub)]
 
-mod background;
 mod bench;
 mod build;
 mod chart;

@@ -1,15 +1,27 @@
-//! `cargo xtask test`: runs every ring of tests, from unit tests to a real Kubernetes, with the cheapest first.
-//! `--quick` stops before the tests with clients and Kubernetes. docs/testing.md describes the rings.
+//! `cargo xtask test`: runs every ring of tests, from unit tests to a real Kubernetes. `--quick` leaves out the tests with
+//! clients and Kubernetes. docs/testing.md describes the rings.
 //!
-//! Each step is one command that a person could type. A failing step ends the run and prints that command.
+//! A full run keeps all cores busy (docs/decisions/0041-the-time-of-ci.md). It compiles all [`binaries`] once, and then
+//! runs them as [`job`]s in parallel [`lanes`]. It continues after a failure, and ends with a [`report`].
+
+mod binaries;
+mod job;
+mod lanes;
+mod report;
 
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
+use std::thread;
 use std::time::Instant;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
+use ottla_harness::java::{self, Jars};
+use ottla_test_clients::install;
 
-use crate::background::Background;
-use crate::{chart, demo, docs, kubernetes, packages, place, progress, tidy};
+use self::job::{Job, Running};
+use self::lanes::Lanes;
+use self::report::Report;
+use crate::{kubernetes, packages, place, tidy};
 
 /// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]
@@ -28,101 +40,42 @@ const SLOW: &[&str] = &[
     "ottla-test-hostile",
     "ottla-test-local",
     "ottla-test-kubernetes",
+    "ottla-test-end-to-end",
 ];
 
-/// Crates whose tests mostly wait, and therefore run on more threads than there are cores.
-const WAITING: &[&str] = &["ottla-test-local", END_TO_END];
-
-/// Crates of the quick ring whose tests compute for minutes and have no deadline. A full run leaves them to the time in which
-/// the tests on Kubernetes wait for pods.
-const COMPUTING: &[&str] = &["ottla-plan", "ottla-simulation"];
-
-/// The tests on a real Kubernetes, which reuse the cluster of the demo.
-const END_TO_END: &str = "ottla-test-end-to-end";
-
-/// The number of Kubernetes nodes for the tests: one per replica, each in its own zone.
-const NODES: u8 = 3;
+const FORMATTING: &[&str] = &["fmt", "--all", "--check"];
 
 /// Runs the rings.
 ///
 /// # Errors
-/// When a step fails; the steps after it are not run.
+/// When a check or a test fails.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let began = Instant::now();
-    // The quick ring needs Java too, because it compares our encodings with Kafka's own classes.
-    packages::ensure(packages::CLIENTS)?;
-    tidy::run()?;
-    cargo("formatting", &["fmt", "--all", "--check"])?;
-    let builds = if arguments.quick { Vec::new() } else { prepare_slow_rings()? };
-    cargo("lints", &["clippy", "--workspace", "--all-targets", "--quiet", "--", "--deny", "warnings"])?;
-    if !arguments.quick {
-        // One build keeps all cores busy to the end. It includes the programs that the slow rings start.
-        cargo("all tests compile", &["test", "--workspace", "--quiet", "--no-run"])?;
-    }
-    let later = if arguments.quick { &[] } else { COMPUTING };
-    let mut fast = vec!["test", "--workspace"];
-    fast.extend(SLOW.iter().chain(later).chain([&END_TO_END]).flat_map(|package| ["--exclude", package]));
-    cargo("unit, golden and property tests", &fast)?;
-    if !arguments.quick {
-        chart::run(&chart::Arguments { check: true })?;
-        docs::run(&docs::Arguments::default())?;
-        let slow = SLOW.iter().try_for_each(|package| suite(package));
-        // Stop the API server that the tests started, whether they passed or not.
-        let ended = kubernetes::control_plane_down();
-        slow?;
-        ended?;
-        let step = progress::step("finish the release build and the programs of Kubernetes");
-        builds.into_iter().try_for_each(|build| build.finish().map(drop))?;
-        step.done();
-        beside(COMPUTING, end_to_end)?;
+    if arguments.quick {
+        quick()?;
+    } else {
+        let report = Report::default();
+        let completed = full(&report);
+        let passed = report.finish();
+        completed.and(passed)?;
     }
     println!("every ring passed in {} s", began.elapsed().as_secs());
     Ok(())
 }
 
-/// Installs the packages of the slow rings, and starts to build what only the last ring needs.
-fn prepare_slow_rings() -> Result<Vec<Background>> {
-    packages::ensure(&[packages::KERBEROS, &[packages::SSLSCAN], &packages::for_nodes()].concat())?;
-    Ok(vec![Background::chore(&["kubernetes", "prepare"])?, Background::chore(&["images", "--prepare"])?])
+/// Runs plain cargo commands, which share their build with a developer's own. Stops at the first failure.
+fn quick() -> Result<()> {
+    // Java is needed to compare our encodings with Kafka's own classes.
+    packages::ensure(packages::CLIENTS)?;
+    tidy::run()?;
+    cargo("formatting", FORMATTING)?;
+    cargo("lints", &["clippy", "--workspace", "--all-targets", "--quiet", "--", "--deny", "warnings"])?;
+    let mut tests = vec!["test", "--workspace"];
+    tests.extend(SLOW.iter().flat_map(|package| ["--exclude", package]));
+    cargo("unit, golden and property tests", &tests)
 }
 
-/// Runs the tests of `packages` in the background of `work`, and shows their output after it.
-fn beside(packages: &[&str], work: fn() -> Result<()>) -> Result<()> {
-    let mut arguments = vec!["test"];
-    arguments.extend(packages.iter().flat_map(|package| ["--package", package]));
-    let tests = Background::start(env!("CARGO"), &arguments, &place::target().join("computing.log"))?;
-    work()?;
-    println!("── meanwhile: cargo {}", arguments.join(" "));
-    let ended = tests.finish()?;
-    print!("{}", ended.output);
-    ensure!(ended.is_success, "tests failed; again with: cargo {}", arguments.join(" "));
-    Ok(())
-}
-
-/// Runs the demo and the end-to-end tests. A Kubernetes that was already running is left running.
-fn end_to_end() -> Result<()> {
-    let was_up = kubernetes::is_up()?;
-    let passed = if was_up { Ok(()) } else { kubernetes::local(NODES).map(drop) }.and_then(|()| on_kubernetes());
-    if !was_up {
-        kubernetes::down()?;
-    }
-    passed
-}
-
-fn on_kubernetes() -> Result<()> {
-    demo::run(&demo::Arguments::for_test())?;
-    // Printed in a test runner's format, so that the demo counts as one test.
-    println!("demonstration: 1 passed, 0 failed");
-    suite(END_TO_END)
-}
-
-/// Runs all tests of a package.
-fn suite(package: &str) -> Result<()> {
-    let threads = if WAITING.contains(&package) { &["--", "--test-threads=4"][..] } else { &[] };
-    cargo(package, &[&["test", "--package", package], threads].concat())
-}
-
-/// Runs cargo and shows its output, because CI and people read the test summaries.
+/// Runs cargo and shows its output as it arrives.
 fn cargo(what: &str, arguments: &[&str]) -> Result<()> {
     println!("── {what}: cargo {}", arguments.join(" "));
     let began = Instant::now();
@@ -132,9 +85,85 @@ fn cargo(what: &str, arguments: &[&str]) -> Result<()> {
         .stdin(Stdio::null())
         .status()
         .with_context(|| format!("start cargo {}", arguments.join(" ")))?;
-    if !status.success() {
-        bail!("{what} failed; again with: cargo {}", arguments.join(" "));
-    }
+    ensure!(status.success(), "{what} failed; again with: cargo {}", arguments.join(" "));
     println!("── {what}: passed in {:.0} s", began.elapsed().as_secs_f64());
     Ok(())
+}
+
+/// Runs everything. Failures go to `report`; an error means that no test could run.
+fn full(report: &Report) -> Result<()> {
+    report.phase("tidy", || report.run(&Job::xtask(&["tidy"])));
+    let release = Job::xtask(&["images", "--prepare"]).in_background().start()?;
+    let (compiled, programs) = report.phase("lint, compile and install", || {
+        thread::scope(|scope| {
+            let installing = scope.spawn(|| check_and_install(report));
+            (binaries::compile(), installing.join().expect("installing does not panic"))
+        })
+    });
+    let (compiled, programs) = (compiled?, programs?);
+    if 0 < compiled.warnings {
+        report.fail("cargo clippy --workspace --all-targets", &format!("warnings: {}", compiled.warnings));
+    }
+
+    let lanes = Lanes::of(compiled.binaries);
+    let are_built = OnceLock::new();
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            // The builds come first, because the end-to-end tests wait for them.
+            are_built.get_or_init(|| [programs, release].map(|build| report.wait(build)) == [true, true]);
+            report.run(&binaries::documentation_tests().in_background());
+            lanes.background.run(report);
+        });
+        report.phase("tests that are sensitive to load", || lanes.sensitive.run(report));
+        report.phase("all other tests", || {
+            thread::scope(|scope| {
+                scope.spawn(|| lanes.general.run(report));
+                lanes.api_server.run(report);
+                report.run(&Job::xtask(&["kubernetes", "down", "--control-plane-only"]));
+                if *are_built.wait() {
+                    end_to_end(&lanes, report);
+                }
+                lanes.general.run(report);
+            });
+        });
+    });
+    Ok(())
+}
+
+/// Runs the checks that need no compiler, and installs the tools of the tests. Returns the last and longest installation,
+/// that of Kubernetes, while it is still running.
+fn check_and_install(report: &Report) -> Result<Running> {
+    packages::ensure(&[packages::CLIENTS, packages::KERBEROS, &[packages::SSLSCAN], &packages::for_nodes()].concat())?;
+    for job in [Job::cargo(FORMATTING), Job::xtask(&["chart", "--check"]), Job::xtask(&["docs"])] {
+        report.run(&job);
+    }
+    let installed = [
+        install::python().map(drop),
+        install::javascript().map(drop),
+        install::go().map(drop),
+        java::archive_classes(Jars::Kafka),
+        java::archive_classes(Jars::Tools),
+        Jars::OAuth.class_path().map(drop),
+        Jars::Streams.class_path().map(drop),
+    ];
+    for error in installed.into_iter().filter_map(Result::err) {
+        report.fail("install the clients", &format!("{error:#}"));
+    }
+    // It lowers its own priority for compiling, but not for downloading.
+    Job::xtask(&["kubernetes", "prepare"]).start()
+}
+
+/// Runs the demo and the end-to-end tests. A Kubernetes that was already running is left running.
+fn end_to_end(lanes: &Lanes, report: &Report) {
+    let was_up = kubernetes::is_up().unwrap_or(false);
+    // One node for each replica, each in its own zone.
+    if was_up || report.run(&Job::xtask(&["kubernetes", "up", "--nodes", "3"])) {
+        let is_passed = report.run(&Job::xtask(&["demo"]));
+        // Printed in a test runner's format, so that the demo counts as one test.
+        println!("demonstration: {} passed, {} failed", u8::from(is_passed), u8::from(!is_passed));
+        lanes.end_to_end.run(report);
+    }
+    if !was_up {
+        report.run(&Job::xtask(&["kubernetes", "down"]));
+    }
 }

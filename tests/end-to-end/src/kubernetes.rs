@@ -142,8 +142,8 @@ impl Kubernetes {
 
 /// Returns a `cargo xtask` command.
 fn xtask<Word: AsRef<OsStr>>(words: impl IntoIterator<Item = Word>) -> Command {
-    let mut command = Command::new(env!("CARGO"));
-    command.args(["run", "--quiet", "--package", "ottla-xtask", "--"]).args(words).current_dir(checkout());
+    let mut command = ottla_harness::process::xtask();
+    command.args(words).current_dir(checkout());
     command
 }
 

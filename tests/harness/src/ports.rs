@@ -8,9 +8,10 @@ use anyhow::{Context, Result, bail};
 use rustix::net::{AddressFamily, SocketFlags, SocketType, sockopt};
 
 /// The port range is below the ephemeral ports (32768 and up on Linux) and Kubernetes' node ports. Any outgoing
-/// connection could take an ephemeral port before its server starts, or while it restarts.
-const FIRST: u32 = 10_000;
-const COUNT_MAX: u32 = 20_000;
+/// connection could take an ephemeral port before its server starts, or while it restarts. It also avoids the fixed ports
+/// of the local Kubernetes, which may start at any time.
+const FIRST: u32 = 13_000;
+const COUNT_MAX: u32 = 9_000;
 
 /// The number of ports that this process has tried.
 static LOOKED_AT: AtomicU32 = AtomicU32::new(0);

@@ -25,6 +25,18 @@ pub fn built(program: &str, variable: &str, package: &str) -> Result<PathBuf> {
     Ok(folder.join(program))
 }
 
+/// Returns a command for the xtask that `OTTLA_XTASK` names, or else for that of the checkout in the command's directory.
+pub fn xtask() -> Command {
+    std::env::var_os("OTTLA_XTASK").map_or_else(
+        || {
+            let mut cargo = Command::new(env!("CARGO"));
+            cargo.args(["run", "--quiet", "--package", "ottla-xtask", "--"]);
+            cargo
+        },
+        Command::new,
+    )
+}
+
 /// A started process. Dropping it kills it and waits for its end.
 #[derive(Debug)]
 pub struct Process {

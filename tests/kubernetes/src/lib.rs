@@ -245,9 +245,8 @@ impl Kubectl {
 }
 
 fn xtask(arguments: &[&str]) -> String {
-    let mut cargo = Command::new("cargo");
-    cargo.arg("xtask").args(arguments).current_dir(checkout()).stdin(Stdio::null());
-    let output = cargo.output().expect("cargo starts");
+    let mut xtask = ottla_harness::process::xtask();
+    let output = xtask.args(arguments).current_dir(checkout()).stdin(Stdio::null()).output().expect("xtask starts");
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "cargo xtask {arguments:?}:\n{said}{}", String::from_utf8_lossy(&output.stderr));
     said

@@ -45,13 +45,6 @@ pub struct Arguments {
     registry: Option<images::Repository>,
 }
 
-impl Arguments {
-    /// Returns the arguments for the tests: a local Kubernetes, which stays up for the tests that follow.
-    pub fn for_test() -> Arguments {
-        Arguments { down: false, context: None, registry: None }
-    }
-}
-
 /// Prepares everything, runs the demo, and prints what to do next.
 pub fn run(arguments: &Arguments) -> Result<()> {
     println!(

@@ -134,11 +134,6 @@ pub fn whole(context: Option<&str>) -> Result<Access> {
     }
 }
 
-/// Returns the local cluster, with at least this many nodes.
-pub fn local(nodes: u8) -> Result<Access> {
-    up::whole(nodes)
-}
-
 /// Returns the cluster of `context`, or the local one, which must exist.
 pub fn existing(context: Option<&str>) -> Result<Access> {
     match context {

@@ -1,0 +1,128 @@
+//! Compiles all test binaries of the workspace with one call of cargo, and lists them.
+//!
+//! Clippy is the compiler for our own crates, so they are linted in the same pass. Cargo replays the warnings of crates
+//! that are up to date, so a second run reports them too.
+
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+
+use super::job::Job;
+use crate::place;
+
+/// Unlike a variable, an argument does not reach release builds or the cargo calls of tests. `.ci/run` passes the same one.
+const WITH_CLIPPY: [&str; 2] = ["--config", "build.rustc-workspace-wrapper='clippy-driver'"];
+
+/// The result of compiling.
+#[derive(Debug, Default)]
+pub struct Compiled {
+    /// The test binaries, sorted by package and target.
+    pub binaries: Vec<Binary>,
+    /// The number of warnings from rustc and clippy.
+    pub warnings: usize,
+}
+
+/// A test binary.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Binary {
+    /// The name of its package.
+    pub package: String,
+    /// The option that selects it in cargo, such as `--lib` or `--test wire`.
+    pub target: String,
+    /// Its path.
+    pub executable: PathBuf,
+    /// The directory of its package, in which it runs.
+    pub directory: PathBuf,
+}
+
+/// Compiles the tests, the examples and the programs that tests start, and prints the compiler's diagnostics.
+///
+/// # Errors
+/// When something does not compile.
+pub fn compile() -> Result<Compiled> {
+    let output = Command::new(env!("CARGO"))
+        .args(WITH_CLIPPY)
+        .args(["test", "--workspace", "--no-run", "--message-format", "json"])
+        .current_dir(place::checkout())
+        .stdin(Stdio::null())
+        .stderr(Stdio::inherit())
+        .output()
+        .context("start cargo")?;
+    let (compiled, diagnostics) = read_messages(&String::from_utf8_lossy(&output.stdout))?;
+    print!("{}", diagnostics.concat());
+    ensure!(output.status.success(), "the tests do not compile; again with: cargo clippy --workspace --all-targets");
+    ensure!(!compiled.binaries.is_empty(), "cargo reported no test binaries");
+    Ok(compiled)
+}
+
+/// Returns the job that runs the examples in doc comments, with the libraries that [`compile`] built.
+pub fn documentation_tests() -> Job {
+    let mut job = Job::cargo(&["test", "--workspace", "--doc"]);
+    job.arguments.extend(WITH_CLIPPY.map(str::to_owned));
+    job
+}
+
+/// Reads cargo's JSON messages. Also returns the rendered diagnostics.
+fn read_messages(messages: &str) -> Result<(Compiled, Vec<String>)> {
+    let (mut compiled, mut diagnostics) = (Compiled::default(), Vec::new());
+    for message in messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+        if let Some(rendered) = message["message"]["rendered"].as_str() {
+            // A library is compiled with and without its tests, and both report the same warnings.
+            if !diagnostics.iter().any(|known| known == rendered) {
+                diagnostics.push(rendered.to_owned());
+                compiled.warnings += usize::from(message["message"]["level"] == "warning");
+            }
+        } else if message["profile"]["test"] == true {
+            compiled.binaries.push(read_binary(&message).with_context(|| format!("read cargo's message {message}"))?);
+        }
+    }
+    compiled.binaries.sort();
+    Ok((compiled, diagnostics))
+}
+
+fn read_binary(artifact: &Value) -> Option<Binary> {
+    // An id ends in `directory#name@version`, or in `name#version` if the directory is named like the package.
+    let (location, fragment) = artifact["package_id"].as_str()?.rsplit_once('#')?;
+    let (package, _) = fragment.split_once('@').or_else(|| location.rsplit_once('/').map(|(_, name)| (name, "")))?;
+    let target = match artifact["target"]["kind"][0].as_str()? {
+        kind @ ("bin" | "test" | "example" | "bench") => format!("--{kind} {}", artifact["target"]["name"].as_str()?),
+        _ => "--lib".to_owned(),
+    };
+    Some(Binary {
+        package: package.to_owned(),
+        target,
+        executable: artifact["executable"].as_str()?.into(),
+        directory: PathBuf::from(artifact["manifest_path"].as_str()?).parent()?.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn test_binaries_and_distinct_warnings_are_found_in_cargos_messages() {
+        let artifact = |id: &str, kind: &str, is_test: bool| {
+            json!({
+                "package_id": id, "manifest_path": "/a/Cargo.toml", "executable": "/t/wire",
+                "target": {"kind": [kind], "name": "wire"}, "profile": {"test": is_test},
+            })
+        };
+        let warning = || json!({"message": {"level": "warning", "rendered": "warning: unused\n"}});
+        let messages = [
+            artifact("path+file:///b#0.1.0", "lib", true),
+            warning(),
+            artifact("path+file:///a#ottla-a@0.1.0", "bin", false),
+            warning(),
+            artifact("path+file:///a#ottla-a@0.1.0", "test", true),
+        ];
+        let (compiled, diagnostics) = read_messages(&messages.map(|message| message.to_string()).join("\n")).unwrap();
+        let found: Vec<_> = compiled.binaries.iter().map(|binary| (&*binary.package, &*binary.target)).collect();
+        assert_eq!(found, [("b", "--lib"), ("ottla-a", "--test wire")]);
+        assert_eq!((compiled.warnings, diagnostics.len()), (1, 1));
+    }
+}

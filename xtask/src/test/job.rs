@@ -1,0 +1,159 @@
+//! A job is one process of a test run. Its output goes to a file in `target/test-logs`, so that parallel jobs do not mix
+//! their lines.
+
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
+
+use super::binaries::Binary;
+use crate::place;
+
+/// The path of this program. It is read only once, because a build may replace the file.
+static XTASK: LazyLock<PathBuf> = LazyLock::new(|| std::env::current_exe().expect("Linux knows a process's program"));
+
+/// Ends a test binary that hangs, with exit status 124. The slowest takes a few minutes.
+const WITH_TIME_LIMIT: &[&str] = &["timeout", "--foreground", "20m"];
+
+/// A job at the lowest priority may wait a long time for a core, so it has no time limit.
+const AT_LOWEST_PRIORITY: &[&str] = &["nice", "-n", "19"];
+
+/// The duration of a clock tick in `/proc`.
+pub const TICK: Duration = Duration::from_millis(10);
+
+/// A process to run.
+pub struct Job {
+    /// The command that a person types to run the same.
+    pub name: String,
+    /// The program's arguments.
+    pub arguments: Vec<String>,
+    program: PathBuf,
+    directory: PathBuf,
+    /// The command that starts the program, if any.
+    wrapper: &'static [&'static str],
+}
+
+/// A started job. Dropping it kills the process.
+pub struct Running {
+    /// The job's name.
+    pub name: String,
+    child: Child,
+    log: PathBuf,
+    began: Instant,
+}
+
+/// The result of a job.
+pub struct Finished {
+    /// Its exit status.
+    pub status: ExitStatus,
+    /// Its standard output and standard error, interleaved.
+    pub output: String,
+    /// The time from its start until its end was noticed.
+    pub wall: Duration,
+    /// The CPU time of the process and of the children that it waited for.
+    pub cpu: Duration,
+}
+
+impl Job {
+    /// Returns a job that runs cargo.
+    pub fn cargo(arguments: &[&str]) -> Job {
+        Job::in_checkout("cargo", env!("CARGO").into(), arguments)
+    }
+
+    /// Returns a job that runs another command of this program.
+    pub fn xtask(arguments: &[&str]) -> Job {
+        Job::in_checkout("cargo xtask", XTASK.clone(), arguments)
+    }
+
+    /// Returns a job that runs a test binary.
+    pub fn test(binary: Binary) -> Job {
+        Job {
+            name: format!("cargo test -p {} {}", binary.package, binary.target),
+            arguments: Vec::new(),
+            program: binary.executable,
+            directory: binary.directory,
+            wrapper: WITH_TIME_LIMIT,
+        }
+    }
+
+    fn in_checkout(name: &str, program: PathBuf, arguments: &[&str]) -> Job {
+        Job {
+            name: format!("{name} {}", arguments.join(" ")),
+            arguments: arguments.iter().map(|&argument| argument.to_owned()).collect(),
+            program,
+            directory: place::checkout().to_owned(),
+            wrapper: &[],
+        }
+    }
+
+    /// Makes the job use only the CPU time that other jobs leave.
+    pub fn in_background(self) -> Job {
+        Job { wrapper: AT_LOWEST_PRIORITY, ..self }
+    }
+
+    /// Starts the process.
+    pub fn start(&self) -> Result<Running> {
+        let logs = place::target().join("test-logs");
+        fs::create_dir_all(&logs).with_context(|| format!("create {}", logs.display()))?;
+        let words: Vec<&str> = self.name.split([' ', '-']).filter(|word| !word.is_empty()).collect();
+        let log = logs.join(format!("{}.log", words.join("-")));
+        let file = File::create(&log).with_context(|| format!("create {}", log.display()))?;
+        let mut words = self.wrapper.iter().map(OsStr::new).chain([self.program.as_os_str()]);
+        let mut command = Command::new(words.next().expect("there is at least the program"));
+        // With GOGC, Go's programs, from kubectl to the API server, spend less time collecting garbage.
+        command.args(words).args(&self.arguments).env("GOGC", "300");
+        // Clippy compiles without MIR optimizations, which makes stack frames larger. The default is 2 MiB.
+        command.env("RUST_MIN_STACK", (4 << 20).to_string());
+        // Tests call this program directly. Through cargo, they would wait for its lock and compile it again.
+        command.env("OTTLA_XTASK", &*XTASK).current_dir(&self.directory);
+        command.stdin(Stdio::null()).stdout(file.try_clone().context("share the log")?).stderr(file);
+        let child = command.spawn().with_context(|| format!("start {}", self.name))?;
+        Ok(Running { name: self.name.clone(), child, log, began: Instant::now() })
+    }
+}
+
+impl Running {
+    /// Waits until the process has exited.
+    pub fn wait(mut self) -> Result<Finished> {
+        // The process's times can be read until it is reaped.
+        let id = WaitId::Pid(Pid::from_child(&self.child));
+        waitid(id, WaitIdOptions::EXITED | WaitIdOptions::NOWAIT).context("wait for the process")?;
+        let cpu = cpu_time(self.child.id()).unwrap_or_default();
+        let status = self.child.wait().context("reap the process")?;
+        let output = fs::read(&self.log).with_context(|| format!("read {}", self.log.display()))?;
+        Ok(Finished { status, output: String::from_utf8_lossy(&output).into_owned(), wall: self.began.elapsed(), cpu })
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        // A compiler that the process started keeps running until it finishes.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn cpu_time(process_id: u32) -> Option<Duration> {
+    let stat = fs::read_to_string(format!("/proc/{process_id}/stat")).ok()?;
+    // Fields 14 to 17 of proc(5). The first two end with the name, which may contain spaces.
+    let fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(4);
+    Some(TICK * fields.map(|field| field.parse::<u32>().ok()).sum::<Option<u32>>()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_job_is_reported_with_both_outputs() {
+        let mut job = Job::in_checkout("a failing", "sh".into(), &["-c"]).in_background();
+        job.arguments.push("echo one; echo two >&2; exit 3".to_owned());
+        let finished = job.start().unwrap().wait().unwrap();
+        assert_eq!((finished.status.code(), finished.output.as_str()), (Some(3), "one\ntwo\n"));
+    }
+}
