@@ -7,9 +7,9 @@ use ottla_client::{Admin, ConfigChange};
 use ottla_config::catalogue;
 use serde_json::{Value, json};
 
+use crate::console::print_line;
 use crate::help::Examples;
 use crate::output::{Output, Table, cell};
-use crate::tell::say;
 use crate::values::Changes;
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -190,7 +190,7 @@ async fn describe(admin: &mut Admin, options: &Describe, output: Output) -> Resu
         false => options.keys.contains(key),
     });
     if options.verbose && !output.is_json() && !configs.is_empty() {
-        say(&configs.iter().map(|(key, config)| explained(key, config)).collect::<Vec<_>>().join("\n\n"));
+        print_line(&configs.iter().map(|(key, config)| explained(key, config)).collect::<Vec<_>>().join("\n\n"));
         return Ok(());
     }
     let rows = configs.iter().map(|(key, config)| {

@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clusters::{self, Target};
+use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Output, bytes, cell};
-use crate::tell::complain;
 use crate::topics;
 use crate::values::{self, OneTopic};
 
@@ -161,7 +161,7 @@ async fn share<W: Write>(
     let topic = arguments.topic.name();
     // Otherwise a member would wait silently for a misspelled topic.
     if Admin::connect(addresses, consumer.connection.clone()).await?.topic(topic).await?.is_none() {
-        complain(&format!("there is no topic {topic} yet; waiting for it"));
+        print_error(&format!("there is no topic {topic} yet; waiting for it"));
     }
     let protocol = match arguments.group_protocol {
         Protocol::Classic => GroupProtocol::Classic,
@@ -247,8 +247,8 @@ async fn in_time(
     arguments: &Arguments,
     next: impl Future<Output = Result<Vec<Record>, ClientError>>,
 ) -> Result<Option<Vec<Record>>, ClientError> {
-    let patience = arguments.timeout_ms.map_or(Duration::MAX, Duration::from_millis);
-    tokio::time::timeout(patience, next).await.ok().transpose()
+    let timeout = arguments.timeout_ms.map_or(Duration::MAX, Duration::from_millis);
+    tokio::time::timeout(timeout, next).await.ok().transpose()
 }
 
 /// Waits until the reader of standard output, such as `head`, has exited. A write would detect that too, but there may

@@ -10,7 +10,7 @@ use ottla_local::{Folder, folder};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::clusters;
-use crate::tell::say;
+use crate::console::print_line;
 
 /// How often to check whether the supervisor has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -29,22 +29,22 @@ pub(crate) struct Arguments {
 /// If the supervisor cannot be signalled, or the data cannot be deleted.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     match clusters::process(state)? {
-        None => say("nothing runs"),
+        None => print_line("nothing runs"),
         Some(process) => {
             let pid = Pid::from_raw(process).context("the lock names no process")?;
             kill_process(pid, Signal::TERM).with_context(|| format!("tell process {process} to end"))?;
             while clusters::process(state)?.is_some() {
                 std::thread::sleep(POLL_INTERVAL);
             }
-            say("everything has ended");
+            print_line("everything has ended");
         }
     }
     if arguments.delete && state.exists() {
         let kept = folder::delete(&Folder::open(state)?)?;
         if kept.is_empty() {
-            say("everything is deleted");
+            print_line("everything is deleted");
         } else {
-            say(&format!(
+            print_line(&format!(
                 "deleted, but for volumes without `deleteClaim: true`: {}\nto delete them too, remove the folder {}",
                 kept.join(", "),
                 state.display()

@@ -15,9 +15,9 @@ use ottla_commit_log::producer_snapshot;
 use ottla_vocabulary::Offset;
 use serde_json::json;
 
+use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Output, Table, Unit, count, progress};
-use crate::tell::complain;
 use decode::{Detail, Printer};
 use segment::Summary;
 
@@ -76,7 +76,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
             Err(error) if error.kind() == ErrorKind::BrokenPipe => return Ok(()),
             summary => summary.with_context(|| format!("cannot read {}", path.display()))?,
         };
-        summary.problems.iter().for_each(|problem| bar.suspend(|| complain(&format!("{}: {problem}", path.display()))));
+        summary
+            .problems
+            .iter()
+            .for_each(|problem| bar.suspend(|| print_error(&format!("{}: {problem}", path.display()))));
         problems += summary.problems.len();
         if let (PartitionFile::Log(_), Some(folder), Some((_, last))) = (kind(path), path.parent(), summary.offsets) {
             previous = Some((folder, last));

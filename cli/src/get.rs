@@ -8,7 +8,7 @@ use ottla_local::folder;
 use serde_json::{Value, json};
 
 use crate::clusters;
-use crate::tell::say;
+use crate::console::print_line;
 
 /// Options of `ottla get`.
 #[derive(Debug, Args)]
@@ -47,7 +47,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         bail!("there is no {}: `ottla get` prints everything", asked.join(" "));
     }
     for document in documents {
-        say(&format!("---\n{}", serde_yaml::to_string(&document)?.trim_end()));
+        print_line(&format!("---\n{}", serde_yaml::to_string(&document)?.trim_end()));
     }
     Ok(())
 }

@@ -9,8 +9,8 @@ use anyhow::{Context, Result};
 use clap::Args;
 
 use crate::clusters;
+use crate::console::{print_line, try_print_line};
 use crate::status::table;
-use crate::tell::{say, try_say};
 
 /// How often the file is polled for new lines.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -35,7 +35,7 @@ pub(crate) struct Arguments {
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let view = clusters::view(state)?;
     let Some(name) = &arguments.node else {
-        say(&table(["NODE", "LOG"], view.nodes.iter().map(|node| [node.name.clone(), node.log.clone()])));
+        print_line(&table(["NODE", "LOG"], view.nodes.iter().map(|node| [node.name.clone(), node.log.clone()])));
         return Ok(());
     };
     let path = &clusters::node(&view, name)?.log;
@@ -43,7 +43,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let mut text = String::new();
     file.read_to_string(&mut text).with_context(|| format!("read {path}"))?;
     let lines: Vec<&str> = text.lines().collect();
-    let mut goes_on = try_say(&lines[lines.len().saturating_sub(arguments.lines)..].join("\n"));
+    let mut goes_on = try_print_line(&lines[lines.len().saturating_sub(arguments.lines)..].join("\n"));
     while arguments.follow && goes_on {
         std::thread::sleep(POLL_INTERVAL);
         let position = file.stream_position()?;
@@ -57,7 +57,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         let whole = more.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
         file.seek(SeekFrom::Current(whole as i64 - more.len() as i64))?;
         if 0 < whole {
-            goes_on = try_say(String::from_utf8_lossy(&more[..whole]).trim_end());
+            goes_on = try_print_line(String::from_utf8_lossy(&more[..whole]).trim_end());
         }
     }
     Ok(())

@@ -7,6 +7,7 @@
 mod advice;
 mod clusters;
 mod configs;
+mod console;
 mod consume;
 mod down;
 mod dump_log;
@@ -26,7 +27,6 @@ mod reassign;
 mod sender;
 mod state;
 mod status;
-mod tell;
 mod topics;
 mod transactions;
 mod up;
@@ -161,15 +161,15 @@ fn main() -> ExitCode {
         Command::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut program(), "ottla", &mut script);
-            tell::say(String::from_utf8_lossy(&script).trim_end());
+            console::print_line(String::from_utf8_lossy(&script).trim_end());
             Ok(())
         }
         Command::Broker(options) => return ottla_server::program::run(&options),
     };
     let Err(error) = done else { return ExitCode::SUCCESS };
-    tell::complain(&format!("ottla: {error:#}"));
+    console::print_error(&format!("ottla: {error:#}"));
     if let Some(advice) = advice::after(&error) {
-        tell::complain(&format!("hint: {advice}"));
+        console::print_error(&format!("hint: {advice}"));
     }
     ExitCode::FAILURE
 }

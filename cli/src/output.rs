@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::tell::{complain, say};
+use crate::console::{print_error, print_line};
 
 /// The option that chooses the format.
 #[derive(Clone, Copy, Debug, Args)]
@@ -45,21 +45,21 @@ impl Output {
     /// Prints a table. An empty one is replaced by a remark, or is `[]` in JSON.
     pub(crate) fn table(self, table: &Table, if_empty: &str) {
         match self.format {
-            Format::Json => say(&format!("{:#}", table.json())),
-            Format::Text if table.is_empty() => complain(if_empty),
-            Format::Text => say(&table.text()),
+            Format::Json => print_line(&format!("{:#}", table.json())),
+            Format::Text if table.is_empty() => print_error(if_empty),
+            Format::Text => print_line(&table.text()),
         }
     }
 
     /// Reports a change that was made: as a sentence, or as one line of JSON.
     pub(crate) fn done(self, sentence: &str, facts: &Value) {
-        say(&if self.is_json() { facts.to_string() } else { sentence.to_owned() });
+        print_line(&if self.is_json() { facts.to_string() } else { sentence.to_owned() });
     }
 
     /// Prints a remark to standard error, unless the output is JSON.
     pub(crate) fn remark(self, text: &str) {
         if !self.is_json() {
-            complain(text);
+            print_error(text);
         }
     }
 }

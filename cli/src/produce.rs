@@ -13,10 +13,10 @@ use serde_json::Value;
 use tokio::sync::mpsc;
 
 use crate::clusters::{self, Target};
+use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Unit, count, progress};
 use crate::sender::{self, Sender};
-use crate::tell::complain;
 use crate::values::OneTopic;
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -80,14 +80,14 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
             return Err(error.context(sender.give_up().await));
         }
         let verb = if is_transactional { "committed" } else { "sent" };
-        complain(&format!("{verb} {} to {topic}", count(sender.done, "record")));
+        print_error(&format!("{verb} {} to {topic}", count(sender.done, "record")));
         Ok(())
     })
 }
 
 async fn send_all(sender: &mut Sender, arguments: &Arguments) -> Result<()> {
     let bar = if std::io::stdin().is_terminal() {
-        complain("each line is a record; Ctrl-D ends");
+        print_error("each line is a record; Ctrl-D ends");
         ProgressBar::hidden()
     } else {
         progress(None, Unit::Items("records"))

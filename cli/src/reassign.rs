@@ -18,9 +18,9 @@ use ottla_vocabulary::NodeId;
 use serde_json::json;
 
 use self::throttle::Cleanup;
+use crate::console::{print_error, print_line};
 use crate::help::Examples;
 use crate::output::{Output, Table, Unit, count, nodes, progress};
-use crate::tell::{complain, say};
 use crate::{quotas, topics};
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -154,9 +154,12 @@ async fn generate(admin: &mut Admin, options: Generate) -> Result<()> {
     }
     racks.retain(|id, _| options.broker_list.is_empty() || options.broker_list.contains(&id.0));
     let plan = spread::plan(&current, &racks, options.replication_factor.map(usize::from))?;
-    say(&file::render_plan(&plan));
+    print_line(&file::render_plan(&plan));
     let copies = plan.iter().map(|(name, new)| new.iter().filter(|id| !current[name].contains(id)).count()).sum();
-    complain(&format!("this plan copies {}; save it, and run `ottla reassign execute FILE`", count(copies, "replica")));
+    print_error(&format!(
+        "this plan copies {}; save it, and run `ottla reassign execute FILE`",
+        count(copies, "replica")
+    ));
     Ok(())
 }
 
@@ -180,7 +183,7 @@ async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result
     };
     if let Err(error) = ensure_accepted("move", admin.reassign(&plan).await?) {
         if let Err(cause) = throttle::clean_up(admin, &plan, cleanup).await {
-            complain(&format!("cannot remove the throttle: {cause:#}"));
+            print_error(&format!("cannot remove the throttle: {cause:#}"));
         }
         return Err(error);
     }

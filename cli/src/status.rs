@@ -8,7 +8,7 @@ use ottla_local::View;
 use serde_json::Value;
 
 use crate::clusters::{self, addresses, readiness};
-use crate::tell::say;
+use crate::console::print_line;
 
 /// Prints the status of the clusters in a folder.
 ///
@@ -17,7 +17,7 @@ use crate::tell::say;
 pub(crate) fn run(state: &Path) -> Result<()> {
     let view = clusters::view(state)?;
     let is_running = clusters::process(state)?.is_some();
-    say(&text(&view, is_running));
+    print_line(&text(&view, is_running));
     Ok(())
 }
 

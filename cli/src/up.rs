@@ -17,7 +17,7 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
 use crate::clusters::{self, addresses, readiness};
-use crate::tell::{complain, say};
+use crate::console::{print_error, print_line};
 
 /// How often the state of the clusters is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -87,7 +87,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
                 Some(()) = hangup.recv(), if !arguments.behind => {}
             }
             if !arguments.behind {
-                complain("ending the nodes; their data stays");
+                print_error("ending the nodes; their data stays");
             }
         };
         let (path, began) = (folder.path().to_owned(), Instant::now());
@@ -189,7 +189,7 @@ impl Reporter {
         for (name, trouble) in view.nodes.iter().filter_map(|node| Some((&node.name, node.trouble.as_ref()?))) {
             let (since, is_reported) = self.troubles.entry(name.clone()).or_insert_with(|| (Instant::now(), false));
             if TROUBLE_MIN < since.elapsed() && !std::mem::replace(is_reported, true) {
-                complain(&format!("  ✗ {name}: {trouble}"));
+                print_error(&format!("  ✗ {name}: {trouble}"));
             }
         }
         match self.is_over {
@@ -214,7 +214,7 @@ impl Reporter {
         if SILENCE < self.last_output.elapsed() {
             let awaited: Vec<String> = awaited.into_iter().flatten().collect();
             self.last_output = Instant::now();
-            complain(&format!("  … {}", awaited.join("; ")));
+            print_error(&format!("  … {}", awaited.join("; ")));
         }
     }
 
@@ -229,14 +229,14 @@ impl Reporter {
     fn once(&mut self, key: &str, text: &str) {
         if self.lines.insert(key.to_owned()) {
             self.last_output = Instant::now();
-            complain(text);
+            print_error(text);
         }
     }
 
     fn conclude(&mut self, view: &View, seconds: f64) {
         for kafka in view.kafkas.iter().filter(|kafka| readiness(kafka).0 == "Ready") {
-            say(&format!("{} is ready after {seconds:.1} s", kafka.name()));
-            addresses(kafka).iter().for_each(|address| say(&format!("  {address}")));
+            print_line(&format!("{} is ready after {seconds:.1} s", kafka.name()));
+            addresses(kafka).iter().for_each(|address| print_line(&format!("  {address}")));
         }
         let warnings = clusters::warnings(view);
         let count = warnings.len() + view.complaints.len();
@@ -244,11 +244,11 @@ impl Reporter {
         failures(view).iter().for_each(|line| self.once(line, line));
         if 0 < count {
             let noun = if count == 1 { "warning" } else { "warnings" };
-            say(&format!("  {count} {noun} about the manifests: `ottla status` shows them"));
+            print_line(&format!("  {count} {noun} about the manifests: `ottla status` shows them"));
         }
         if is_ready(view) {
             let topic = view.topics.first().map_or("TOPIC", |topic| topic.name());
-            say(&format!(
+            print_line(&format!(
                 "\nTry next:\n  ottla produce {topic}     type lines, end with Ctrl-D\n  ottla consume {topic}     read them\n  \
                  ottla status\n  ottla down"
             ));

@@ -38,7 +38,7 @@ pub struct Settings {
     /// The client id, which brokers use for logs and quotas.
     pub client_id: String,
     /// The timeout for connecting, and for each response.
-    pub patience: Duration,
+    pub timeout: Duration,
     /// The maximum size of a response. It bounds the memory of one connection; a larger response is an error.
     pub answer_bytes_max: usize,
     /// The TLS configuration, if the listener uses TLS.
@@ -51,7 +51,7 @@ impl Default for Settings {
     fn default() -> Settings {
         Settings {
             client_id: "ottla-admin".to_owned(),
-            patience: Duration::from_secs(10),
+            timeout: Duration::from_secs(10),
             // Equal to a broker's request limit, and enough for the metadata of hundreds of thousands of partitions.
             answer_bytes_max: 100 * 1024 * 1024,
             tls: None,
@@ -161,7 +161,7 @@ impl Admin {
     /// If no address accepts a connection.
     pub async fn connect(bootstrap: &[String], settings: Settings) -> Result<Admin, ClientError> {
         let leaders = Box::new(Leaders::new(bootstrap, settings.clone()));
-        let coordinators = Coordinators::new(settings.patience);
+        let coordinators = Coordinators::new(settings.timeout);
         let mut connection = Connection::new(bootstrap.to_vec(), settings);
         connection.socket().await?;
         Ok(Admin { connection, leaders, coordinators })
@@ -172,7 +172,7 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn cluster(&mut self) -> Result<Cluster, ClientError> {
-        let answer = self.connection.ask(&DescribeClusterRequest::default()).await?;
+        let answer = self.connection.call(&DescribeClusterRequest::default()).await?;
         let response: DescribeClusterResponse<'_> = answer.read()?;
         check("DescribeCluster", response.error_code, response.error_message.as_deref())?;
         Ok(Cluster {
@@ -221,14 +221,14 @@ impl Admin {
     pub async fn delete_topic(&mut self, name: &str) -> Result<(), ClientError> {
         // The request version decides which field names the topic: brokers before 2.8 have no topic ids.
         let by_state = self.connection.socket().await?.serves::<DeleteTopicsRequest<'_>>(6);
-        let timeout_ms = self.connection.server_patience();
+        let timeout_ms = self.connection.server_timeout();
         let request = if by_state {
             let state = DeleteTopicState { name: Some(name.into()), ..Default::default() };
             DeleteTopicsRequest { topics: vec![state].into(), timeout_ms, ..Default::default() }
         } else {
             DeleteTopicsRequest { topic_names: vec![name.into()].into(), timeout_ms, ..Default::default() }
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: DeleteTopicsResponse<'_> = answer.read()?;
         let result = response.responses.iter().next().ok_or_else(|| unanswered("DeleteTopics"))?;
         check("DeleteTopics", result.error_code, result.error_message.as_deref())

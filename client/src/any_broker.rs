@@ -42,7 +42,7 @@ impl AnyBroker {
     }
 
     /// Tries the brokers in turn until one responds.
-    pub(crate) async fn ask<'a, Request: Message<'a>, T>(
+    pub(crate) async fn call<'a, Request: Message<'a>, T>(
         &mut self,
         version_max: i16,
         request: &Request,
@@ -53,11 +53,11 @@ impl AnyBroker {
         let mut failure = ClientError::no_address();
         for index in 0..self.candidates.len() {
             let is_last = index + 1 == self.candidates.len();
-            let patience = if is_last { self.settings.patience } else { SILENCE_MAX.min(self.settings.patience) };
+            let timeout = if is_last { self.settings.timeout } else { SILENCE_MAX.min(self.settings.timeout) };
             let candidate = &mut self.candidates[index];
             // Marked as failed up front, so that if the caller cancels, the next request goes to another broker.
             candidate.failed = Some(Instant::now());
-            let asking = candidate.connection.ask_repeatable(Bounds { version_max, patience }, request);
+            let asking = candidate.connection.call_idempotent(Bounds { version_max, timeout }, request);
             match asking.await.map(|answer| read(&answer)) {
                 Ok(read) => {
                     candidate.failed = None;

@@ -42,7 +42,7 @@ impl Admin {
             named.collect()
         });
         let request = MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: MetadataResponse<'_> = answer.read()?;
         check("Metadata", response.error_code, None)?;
         let described = response.topics.iter().map(|topic| {
@@ -89,10 +89,10 @@ impl Admin {
         });
         let request = CreateTopicsRequest {
             topics: creatable.collect(),
-            timeout_ms: self.connection.server_patience(),
+            timeout_ms: self.connection.server_timeout(),
             ..Default::default()
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: CreateTopicsResponse<'_> = answer.read()?;
         let answers = response.topics.iter().map(|result| {
             let answer = check("CreateTopics", result.error_code, result.error_message.as_deref());
@@ -113,10 +113,10 @@ impl Admin {
         let state = |id: &TopicId| DeleteTopicState { name: None, topic_id: id.0 };
         let request = DeleteTopicsRequest {
             topics: ids.iter().map(state).collect(),
-            timeout_ms: self.connection.server_patience(),
+            timeout_ms: self.connection.server_timeout(),
             ..Default::default()
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: DeleteTopicsResponse<'_> = answer.read()?;
         let answers = response.responses.iter().map(|result| {
             let answer = check("DeleteTopics", result.error_code, result.error_message.as_deref());
@@ -137,10 +137,10 @@ impl Admin {
         });
         let request = CreatePartitionsRequest {
             topics: topics.collect(),
-            timeout_ms: self.connection.server_patience(),
+            timeout_ms: self.connection.server_timeout(),
             validate_only: false,
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: CreatePartitionsResponse<'_> = answer.read()?;
         let answers = response.results.iter().map(|result| {
             let answer = check("CreatePartitions", result.error_code, result.error_message.as_deref());
@@ -165,7 +165,7 @@ impl Admin {
             configuration_keys: None,
         });
         let request = DescribeConfigsRequest { resources: resources.collect(), ..Default::default() };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: DescribeConfigsResponse<'_> = answer.read()?;
         let answers = response.results.iter().map(|result| {
             let name = result.resource_name.into_owned();
@@ -197,7 +197,7 @@ impl Admin {
             configs: alterable(changes),
         });
         let request = IncrementalAlterConfigsRequest { resources: resources.collect(), validate_only: false };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
         let answers = response.responses.iter().map(|result| {
             let answer = check("IncrementalAlterConfigs", result.error_code, result.error_message.as_deref());

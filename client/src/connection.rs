@@ -35,8 +35,8 @@ impl Connection {
     }
 
     /// Returns the timeout to put into requests. It is shorter than the client's, so that the broker responds first.
-    pub(crate) fn server_patience(&self) -> i32 {
-        i32::try_from(self.settings.patience.as_millis() * 3 / 4).unwrap_or(i32::MAX)
+    pub(crate) fn server_timeout(&self) -> i32 {
+        i32::try_from(self.settings.timeout.as_millis() * 3 / 4).unwrap_or(i32::MAX)
     }
 
     /// Records the throttle time of the response just received.
@@ -53,21 +53,24 @@ impl Connection {
     }
 
     /// Sends a request in the newest common version and waits for the response.
-    pub(crate) async fn ask<'a, Request: Message<'a>>(&mut self, request: &Request) -> Result<Answer<'_>, ClientError> {
-        self.ask_at_most(i16::MAX, request).await
+    pub(crate) async fn call<'a, Request: Message<'a>>(
+        &mut self,
+        request: &Request,
+    ) -> Result<Answer<'_>, ClientError> {
+        self.call_up_to_version(i16::MAX, request).await
     }
 
     /// Sends a request in a version up to `version_max` and waits for the response.
-    pub(crate) async fn ask_at_most<'a, Request: Message<'a>>(
+    pub(crate) async fn call_up_to_version<'a, Request: Message<'a>>(
         &mut self,
         version_max: i16,
         request: &Request,
     ) -> Result<Answer<'_>, ClientError> {
-        self.ask_within(Bounds { version_max, patience: self.settings.patience }, request).await
+        self.call_within(Bounds { version_max, timeout: self.settings.timeout }, request).await
     }
 
     /// Sends a request within these bounds. The socket is closed if the exchange fails or is cancelled.
-    pub(crate) async fn ask_within<'a, Request: Message<'a>>(
+    pub(crate) async fn call_within<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
         request: &Request,
@@ -78,7 +81,7 @@ impl Connection {
 
     /// Sends an idempotent request, and retries once if the socket was already open: the broker may have closed it as
     /// idle. The timeout includes connecting.
-    pub(crate) async fn ask_repeatable<'a, Request: Message<'a>>(
+    pub(crate) async fn call_idempotent<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
         request: &Request,
@@ -90,9 +93,9 @@ impl Connection {
                 done => done,
             }
         };
-        let asked = tokio::time::timeout(bounds.patience, asking).await;
+        let asked = tokio::time::timeout(bounds.timeout, asking).await;
         let late = |_| {
-            let (address, millis) = (self.addresses.join(","), bounds.patience.as_millis());
+            let (address, millis) = (self.addresses.join(","), bounds.timeout.as_millis());
             ClientError::Timeout { address, request: Request::NAME, millis }
         };
         let asked = asked.map_err(late)??;
@@ -106,7 +109,7 @@ impl Connection {
     ) -> Result<Asked, ClientError> {
         self.socket().await?;
         let mut socket = self.socket.take().expect("it is connected");
-        let asked = socket.ask_within(bounds, request).await?;
+        let asked = socket.call_within(bounds, request).await?;
         self.socket = Some(socket);
         Ok(asked)
     }

@@ -35,30 +35,32 @@ pub(crate) enum Key {
 #[derive(Debug)]
 pub(crate) struct Coordinators {
     /// How long a request is retried.
-    patience: Duration,
+    timeout: Duration,
     addresses: BTreeMap<Key, String>,
     connections: BTreeMap<String, Connection>,
 }
 
 impl Coordinators {
-    /// Starts with no known coordinators. Requests are retried for `patience`.
-    pub(crate) fn new(patience: Duration) -> Coordinators {
-        Coordinators { patience, addresses: BTreeMap::new(), connections: BTreeMap::new() }
+    /// Starts with no known coordinators. Requests are retried for `timeout`.
+    pub(crate) fn new(timeout: Duration) -> Coordinators {
+        Coordinators { timeout, addresses: BTreeMap::new(), connections: BTreeMap::new() }
     }
 
     /// Sends a request to the coordinator of `key`. Retries while the request or `read` fails with a retriable error.
-    pub(crate) async fn ask<'a, Request: Message<'a>, T>(
+    pub(crate) async fn call<'a, Request: Message<'a>, T>(
         &mut self,
         leaders: &Leaders,
         (key, version_max): (&Key, i16),
         request: &Request,
         read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        let deadline = Instant::now() + self.patience;
+        let deadline = Instant::now() + self.timeout;
         let mut backoff = Backoff::starting_at(PAUSE_MIN);
         loop {
             let answered = match self.connection(leaders, key).await {
-                Ok(connection) => connection.ask_at_most(version_max, request).await.and_then(|answer| read(&answer)),
+                Ok(connection) => {
+                    connection.call_up_to_version(version_max, request).await.and_then(|answer| read(&answer))
+                }
                 Err(error) => Err(error),
             };
             match answered {
@@ -91,7 +93,7 @@ pub(crate) async fn find(leaders: &Leaders, key: &Key) -> Result<String, ClientE
         Key::Transaction(transactional_id) => (1, transactional_id),
     };
     let request = FindCoordinatorRequest { key: key.into(), key_type, ..Default::default() };
-    let found = leaders.ask_any(FIND_COORDINATOR_VERSION, &request, |answer| {
+    let found = leaders.call_any(FIND_COORDINATOR_VERSION, &request, |answer| {
         let response: FindCoordinatorResponse<'_> = answer.read()?;
         check("FindCoordinator", response.error_code, response.error_message.as_deref())?;
         Ok(address(&response.host, response.port))

@@ -89,13 +89,13 @@ impl Leaders {
     }
 
     /// Sends a request that any broker can serve.
-    pub(crate) async fn ask_any<'a, Request: Message<'a>, T>(
+    pub(crate) async fn call_any<'a, Request: Message<'a>, T>(
         &self,
         version_max: i16,
         request: &Request,
         read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        self.any.lock().await.ask(version_max, request, read).await
+        self.any.lock().await.call(version_max, request, read).await
     }
 
     /// Refreshes the leaders of these topics.

@@ -72,7 +72,7 @@ pub(crate) async fn look_up(any: &mut AnyBroker, topics: &[String], missing: Mis
         allow_auto_topic_creation: missing == Missing::MayBeCreated,
         ..Default::default()
     };
-    let metadata = any.ask(i16::MAX, &request, read).await?;
+    let metadata = any.call(i16::MAX, &request, read).await?;
     any.learn(&metadata.brokers.values().cloned().collect::<Vec<_>>());
     Ok(metadata)
 }

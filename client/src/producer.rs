@@ -145,12 +145,12 @@ pub(crate) async fn choose_partitions(
 }
 
 /// Asks any broker for a producer id. Retries, because a broker that has just started may have none yet.
-async fn new_identity(leaders: &mut Leaders, patience: Duration) -> Result<Identity, ClientError> {
-    let deadline = Instant::now() + patience;
+async fn new_identity(leaders: &mut Leaders, timeout: Duration) -> Result<Identity, ClientError> {
+    let deadline = Instant::now() + timeout;
     let mut backoff = Backoff::new();
     let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };
     loop {
-        let refused = match leaders.ask_any(i16::MAX, &request, read_identity).await {
+        let refused = match leaders.call_any(i16::MAX, &request, read_identity).await {
             Err(error) if error.is_retriable() && Instant::now() < deadline => error,
             settled => return settled,
         };

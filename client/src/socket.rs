@@ -34,7 +34,7 @@ pub struct Bounds {
     /// The newest version that may be used.
     pub version_max: i16,
     /// The response timeout.
-    pub patience: Duration,
+    pub timeout: Duration,
 }
 
 /// A connection that has negotiated API versions. It must not be used after an error.
@@ -43,7 +43,7 @@ pub struct Socket {
     stream: Box<dyn Stream>,
     address: String,
     exchange: Exchange,
-    patience: Duration,
+    timeout: Duration,
     answer_bytes_max: usize,
     answer: Vec<u8>,
     login: Option<Login>,
@@ -58,18 +58,18 @@ impl Socket {
     /// # Errors
     /// If the connection fails or times out, the peer is not a broker, or the login fails.
     pub async fn connect(address: &str, settings: &Settings) -> Result<Socket, ClientError> {
-        let patience = settings.patience;
+        let timeout = settings.timeout;
         let unreachable = |error| ClientError::Unreachable { address: address.to_owned(), error };
-        let connecting = tokio::time::timeout(patience, open(address, settings));
+        let connecting = tokio::time::timeout(timeout, open(address, settings));
         let stream = connecting.await.map_err(|late| unreachable(late.into()))?.map_err(unreachable)?;
         let exchange = Exchange::new(&settings.client_id);
         let answer_bytes_max = settings.answer_bytes_max;
         let (address, login) = (address.to_owned(), settings.login.clone());
         let (answer, renew_at) = (Vec::new(), None);
-        let mut socket = Socket { stream, address, exchange, patience, answer_bytes_max, answer, login, renew_at };
+        let mut socket = Socket { stream, address, exchange, timeout, answer_bytes_max, answer, login, renew_at };
         let request = "ApiVersionsRequest";
         let (frame, asked) = socket.exchange.introduce().map_err(|error| socket.too_old(request, error))?;
-        socket.round(request, &frame, patience).await?;
+        socket.round(request, &frame, timeout).await?;
         let introduced = socket.exchange.introduced(&socket.answer, asked);
         introduced.map_err(|error| socket.garbled(request, error))?;
         socket.log_in().await?;
@@ -89,7 +89,7 @@ impl Socket {
         drawn.map_err(|error| ClientError::Unreachable { address: address.clone(), error: error.into() })?;
         let (mut frame, mut pending) = PendingLogin::begin(&login, &mut self.exchange, random).map_err(refused)?;
         loop {
-            self.round("SaslAuthenticateRequest", &frame, self.patience).await?;
+            self.round("SaslAuthenticateRequest", &frame, self.timeout).await?;
             match pending.next(&mut self.exchange, &self.answer).map_err(refused)? {
                 Next::Send(next, rest) => (frame, pending) = (next, rest),
                 Next::Done { renew_after } => {
@@ -114,15 +114,15 @@ impl Socket {
     ///
     /// # Errors
     /// If there is no common version, the request times out, or the response belongs to another request.
-    pub async fn ask<'a, Request: Message<'a>>(&mut self, request: &Request) -> Result<Asked, ClientError> {
-        self.ask_within(Bounds { version_max: i16::MAX, patience: self.patience }, request).await
+    pub async fn call<'a, Request: Message<'a>>(&mut self, request: &Request) -> Result<Asked, ClientError> {
+        self.call_within(Bounds { version_max: i16::MAX, timeout: self.timeout }, request).await
     }
 
-    /// Like [`Socket::ask`], within these bounds.
+    /// Like [`Socket::call`], within these bounds.
     ///
     /// # Errors
-    /// See [`Socket::ask`].
-    pub async fn ask_within<'a, Request: Message<'a>>(
+    /// See [`Socket::call`].
+    pub async fn call_within<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
         request: &Request,
@@ -139,7 +139,7 @@ impl Socket {
             })?;
         let framed = self.exchange.frame(request, version);
         let (frame, asked) = framed.map_err(|error| self.too_old(Request::NAME, error))?;
-        self.round(Request::NAME, &frame, bounds.patience).await?;
+        self.round(Request::NAME, &frame, bounds.timeout).await?;
         asked.body(&self.answer).map_err(|error| self.garbled(Request::NAME, error))?;
         Ok(asked)
     }
@@ -159,9 +159,9 @@ impl Socket {
         }
     }
 
-    async fn round(&mut self, request: &'static str, frame: &[u8], patience: Duration) -> Result<(), ClientError> {
-        let exchanged = tokio::time::timeout(patience, self.write_and_read(frame)).await;
-        let late = |_| ClientError::Timeout { address: self.address.clone(), request, millis: patience.as_millis() };
+    async fn round(&mut self, request: &'static str, frame: &[u8], timeout: Duration) -> Result<(), ClientError> {
+        let exchanged = tokio::time::timeout(timeout, self.write_and_read(frame)).await;
+        let late = |_| ClientError::Timeout { address: self.address.clone(), request, millis: timeout.as_millis() };
         exchanged.map_err(late)?.map_err(|error| ClientError::Broken { address: self.address.clone(), error })
     }
 
@@ -253,13 +253,13 @@ mod tests {
     async fn an_answer_is_read_up_to_the_bound_and_leaves_no_large_buffer_behind() {
         let settings = Settings { answer_bytes_max: 200_000, ..Settings::default() };
         let mut socket = Socket::connect(&broker(190).await, &settings).await.unwrap();
-        let asked = socket.ask(&DescribeClusterRequest::default()).await.unwrap();
+        let asked = socket.call(&DescribeClusterRequest::default()).await.unwrap();
         assert_eq!(socket.answer::<DescribeClusterResponse<'_>>(asked).unwrap().brokers.len(), 190);
         socket.rest();
         assert_eq!(socket.answer.capacity(), 0);
 
         let mut socket = Socket::connect(&broker(210).await, &settings).await.unwrap();
-        let refused = socket.ask(&DescribeClusterRequest::default()).await.unwrap_err();
+        let refused = socket.call(&DescribeClusterRequest::default()).await.unwrap_err();
         assert!(refused.to_string().contains("the limit is 200000"), "{refused}");
     }
 }

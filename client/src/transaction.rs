@@ -108,7 +108,7 @@ impl TransactionalProducer {
     ) -> Result<TransactionalProducer, ClientError> {
         let mut leaders = Leaders::new(bootstrap, settings.producer.connection.clone());
         leaders.refresh(&[], Missing::StaysMissing).await?;
-        let features = leaders.ask_any(features::VERSION, &features::request(), features::read).await?;
+        let features = leaders.call_any(features::VERSION, &features::request(), features::read).await?;
         let protocol = match features.get("transaction.version").map_or(0, |feature| feature.level) {
             2.. => settings.protocol_max,
             _ => TransactionProtocol::V1,

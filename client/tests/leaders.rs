@@ -70,7 +70,7 @@ async fn a_leader_that_hangs_is_left_for_the_next_one_before_it_answers() {
     cluster.create(TOPIC, 3, 3, 2).unwrap();
     let bootstrap: Vec<String> = cluster.brokers().into_values().collect();
     // With this timeout, a client that waits for the paused broker fails the test.
-    let patient = || Settings { patience: 10 * DEADLINE, ..Settings::default() };
+    let patient = || Settings { timeout: 10 * DEADLINE, ..Settings::default() };
     let settings = ProducerSettings { connection: patient(), ..ProducerSettings::default() };
     let mut producer = Producer::connect(&bootstrap, settings).await.unwrap();
     let settings = ConsumerSettings { connection: patient(), ..ConsumerSettings::default() };
@@ -85,7 +85,7 @@ async fn a_leader_that_hangs_is_left_for_the_next_one_before_it_answers() {
         if value == 0 {
             let leader = cluster.partitions(TOPIC).unwrap()[0].leader;
             // A client with a shorter timeout retries.
-            let connection = Settings { patience: Duration::from_secs(3), ..Settings::default() };
+            let connection = Settings { timeout: Duration::from_secs(3), ..Settings::default() };
             let settings = ConsumerSettings { connection, trouble_max: DEADLINE, ..ConsumerSettings::default() };
             let mut other = Consumer::read_topic(&bootstrap, settings, TOPIC, Edge::End).await.unwrap();
             let ends = other.end_offsets().await.unwrap();

@@ -38,10 +38,10 @@ async fn log_in(bootstrap: &str, mechanism: SaslMechanism, user: &str, password:
 }
 
 /// Polls until the result is the expected one, because a broker applies the controller's changes with a delay.
-async fn expect<T: PartialEq + std::fmt::Debug>(expected: T, mut ask: impl AsyncFnMut() -> T) {
+async fn expect<T: PartialEq + std::fmt::Debug>(expected: T, mut call: impl AsyncFnMut() -> T) {
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {
-        let answer = ask().await;
+        let answer = call().await;
         if answer == expected {
             return;
         }

@@ -34,12 +34,12 @@ use clap::{Parser, Subcommand};
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 struct Arguments {
     #[command(subcommand)]
-    chore: Chore,
+    task: Task,
 }
 
 /// The commands, in the order in which a newcomer needs them.
 #[derive(Subcommand)]
-enum Chore {
+enum Task {
     /// Generate the Rust code for Kafka's messages from their schemas.
     Codegen {
         /// Write nothing; fail when a generated file is stale.
@@ -73,7 +73,7 @@ enum Chore {
 }
 
 fn main() -> std::process::ExitCode {
-    match run(Arguments::parse().chore) {
+    match run(Arguments::parse().task) {
         Ok(()) => std::process::ExitCode::SUCCESS,
         Err(error) => {
             // Prints the chain of contexts without a backtrace, which would not help the person who ran the command.
@@ -83,21 +83,21 @@ fn main() -> std::process::ExitCode {
     }
 }
 
-fn run(chore: Chore) -> Result<()> {
-    match chore {
-        Chore::Codegen { check } => codegen::run(check),
-        Chore::Crds(arguments) => crds::run(&arguments),
-        Chore::Chart(arguments) => chart::run(&arguments),
-        Chore::Kubernetes(arguments) => kubernetes::run(&arguments),
-        Chore::Images(arguments) => images::run(&arguments),
-        Chore::Dist(arguments) => dist::run(&arguments),
-        Chore::Docs(arguments) => docs::run(&arguments),
-        Chore::Demo(arguments) => demo::run(&arguments),
-        Chore::Bench(arguments) => bench::run(&arguments),
-        Chore::Test(arguments) => test::run(&arguments),
-        Chore::Long(arguments) => long::run(&arguments),
-        Chore::Tidy => tidy::run(),
-        Chore::Measure => measure::run(),
+fn run(task: Task) -> Result<()> {
+    match task {
+        Task::Codegen { check } => codegen::run(check),
+        Task::Crds(arguments) => crds::run(&arguments),
+        Task::Chart(arguments) => chart::run(&arguments),
+        Task::Kubernetes(arguments) => kubernetes::run(&arguments),
+        Task::Images(arguments) => images::run(&arguments),
+        Task::Dist(arguments) => dist::run(&arguments),
+        Task::Docs(arguments) => docs::run(&arguments),
+        Task::Demo(arguments) => demo::run(&arguments),
+        Task::Bench(arguments) => bench::run(&arguments),
+        Task::Test(arguments) => test::run(&arguments),
+        Task::Long(arguments) => long::run(&arguments),
+        Task::Tidy => tidy::run(),
+        Task::Measure => measure::run(),
     }
 }
 

@@ -21,7 +21,7 @@ pub struct Package {
 const PYTHON_MODULE: &str = "python3 -m ";
 
 impl Package {
-    fn is_there(&self) -> bool {
+    fn exists(&self) -> bool {
         if let Some(module) = self.mark.strip_prefix(PYTHON_MODULE) {
             return program::run(Command::new("python3").args(["-c", &format!("import {module}")])).is_ok();
         }
@@ -89,7 +89,7 @@ pub fn for_nodes() -> Vec<Package> {
 
 /// Returns the missing ones among `packages`.
 pub fn missing(packages: &[Package]) -> Vec<Package> {
-    packages.iter().copied().filter(|package| !package.is_there()).collect()
+    packages.iter().copied().filter(|package| !package.exists()).collect()
 }
 
 /// Installs the missing ones among `packages`.

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use ottla_commit_log::{Act, Entry, Facts, FileError, Files};
+use ottla_commit_log::{Entry, FileError, FileMetadata, FileOperation, Files};
 use ottla_vocabulary::Timestamp;
 
 use crate::descriptors::Descriptors;
@@ -45,19 +45,19 @@ impl Files for Disk {
         Handle::create(path, &self.descriptors)
     }
 
-    fn facts(&self, path: &Path) -> Result<Option<Facts>, FileError> {
+    fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError> {
         let metadata = match fs::metadata(path) {
             Ok(metadata) => metadata,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(refuse(Act::Measure, path, &error)),
+            Err(error) => return Err(refuse(FileOperation::Measure, path, &error)),
         };
         let modified = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         let modified = modified.and_then(|since| i64::try_from(since.as_millis()).ok()).unwrap_or(0);
-        Ok(Some(Facts { is_folder: metadata.is_dir(), length: metadata.len(), modified: Timestamp(modified) }))
+        Ok(Some(FileMetadata { is_folder: metadata.is_dir(), length: metadata.len(), modified: Timestamp(modified) }))
     }
 
     fn list(&self, folder: &Path) -> Result<Vec<Entry>, FileError> {
-        let refuse = |error: io::Error| refuse(Act::List, folder, &error);
+        let refuse = |error: io::Error| refuse(FileOperation::List, folder, &error);
         let mut entries = Vec::new();
         for entry in self.descriptors.open_with_room(|| fs::read_dir(folder)).map_err(refuse)? {
             let entry = entry.map_err(refuse)?;
@@ -72,11 +72,11 @@ impl Files for Disk {
     }
 
     fn create_folder(&self, path: &Path) -> Result<(), FileError> {
-        fs::create_dir_all(path).map_err(|error| refuse(Act::Create, path, &error))
+        fs::create_dir_all(path).map_err(|error| refuse(FileOperation::Create, path, &error))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), FileError> {
-        fs::rename(from, to).map_err(|error| refuse(Act::Rename, from, &error))
+        fs::rename(from, to).map_err(|error| refuse(FileOperation::Rename, from, &error))
     }
 
     fn remove(&self, path: &Path) -> Result<(), FileError> {
@@ -89,8 +89,8 @@ impl Files for Disk {
 
     fn sync_folder(&self, folder: &Path) -> Result<(), FileError> {
         let opened = self.descriptors.open_with_room(|| File::open(folder));
-        let opened = opened.map_err(|error| refuse(Act::Open, folder, &error))?;
-        opened.sync_all().map_err(|error| refuse(Act::Sync, folder, &error))
+        let opened = opened.map_err(|error| refuse(FileOperation::Open, folder, &error))?;
+        opened.sync_all().map_err(|error| refuse(FileOperation::Sync, folder, &error))
     }
 
     fn memory(&self) -> Option<String> {
@@ -114,7 +114,7 @@ fn memory() -> Option<String> {
 
 fn gone(removed: io::Result<()>, path: &Path) -> Result<(), FileError> {
     match removed {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(refuse(Act::Remove, path, &error)),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(refuse(FileOperation::Remove, path, &error)),
         _ => Ok(()),
     }
 }

@@ -3,11 +3,11 @@
 use std::io;
 use std::path::Path;
 
-use ottla_commit_log::{Act, FileError, FileFault};
+use ottla_commit_log::{FileError, FileFault, FileOperation};
 use rustix::io::Errno;
 
 /// Converts an [`io::Error`] into a [`FileError`].
-pub(crate) fn refuse(act: Act, path: &Path, error: &io::Error) -> FileError {
+pub(crate) fn refuse(act: FileOperation, path: &Path, error: &io::Error) -> FileError {
     let fault = match error.raw_os_error().map(Errno::from_raw_os_error) {
         Some(Errno::NOSPC | Errno::DQUOT) => FileFault::Full,
         Some(Errno::NOENT) => FileFault::NotFound,

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ottla_commit_log::{Act, Descriptor, FileError, LogFile};
+use ottla_commit_log::{Descriptor, FileError, FileOperation, LogFile};
 use parking_lot::Mutex;
 use rustix::io::{Errno, ReadWriteFlags};
 
@@ -29,12 +29,12 @@ pub struct Handle {
 #[derive(Clone, Debug)]
 pub struct OpenFile {
     file: Arc<File>,
-    known: Arc<Known>,
+    known: Arc<SharedState>,
 }
 
 /// The state of a file that is shared between a handle and its descriptors.
 #[derive(Debug)]
-struct Known {
+struct SharedState {
     path: PathBuf,
     /// The last byte range that failed to read.
     unreadable: Mutex<Option<Range<u64>>>,
@@ -43,7 +43,7 @@ struct Known {
 /// Holds the open file of a handle.
 #[derive(Debug)]
 pub(crate) struct Slot {
-    known: Arc<Known>,
+    known: Arc<SharedState>,
     file: Mutex<Option<Arc<File>>>,
     used: AtomicBool,
     descriptors: Arc<Descriptors>,
@@ -72,7 +72,7 @@ impl Handle {
     /// Creates a handle without opening the file.
     pub(crate) fn new(path: &Path, descriptors: &Arc<Descriptors>) -> Handle {
         let (file, used) = (Mutex::new(None), AtomicBool::new(true));
-        let known = Arc::new(Known { path: path.to_owned(), unreadable: Mutex::new(None) });
+        let known = Arc::new(SharedState { path: path.to_owned(), unreadable: Mutex::new(None) });
         Handle { slot: Arc::new(Slot { known, file, used, descriptors: descriptors.clone() }) }
     }
 
@@ -81,11 +81,11 @@ impl Handle {
         let handle = Handle::new(path, descriptors);
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(true);
-        handle.open_with(&options, Act::Create)?;
+        handle.open_with(&options, FileOperation::Create)?;
         Ok(handle)
     }
 
-    fn file(&self, act: Act) -> Result<Arc<File>, FileError> {
+    fn file(&self, act: FileOperation) -> Result<Arc<File>, FileError> {
         self.slot.used.store(true, Ordering::Relaxed);
         if let Some(file) = &*self.slot.file.lock() {
             return Ok(file.clone());
@@ -93,7 +93,7 @@ impl Handle {
         self.open_with(OpenOptions::new().read(true).write(true), act)
     }
 
-    fn open_with(&self, options: &OpenOptions, act: Act) -> Result<Arc<File>, FileError> {
+    fn open_with(&self, options: &OpenOptions, act: FileOperation) -> Result<Arc<File>, FileError> {
         let descriptors = &self.slot.descriptors;
         descriptors.make_room();
         let mut slot = self.slot.file.lock();
@@ -118,33 +118,33 @@ impl LogFile for Handle {
     type Descriptor = OpenFile;
 
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
-        self.slot.known.read(&*self.file(Act::Read)?, position, buffer)
+        self.slot.known.read(&*self.file(FileOperation::Read)?, position, buffer)
     }
 
     fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError> {
-        let file = self.file(Act::Write)?;
-        write_all_at(&file, position, slices).map_err(|error| refuse(Act::Write, self.path(), &error))
+        let file = self.file(FileOperation::Write)?;
+        write_all_at(&file, position, slices).map_err(|error| refuse(FileOperation::Write, self.path(), &error))
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        let file = self.file(Act::Open)?; // a failed sync is permanent, but a failed open can be retried
-        file.sync_data().map_err(|error| refuse(Act::Sync, self.path(), &error))
+        let file = self.file(FileOperation::Open)?; // a failed sync is permanent, but a failed open can be retried
+        file.sync_data().map_err(|error| refuse(FileOperation::Sync, self.path(), &error))
     }
 
     fn forget_cached(&self) -> Result<(), FileError> {
-        let file = self.file(Act::Open)?;
+        let file = self.file(FileOperation::Open)?;
         let advised = rustix::fs::fadvise(&*file, 0, None, rustix::fs::Advice::DontNeed);
-        advised.map_err(|error| refuse(Act::Open, self.path(), &error.into()))
+        advised.map_err(|error| refuse(FileOperation::Open, self.path(), &error.into()))
     }
 
     fn length(&self) -> Result<u64, FileError> {
-        let metadata = self.file(Act::Measure)?.metadata();
-        metadata.map(|metadata| metadata.len()).map_err(|error| refuse(Act::Measure, self.path(), &error))
+        let metadata = self.file(FileOperation::Measure)?.metadata();
+        metadata.map(|metadata| metadata.len()).map_err(|error| refuse(FileOperation::Measure, self.path(), &error))
     }
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
-        let file = self.file(Act::Truncate)?;
-        file.set_len(length).map_err(|error| refuse(Act::Truncate, self.path(), &error))
+        let file = self.file(FileOperation::Truncate)?;
+        file.set_len(length).map_err(|error| refuse(FileOperation::Truncate, self.path(), &error))
     }
 
     fn unreadable(&self) -> Option<Range<u64>> {
@@ -152,7 +152,7 @@ impl LogFile for Handle {
     }
 
     fn descriptor(&self) -> Result<OpenFile, FileError> {
-        Ok(OpenFile { file: self.file(Act::Open)?, known: Arc::clone(&self.slot.known) })
+        Ok(OpenFile { file: self.file(FileOperation::Open)?, known: Arc::clone(&self.slot.known) })
     }
 }
 
@@ -174,7 +174,7 @@ impl Descriptor for OpenFile {
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        self.file.sync_data().map_err(|error| refuse(Act::Sync, &self.known.path, &error))
+        self.file.sync_data().map_err(|error| refuse(FileOperation::Sync, &self.known.path, &error))
     }
 }
 
@@ -184,7 +184,7 @@ impl AsFd for OpenFile {
     }
 }
 
-impl Known {
+impl SharedState {
     fn read(&self, file: &File, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
         let mut filled = 0;
         while filled < buffer.len() {
@@ -194,7 +194,7 @@ impl Known {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => {
                     *self.unreadable.lock() = Some(position + filled as u64..position + buffer.len() as u64);
-                    return Err(refuse(Act::Read, &self.path, &error));
+                    return Err(refuse(FileOperation::Read, &self.path, &error));
                 }
             }
         }

@@ -10,7 +10,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use ottla_commit_log::{Act, FileError, FileFault};
+use ottla_commit_log::{FileError, FileFault, FileOperation};
 use parking_lot::Mutex;
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
@@ -30,8 +30,8 @@ pub struct DirectoryLock {
 impl DirectoryLock {
     /// Takes the lock without blocking.
     pub(crate) fn take(path: &Path) -> Result<DirectoryLock, FileError> {
-        let failed = |error: io::Error| refuse(Act::Lock, path, &error);
-        let locked = || FileError::new(Act::Lock, path, FileFault::Locked);
+        let failed = |error: io::Error| refuse(FileOperation::Lock, path, &error);
+        let locked = || FileError::new(FileOperation::Lock, path, FileFault::Locked);
         let mut held = HELD.lock();
         match std::fs::metadata(path) {
             Ok(metadata) if held.contains(&identity(&metadata)) => return Err(locked()),

@@ -7,7 +7,9 @@ use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{Act, FileError, FileFault, Files, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin};
+use ottla_commit_log::{
+    FileError, FileFault, FileOperation, Files, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin,
+};
 use ottla_disk::Disk;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
@@ -48,7 +50,7 @@ fn syncing_cannot_be_begun(folder: &Path) {
     let file = folder.join("closed");
     File::create(&file).unwrap();
     let taken = take_all();
-    let refused = |path: &Path| Err(FileError::new(Act::Open, path, FileFault::Descriptors));
+    let refused = |path: &Path| Err(FileError::new(FileOperation::Open, path, FileFault::Descriptors));
     assert_eq!(disk.sync_folder(folder), refused(folder));
     assert_eq!(disk.file(&file).sync(), refused(&file));
     drop(taken);
@@ -76,7 +78,7 @@ fn a_log_is_flushed_later(folder: &Path) {
     let outcome = work.run();
     drop(taken);
     let error = log.finish_flush(outcome).unwrap_err();
-    assert_eq!((error.act, error.fault), (Act::Open, FileFault::Descriptors));
+    assert_eq!((error.act, error.fault), (FileOperation::Open, FileFault::Descriptors));
     assert_eq!((log.failure(), log.recovery_point()), (None, Offset(0)));
     append(&mut log);
     log.flush().unwrap();

@@ -84,7 +84,7 @@ fn what_was_appended_is_read_before_and_after_a_clean_stop() {
     directory.close([(&partition(0), positions)], BrokerEpoch(5)).unwrap();
 
     let mut directory = open(folder.path());
-    assert_eq!(directory.past_lives().stopped, Some(BrokerEpoch(5)));
+    assert_eq!(directory.past_incarnations().stopped, Some(BrokerEpoch(5)));
     assert_eq!(directory.partitions()[0].topic, Some(TopicId(Uuid::ONE)));
     let (mut log, recovery) = directory.open_log(&partition(0), settings, Now::default()).unwrap();
     assert_eq!(recovery.segments_scanned, 0);
@@ -103,7 +103,7 @@ fn a_crash_of_the_process_loses_nothing() {
     }
     drop((log, directory));
     let mut directory = open(folder.path());
-    assert!(directory.past_lives().stopped.is_none());
+    assert!(directory.past_incarnations().stopped.is_none());
     let (mut log, recovery) = directory.open_log(&partition(0), settings, Now::default()).unwrap();
     assert_eq!(log.log_end(), Offset(20));
     assert!(recovery.segments_scanned > 1 && recovery.bytes_cut == 0);
@@ -137,7 +137,7 @@ fn after_a_crash_only_what_was_not_flushed_is_checked_and_only_its_segment_read(
         let (bytes, end, segments) = (log.bytes(), log.log_end(), log.segment_count());
         drop((log, directory));
         directory = open(folder.path());
-        assert!(directory.past_lives().stopped.is_none());
+        assert!(directory.past_incarnations().stopped.is_none());
         let before = bytes_read();
         let (found, recovery) = directory.open_log(&partition(0), settings.clone(), Now::default()).unwrap();
         let read = bytes_read() - before;

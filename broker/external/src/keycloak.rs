@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use futures::StreamExt;
-use ottla_authorization::policy::{Action, Asking, Caller, Policy, Ruling};
+use ottla_authorization::policy::{Action, Caller, PendingRuling, Policy, Ruling};
 use ottla_authorization::{Code, Operation, ResourceType};
 use ottla_config::broker::policy::KeycloakConfig;
 use ottla_vocabulary::Secret;
@@ -51,7 +51,7 @@ impl Keycloak {
         let keycloak = Arc::new(Keycloak { config: config.clone(), http, cache: Mutex::default() });
         tasks.spawn(Arc::clone(&keycloak).keep_sweeping());
         if !config.refresh.is_zero() {
-            tasks.spawn(Arc::clone(&keycloak).keep_fresh());
+            tasks.spawn(Arc::clone(&keycloak).keep_refreshing());
         }
         Ok(keycloak)
     }
@@ -90,7 +90,7 @@ impl Keycloak {
         }
     }
 
-    async fn keep_fresh(self: Arc<Self>) {
+    async fn keep_refreshing(self: Arc<Self>) {
         loop {
             sleep(self.config.refresh).await;
             let tokens: Vec<Arc<str>> = self.cache.lock().keys().cloned().collect();
@@ -125,7 +125,7 @@ impl Policy for Keycloak {
         Some(self.decide(grants?.as_deref(), action))
     }
 
-    fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> Asking<'a> {
+    fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> PendingRuling<'a> {
         Box::pin(async move {
             let Some(token) = caller.token.map(Secret::reveal) else { return Ok(self.decide(Some(&[]), action)) };
             let without = if self.config.delegates { Ruling::Abstain } else { Ruling::Deny("KeycloakUnavailable") };

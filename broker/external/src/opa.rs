@@ -6,7 +6,7 @@ use std::sync::Arc;
 use anyhow::Result;
 use aws_lc_rs::digest::{SHA256, digest};
 use ottla_authorization::Code;
-use ottla_authorization::policy::{Action, Asking, Caller, Policy, Ruling};
+use ottla_authorization::policy::{Action, Caller, PendingRuling, Policy, Ruling};
 use ottla_config::broker::policy::{OpaConfig, OpaEngine};
 use ottla_config::broker::service::ServiceUrl;
 use parking_lot::Mutex;
@@ -90,7 +90,7 @@ impl Policy for Opa {
         self.cache.lock().get(&key, Instant::now()).map(|allows| Ruling::of(allows, "OpaPolicy"))
     }
 
-    fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> Asking<'a> {
+    fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> PendingRuling<'a> {
         Box::pin(async move {
             let key = self.key(caller, action);
             let allows = self.evaluate(input(caller, action)).await;

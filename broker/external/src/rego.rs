@@ -35,7 +35,7 @@ impl Rego {
             loaded: Mutex::new((0, compile(file, rule, &text)?)),
             evaluations: Arc::new(Semaphore::new(EVALUATIONS_MAX)),
         });
-        tasks.spawn(Arc::clone(&rego).keep_fresh(text));
+        tasks.spawn(Arc::clone(&rego).keep_refreshing(text));
         Ok(rego)
     }
 
@@ -58,7 +58,7 @@ impl Rego {
         spawn_blocking(evaluate).await.ok()?
     }
 
-    async fn keep_fresh(self: Arc<Self>, mut seen: String) {
+    async fn keep_refreshing(self: Arc<Self>, mut seen: String) {
         loop {
             tokio::time::sleep(RELOAD_INTERVAL).await;
             let this = Arc::clone(&self);

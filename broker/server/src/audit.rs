@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ottla_api::Audit;
-use ottla_api::audit::{Judged, Purpose};
+use ottla_api::audit::{AuditEvent, Purpose};
 use ottla_api::authorizer::Verdict;
 use ottla_vocabulary::Principal;
 use parking_lot::Mutex;
@@ -89,15 +89,15 @@ impl AuditLog {
     }
 
     /// Writes a summary at the end of every period, until the task is dropped.
-    pub(crate) async fn keep_summing_up(self) {
+    pub(crate) async fn summarize_periodically(self) {
         loop {
             tokio::time::sleep(PERIOD).await;
-            self.sum_up();
+            self.summarize();
         }
     }
 
     /// Ends a period and summarizes the events that were not logged.
-    pub(crate) fn sum_up(&self) {
+    pub(crate) fn summarize(&self) {
         let denials = self.shared.denials.lock().end_period();
         for line in denials.into_iter().map(summarize_denials) {
             tracing::info!(target: AUDIT, sequence = self.next_sequence(), "{}", one_line(&line));
@@ -115,7 +115,7 @@ impl AuditLog {
 }
 
 impl Audit for AuditLog {
-    fn note(&self, judged: &Judged<'_>) {
+    fn note(&self, judged: &AuditEvent<'_>) {
         let (asker, shared) = (&judged.asker, &self.shared);
         match (judged.verdict.is_allowed(), judged.purpose) {
             _ if judged.verdict == Verdict::Open => {}

@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 
 use crate::audit::AuditLog;
 use crate::connection::Limits;
-use crate::crowd::Crowd;
+use crate::connection_set::ConnectionSet;
 use crate::dynamic_listeners::DynamicListeners;
 use crate::host;
 use crate::http::Health;
@@ -125,7 +125,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let health = Health::start(http_socket, exposition.clone())?;
     // Certificates may also change during recovery.
     let (mut beside, (configs, in_force)) = (JoinSet::new(), watch::channel(Arc::new(config.clone())));
-    beside.spawn(stores.clone().keep_fresh(in_force.clone()));
+    beside.spawn(stores.clone().keep_refreshing(in_force.clone()));
     let services = Arc::new(Services::start(&config, for_service).await?);
     // 4. Open the log directories, the metadata log and the partitions.
     let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
@@ -147,26 +147,26 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     steps.done("opened the node");
     // 5. Start the background tasks.
     beside.spawn(free_buffers(Arc::clone(&shell)));
-    beside.spawn(audit.keep_summing_up());
+    beside.spawn(audit.summarize_periodically());
     beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
-    beside.spawn(kerberos.keep_fresh(in_force));
+    beside.spawn(kerberos.keep_refreshing(in_force));
     beside.spawn(keep_validators(Arc::clone(&shell)));
     // 6. Accept other controllers first, because the quorum may need them to elect a leader. Accept clients once the
     //    broker is in service.
     let mut accepting = JoinSet::new();
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
         sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
-    accept_all(&shell, for_nodes, &Arc::new(Crowd::new(descriptors.controllers)), &mut beside)?;
+    accept_all(&shell, for_nodes, &Arc::new(ConnectionSet::new(descriptors.controllers)), &mut beside)?;
     tokio::select! {
         entered = shell.node.enter_service() => entered?,
         never = reject_during_slow_start(&for_clients) => match never {},
     }
     steps.done("entered service");
-    let crowd = Arc::new(Crowd::new(descriptors.clients));
+    let connection_set = Arc::new(ConnectionSet::new(descriptors.clients));
     let (fixed, others): (Vec<_>, Vec<_>) =
         for_clients.into_iter().partition(|(served, _)| config.listeners.is_fixed(&served.listener.name));
-    accept_all(&shell, fixed, &crowd, &mut accepting)?;
-    let dynamic = DynamicListeners::new(Arc::clone(&shell), stores, crowd, shown);
+    accept_all(&shell, fixed, &connection_set, &mut accepting)?;
+    let dynamic = DynamicListeners::new(Arc::clone(&shell), stores, connection_set, shown);
     accepting.spawn(dynamic.take_over(&config, others).follow());
     steps.done("accept connections");
     let (identity, millis) = (shell.node.identity(), steps.start.elapsed().as_millis() as u64);
@@ -224,12 +224,17 @@ fn bind_all(
 }
 
 /// Starts accepting on listeners that share a limit on connections.
-fn accept_all(shell: &Arc<Shell>, sockets: Sockets, crowd: &Arc<Crowd>, tasks: &mut JoinSet<()>) -> Result<()> {
+fn accept_all(
+    shell: &Arc<Shell>,
+    sockets: Sockets,
+    connection_set: &Arc<ConnectionSet>,
+    tasks: &mut JoinSet<()>,
+) -> Result<()> {
     let limits = Limits::of(&shell.node.config().network);
     for (served, socket) in sockets {
         let address = socket.local_addr().context("read a listener's address")?;
         tracing::info!(listener = %served.listener.name, %address, "listening");
-        tasks.spawn(accept(Arc::clone(shell), socket, served, limits, Arc::clone(crowd)));
+        tasks.spawn(accept(Arc::clone(shell), socket, served, limits, Arc::clone(connection_set)));
     }
     Ok(())
 }
@@ -279,7 +284,7 @@ impl Running {
         self.accepting.shutdown().await;
         let stopped = self.shell.node.stop(LEAVE_MAX).await;
         self.beside.shutdown().await;
-        self.shell.audit.sum_up();
+        self.shell.audit.summarize();
         self.health.stop();
         stopped.context("close the node")?;
         tracing::info!(millis = start.elapsed().as_millis() as u64, "stopped");
@@ -287,7 +292,7 @@ impl Running {
     }
 
     /// Returns a function that makes a shutdown in progress stop waiting for other nodes.
-    pub fn hurry(&self) -> impl Fn() + use<> {
+    pub fn expedite(&self) -> impl Fn() + use<> {
         let shell = Arc::clone(&self.shell);
         move || shell.node.stop_without_leave()
     }

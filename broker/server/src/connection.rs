@@ -11,13 +11,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ottla_api::{Answer, Close, Handled, Peer, Session, expects_no_answer, is_produce};
+use ottla_api::{Answer, Close, Handled, Peer, Session, expects_no_response, is_produce};
 use ottla_config::broker::sections::NetworkConfig;
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use tokio::io::Interest;
 use tokio::time::timeout;
 
-use crate::crowd::Activity;
+use crate::connection_set::Activity;
 use crate::frames::{Ended, Frames};
 use crate::login::Client;
 use crate::responses::Responses;
@@ -115,10 +115,13 @@ async fn requests(
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let Handled { answer, may_overlap } = guarded(shell, peer, frames.bytes(&frame))?;
-        let outlives_peer = !may_overlap && matches!(answer, Soon::Later(_)) && expects_no_answer(frames.bytes(&frame));
+        let outlives_peer =
+            !may_overlap && matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
         out.owed.push(match answer {
-            Soon::Later(answer) if outlives_peer => Soon::Now(timeout(limits.idle_max, answer).await.or(Err(None))?),
+            MaybeReady::Later(answer) if outlives_peer => {
+                MaybeReady::Now(timeout(limits.idle_max, answer).await.or(Err(None))?)
+            }
             answer => answer,
         });
         if !may_overlap {

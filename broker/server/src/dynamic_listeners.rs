@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 
 use crate::boot::Sockets;
 use crate::connection::Limits;
-use crate::crowd::Crowd;
+use crate::connection_set::ConnectionSet;
 use crate::listener::{Buffers, Served, accept, bind, resolve_blocking};
 use crate::security::Security;
 use crate::settings::LISTENERS_SETTING;
@@ -33,7 +33,7 @@ pub(crate) struct DynamicListeners {
     shell: Arc<Shell>,
     stores: Stores,
     /// Their connections count together with those of the advertised listeners.
-    crowd: Arc<Crowd>,
+    connection_set: Arc<ConnectionSet>,
     /// All listeners of the process, for its metrics.
     shown: watch::Sender<Vec<Arc<Served>>>,
     open: Vec<Open>,
@@ -52,10 +52,10 @@ impl DynamicListeners {
     pub(crate) fn new(
         shell: Arc<Shell>,
         stores: Stores,
-        crowd: Arc<Crowd>,
+        connection_set: Arc<ConnectionSet>,
         shown: watch::Sender<Vec<Arc<Served>>>,
     ) -> DynamicListeners {
-        DynamicListeners { shell, stores, crowd, shown, open: Vec::new(), faults: BTreeMap::new() }
+        DynamicListeners { shell, stores, connection_set, shown, open: Vec::new(), faults: BTreeMap::new() }
     }
 
     /// Takes over the sockets that were bound for the static configuration. Closes those of listeners that were removed
@@ -97,7 +97,7 @@ impl DynamicListeners {
         for Open { served, mut accepting, .. } in removed {
             accepting.shutdown().await;
             served.is_removed.store(true, Ordering::Release);
-            self.crowd.dismiss(&served.listener.name);
+            self.connection_set.close_listener(&served.listener.name);
             self.forget(&served);
         }
     }
@@ -139,7 +139,13 @@ impl DynamicListeners {
             tracing::info!(listener = %served.listener.name, %address, "listening");
         }
         let (limits, mut accepting) = (Limits::of(&self.shell.node.config().network), JoinSet::new());
-        accepting.spawn(accept(Arc::clone(&self.shell), socket, Arc::clone(&served), limits, Arc::clone(&self.crowd)));
+        accepting.spawn(accept(
+            Arc::clone(&self.shell),
+            socket,
+            Arc::clone(&served),
+            limits,
+            Arc::clone(&self.connection_set),
+        ));
         self.open.push(Open { listener, served, accepting });
     }
 }

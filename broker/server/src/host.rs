@@ -12,7 +12,7 @@ use crate::{rack, settings};
 const KEY: &str = "advertised.listeners";
 /// How long to wait for the file. After that its writer is presumably down, and a fallback host is better than no
 /// broker.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the options with the hosts from `--host-file` filled into the entries of `advertised.listeners` that have no
 /// host.
@@ -47,7 +47,7 @@ async fn find(file: &str, default: Option<&str>) -> Result<String> {
     let reading = rack::read(file.as_ref(), "the advertised host");
     let host = match default {
         None => reading.await?,
-        Some(default) => match tokio::time::timeout(PATIENCE, reading).await {
+        Some(default) => match tokio::time::timeout(TIMEOUT, reading).await {
             Ok(host) => host?,
             Err(_) => {
                 tracing::warn!(file, "the host file is still empty; advertising {default}");

@@ -78,7 +78,7 @@ impl Health {
             .context("start the runtime for health")?;
         let (end, ended) = oneshot::channel::<()>();
         let serve = move || {
-            let desk = Arc::new(Desk::new(answers));
+            let desk = Arc::new(QueryCache::new(answers));
             runtime.block_on(async {
                 match TcpListener::from_std(socket) {
                     Ok(listener) => tokio::select! {
@@ -107,18 +107,18 @@ impl Health {
 }
 
 /// Runs at most one query of each kind against the node at a time, and caches the last state.
-struct Desk {
+struct QueryCache {
     answers: Arc<dyn Answers>,
     last: Mutex<(Instant, Standing)>,
     looking: Arc<Semaphore>,
     measuring: Arc<Semaphore>,
 }
 
-impl Desk {
-    fn new(answers: Arc<dyn Answers>) -> Desk {
+impl QueryCache {
+    fn new(answers: Arc<dyn Answers>) -> QueryCache {
         let last = Mutex::new((Instant::now(), Standing::Busy("starting")));
         let one = || Arc::new(Semaphore::new(1));
-        Desk { answers, last, looking: one(), measuring: one() }
+        QueryCache { answers, last, looking: one(), measuring: one() }
     }
 
     /// Returns the node's last known state and its age.
@@ -157,7 +157,7 @@ impl Desk {
 }
 
 /// Serves until the task is dropped.
-async fn serve(listener: TcpListener, desk: Arc<Desk>) {
+async fn serve(listener: TcpListener, desk: Arc<QueryCache>) {
     let mut open = VecDeque::<tokio::task::JoinHandle<()>>::new();
     loop {
         let (stream, peer) = match listener.accept().await {
@@ -180,7 +180,7 @@ async fn serve(listener: TcpListener, desk: Arc<Desk>) {
     }
 }
 
-async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, desk: Arc<Desk>) {
+async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, desk: Arc<QueryCache>) {
     let service = service_fn(move |request| {
         let desk = Arc::clone(&desk);
         async move { Ok::<_, Infallible>(respond(&request, &desk).await) }
@@ -195,7 +195,7 @@ async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, desk: Arc<D
     }
 }
 
-async fn respond<B>(request: &Request<B>, desk: &Arc<Desk>) -> Response<Full<Bytes>> {
+async fn respond<B>(request: &Request<B>, desk: &Arc<QueryCache>) -> Response<Full<Bytes>> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         let mut response = plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD");
         response.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));

@@ -40,9 +40,9 @@ impl Kerberos {
 
     /// Reads the keytabs again periodically and when the configuration changes, until the future is dropped.
     #[cfg_attr(not(feature = "gssapi"), expect(unused_variables))]
-    pub(crate) async fn keep_fresh(self, config: watch::Receiver<Arc<BrokerConfig>>) {
+    pub(crate) async fn keep_refreshing(self, config: watch::Receiver<Arc<BrokerConfig>>) {
         #[cfg(feature = "gssapi")]
-        self.keytabs.keep_fresh(config).await;
+        self.keytabs.keep_refreshing(config).await;
     }
 }
 

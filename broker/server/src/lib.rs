@@ -9,7 +9,7 @@
 //! - Shared state and threads: `shell`, [`threads`], `reserve`.
 //! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `responses`, `send`, over a
 //!   `stream` and its `socket`.
-//! - Limits on connections: `crowd`, `connection_rate`, `login_memory`.
+//! - Limits on connections: `connection_set`, `connection_rate`, `login_memory`.
 //! - Dynamic configuration: `preflight`, `dynamic_listeners`.
 //! - Connections to other nodes, and certificates: [`peers`], [`tls`].
 //! - Observability: `http`, `metrics`, [`logging`], `audit` with its `tally`.
@@ -18,7 +18,7 @@ mod audit;
 pub mod boot;
 mod connection;
 mod connection_rate;
-mod crowd;
+mod connection_set;
 mod dynamic_listeners;
 pub mod format;
 mod frames;

@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 
 use crate::connection::{Limits, refused, serve};
 use crate::connection_rate::RateLimits;
-use crate::crowd::{Admission, Counted, Crowd};
+use crate::connection_set::{Admission, ConnectionSet, Counted};
 use crate::login_memory::LoginMemory;
 use crate::security::{Admitted, Security};
 use crate::shell::Shell;
@@ -216,20 +216,20 @@ pub(crate) async fn reject_during_slow_start(sockets: &[(Arc<Served>, TcpListene
     }
 }
 
-/// Accepts connections until the task is dropped. As in Kafka, the controller's listener has its own `crowd`, so that
+/// Accepts connections until the task is dropped. As in Kafka, the controller's listener has its own `connection_set`, so that
 /// clients cannot block access to the controller.
 pub(crate) async fn accept(
     shell: Arc<Shell>,
     socket: TcpListener,
     served: Arc<Served>,
     limits: Limits,
-    crowd: Arc<Crowd>,
+    connection_set: Arc<ConnectionSet>,
 ) {
     let name = &served.listener.name;
     let throttled = Arc::new(Semaphore::new(THROTTLED_MAX));
     loop {
-        crowd.rate.wait(name, rate_limits(&shell.node.config(), name)).await;
-        crowd.room(name, || admission(&shell.node.config(), name, None)).await;
+        connection_set.rate.wait(name, rate_limits(&shell.node.config(), name)).await;
+        connection_set.room(name, || admission(&shell.node.config(), name, None)).await;
         match next_connection(&socket).await {
             Ok((stream, address)) => {
                 // The configuration may have changed while waiting for a connection.
@@ -244,12 +244,12 @@ pub(crate) async fn accept(
                         continue;
                     }
                 };
-                if !crowd.rate.count(name, address.ip(), rates) {
+                if !connection_set.rate.count(name, address.ip(), rates) {
                     refused(&shell, address, name, "its address exceeds ottla.max.connection.creation.rate.per.ip");
                     continue;
                 }
                 let admission = admission(&shell.node.config(), name, Some(address.ip()));
-                let Some(counted) = crowd.enter(name, address.ip(), admission) else {
+                let Some(counted) = connection_set.enter(name, address.ip(), admission) else {
                     refused(&shell, address, name, "its address has reached max.connections.per.ip");
                     continue;
                 };

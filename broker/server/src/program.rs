@@ -30,7 +30,7 @@ pub fn run(options: &Options) -> ExitCode {
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            complain(&error);
+            print_error(&error);
             ExitCode::FAILURE
         }
     }
@@ -45,7 +45,7 @@ fn print(lines: &[String]) {
 
 /// Prints an error for the user at the terminal.
 #[expect(clippy::print_stderr, reason = "a command's complaint")]
-fn complain(error: &anyhow::Error) {
+fn print_error(error: &anyhow::Error) {
     eprintln!("ottla-broker: {error:#}");
 }
 
@@ -110,7 +110,7 @@ fn serve(options: &Serve) -> Result<()> {
             }
             why = running.fails() => return running.give_up(&why).await,
         }
-        let (hurry, mut stopping) = (running.hurry(), std::pin::pin!(running.stop()));
+        let (expedite, mut stopping) = (running.expedite(), std::pin::pin!(running.stop()));
         loop {
             tokio::select! {
                 stopped = &mut stopping => return stopped,
@@ -120,7 +120,7 @@ fn serve(options: &Serve) -> Result<()> {
                 () = tokio::time::sleep(HAND_OVER_MAX), if is_orphan => is_orphan = false,
             }
             tracing::info!("no longer waiting for other nodes");
-            hurry();
+            expedite();
         }
     });
     // An abandoned startup may still be reading logs. Do not wait for it.

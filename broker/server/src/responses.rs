@@ -7,13 +7,13 @@ use std::future::poll_fn;
 use std::task::{Context, Poll};
 
 use ottla_api::Answer;
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 
 /// How many responses a connection may owe. Idempotent producers have at most five requests in flight.
 const OWED_MAX: usize = 8;
 
 /// A queue of answers, each available or pending.
-pub(crate) struct Responses<D>(VecDeque<Soon<Answer<D>>>);
+pub(crate) struct Responses<D>(VecDeque<MaybeReady<Answer<D>>>);
 
 impl<D> Responses<D> {
     pub(crate) fn new() -> Responses<D> {
@@ -28,7 +28,7 @@ impl<D> Responses<D> {
         OWED_MAX <= self.0.len()
     }
 
-    pub(crate) fn push(&mut self, answer: Soon<Answer<D>>) {
+    pub(crate) fn push(&mut self, answer: MaybeReady<Answer<D>>) {
         self.0.push_back(answer);
     }
 
@@ -51,14 +51,14 @@ impl<D> Responses<D> {
     /// Removes the oldest answer if it is available and wanted.
     fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer<D>) -> bool) -> Option<Answer<D>> {
         let oldest = self.0.front_mut()?;
-        if let Soon::Later(pending) = oldest
+        if let MaybeReady::Later(pending) = oldest
             && let Poll::Ready(answer) = pending.as_mut().poll(task)
         {
-            *oldest = Soon::Now(answer);
+            *oldest = MaybeReady::Now(answer);
         }
-        match self.0.pop_front_if(|oldest| matches!(oldest, Soon::Now(answer) if is_wanted(answer)))? {
-            Soon::Now(answer) => Some(answer),
-            Soon::Later(_) => None,
+        match self.0.pop_front_if(|oldest| matches!(oldest, MaybeReady::Now(answer) if is_wanted(answer)))? {
+            MaybeReady::Now(answer) => Some(answer),
+            MaybeReady::Later(_) => None,
         }
     }
 }
@@ -89,11 +89,11 @@ mod tests {
     #[test]
     fn ready_replies_are_joined_and_never_overtake_a_pending_one() {
         let (mut responses, (commit, committed)) = (Responses::new(), oneshot::channel());
-        responses.push(Soon::Now(reply(1)));
-        responses.push(Soon::Now(reply(2)));
-        responses.push(Soon::Later(Box::pin(async { reply(committed.await.unwrap()) })));
-        responses.push(Soon::Now(reply(4)));
-        responses.push(Soon::Now(Answer::Close(Close::NoController)));
+        responses.push(MaybeReady::Now(reply(1)));
+        responses.push(MaybeReady::Now(reply(2)));
+        responses.push(MaybeReady::Later(Box::pin(async { reply(committed.await.unwrap()) })));
+        responses.push(MaybeReady::Now(reply(4)));
+        responses.push(MaybeReady::Now(Answer::Close(Close::NoController)));
         assert_eq!(ready(&mut responses), Some(vec![1, 2]));
         assert_eq!(ready(&mut responses), None);
         commit.send(3).unwrap();

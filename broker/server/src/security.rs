@@ -23,7 +23,7 @@ use crate::login::log_in;
 use crate::shell::Shell;
 use crate::socket::Socket;
 use crate::stream::Stream;
-use crate::tls::{InForce, Stores, Tls, distinguished_name, explain, is_departure, node_ids};
+use crate::tls::{ActiveTls, Stores, Tls, distinguished_name, explain, is_departure, node_ids};
 
 /// The time limit for a TLS handshake. An unfinished handshake counts against the connection limits.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
@@ -120,7 +120,7 @@ fn check_unreserved(shell: &Shell, peer: &Peer) -> Result<(), String> {
     Ok(())
 }
 
-async fn shake_hands(stream: Socket, tls: &InForce, has_logins: bool) -> Result<Option<(Stream, Principal)>, String> {
+async fn shake_hands(stream: Socket, tls: &ActiveTls, has_logins: bool) -> Result<Option<(Stream, Principal)>, String> {
     let server = tls.server.clone().ok_or("the listener has no certificate of its own")?;
     let accepting = TlsAcceptor::from(server).accept(stream);
     let stream = match tokio::time::timeout(HANDSHAKE_MAX, accepting).await {
@@ -136,7 +136,7 @@ async fn shake_hands(stream: Socket, tls: &InForce, has_logins: bool) -> Result<
 }
 
 /// Returns the principal of a client's certificate.
-fn owner(certificate: &CertificateDer<'_>, tls: &InForce) -> Result<Principal, String> {
+fn owner(certificate: &CertificateDer<'_>, tls: &ActiveTls) -> Result<Principal, String> {
     let parsed = X509Certificate::from_der(certificate);
     let (_, certificate) = parsed.map_err(|error| format!("the peer's certificate cannot be read: {error}"))?;
     let name = distinguished_name(certificate.subject());

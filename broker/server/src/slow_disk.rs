@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_api::{Answer, Apis, Hooks, Listener, ListenerRole, Peer};
-use ottla_commit_log::{Descriptor, Entry, Facts, FileError, Files, LogFile};
+use ottla_commit_log::{Descriptor, Entry, FileError, FileMetadata, Files, LogFile};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::{DirectoryLock, Disk, Handle, OpenFile};
 use ottla_node::{Node, Setup, format_if_new};
 use ottla_peers::network::Alone;
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_vocabulary::{Principal, Timestamp};
-use ottla_waiting::{Runtime, Soon};
+use ottla_waiting::{MaybeReady, Runtime};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::frame::request_frame;
@@ -87,7 +87,7 @@ impl Files for SlowDisk {
         Ok(self.wrap(path, self.disk.create(path)?))
     }
 
-    fn facts(&self, path: &Path) -> Result<Option<Facts>, FileError> {
+    fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError> {
         self.pass(path, false);
         self.disk.facts(path)
     }
@@ -229,8 +229,8 @@ impl Broker {
         let (apis, peer, now) = (Arc::clone(&self.apis), self.peer.clone(), self.threads.now());
         tokio::spawn(async move {
             let answer = match apis.handle(now, &peer, &frame[4..]) {
-                Soon::Now(answer) => answer,
-                Soon::Later(answer) => answer.await,
+                MaybeReady::Now(answer) => answer,
+                MaybeReady::Later(answer) => answer.await,
             };
             matches!(answer, Answer::Reply(_))
         })

@@ -1,6 +1,6 @@
 //! Checks every response against the model. An error must be explained by one of the [`laws`](crate::laws).
 
-use ottla_commit_log::Act;
+use ottla_commit_log::FileOperation;
 use ottla_vocabulary::Duration;
 use ottla_wire::{
     CreateTopicsResponse, DeleteRecordsResponse, DeleteTopicsResponse, ErrorCode, FetchResponse,
@@ -188,7 +188,7 @@ impl World {
             ErrorCode::KafkaStorageError => {
                 self.tally.refused += 1;
                 // Only syncs have failed, so this log is now failed.
-                let only_syncs = self.disk.refusals().iter().all(|one| one.error.act == Act::Sync);
+                let only_syncs = self.disk.refusals().iter().all(|one| one.error.act == FileOperation::Sync);
                 known.is_failed |= known.is_flushed && only_syncs && write == Write::New;
                 self.excused(question, code)
             }

@@ -11,7 +11,7 @@ use std::path::Path;
 use ottla_api::Close;
 use ottla_commit_log::checkpoint::CheckpointError;
 use ottla_commit_log::meta_properties::MetaPropertiesError;
-use ottla_commit_log::{Act, DirectoryError, FileError};
+use ottla_commit_log::{DirectoryError, FileError, FileOperation};
 use ottla_node::BootError;
 use ottla_vocabulary::TopicPartition;
 use ottla_vocabulary::group::coordinator_partition;
@@ -148,7 +148,12 @@ impl Refused {
     /// Returns whether a read of this log failed during the request. Earlier failures do not count, and neither do
     /// writes: a log works without an index that it cannot rebuild.
     fn stops_reads(&self, partition: &Place) -> bool {
-        let is_of_reading = |one: &Refusal| matches!(one.error.act, Act::Open | Act::Read | Act::Measure | Act::List);
+        let is_of_reading = |one: &Refusal| {
+            matches!(
+                one.error.act,
+                FileOperation::Open | FileOperation::Read | FileOperation::Measure | FileOperation::List
+            )
+        };
         self.all.iter().skip(self.before).any(|one| one.is_of(&partition.to_string()) && is_of_reading(one))
     }
 
@@ -160,7 +165,9 @@ impl Refused {
 
     /// Returns whether the node may have failed to read the metadata log.
     fn hides_metadata(&self) -> bool {
-        self.all.iter().any(|one| one.is_of(METADATA) && matches!(one.error.act, Act::Open | Act::Read))
+        self.all
+            .iter()
+            .any(|one| one.is_of(METADATA) && matches!(one.error.act, FileOperation::Open | FileOperation::Read))
     }
 
     /// Returns whether the metadata log has failed permanently.
@@ -221,7 +228,7 @@ impl Refusal {
     /// Returns whether this log was affected. A failed sync of the directory affects every log, because creating a log
     /// syncs its name.
     fn is_of(&self, log: &str) -> bool {
-        let is_of_names = self.error.act == Act::Sync && self.error.path == Path::new(DIRECTORY);
+        let is_of_names = self.error.act == FileOperation::Sync && self.error.path == Path::new(DIRECTORY);
         self.log() == Some(log) || is_of_names
     }
 }
@@ -235,9 +242,17 @@ fn log_of(path: &Path) -> Option<&str> {
 /// purpose: a law that used the node's code could not find a bug in it.
 fn fails_directory(error: &FileError) -> bool {
     match error.act {
-        Act::Sync => true,
-        Act::Create | Act::Write | Act::Truncate | Act::Rename | Act::Remove => !error.may_pass(),
-        Act::Open | Act::Read | Act::Measure | Act::List | Act::Lock => false,
+        FileOperation::Sync => true,
+        FileOperation::Create
+        | FileOperation::Write
+        | FileOperation::Truncate
+        | FileOperation::Rename
+        | FileOperation::Remove => !error.may_be_transient(),
+        FileOperation::Open
+        | FileOperation::Read
+        | FileOperation::Measure
+        | FileOperation::List
+        | FileOperation::Lock => false,
     }
 }
 
@@ -254,7 +269,7 @@ mod tests {
     const FULL: FileFault = FileFault::Full;
 
     /// Lists the errors that one disk failure explains, for various requests during and after the failure.
-    fn explained(act: Act, path: &str, fault: FileFault) -> Vec<String> {
+    fn explained(act: FileOperation, path: &str, fault: FileFault) -> Vec<String> {
         let error = FileError { act, path: PathBuf::from(path), fault };
         let refusals = vec![Refusal { at: Instant::from_millis(0), error }];
         let codes = [
@@ -303,7 +318,10 @@ mod tests {
 
     #[test]
     fn a_full_disk_explains_what_it_refuses_and_nothing_later() {
-        assert_eq!(explained(Act::Write, "/data/a-0/0.log", FULL), ["meanwhile write a: KAFKA_STORAGE_ERROR"]);
+        assert_eq!(
+            explained(FileOperation::Write, "/data/a-0/0.log", FULL),
+            ["meanwhile write a: KAFKA_STORAGE_ERROR"]
+        );
     }
 
     #[test]
@@ -314,7 +332,7 @@ mod tests {
             "meanwhile read a: KAFKA_STORAGE_ERROR",
             "later write a: KAFKA_STORAGE_ERROR",
         ];
-        assert_eq!(explained(Act::Read, "/data/a-0/0.log", failed), expected);
+        assert_eq!(explained(FileOperation::Read, "/data/a-0/0.log", failed), expected);
     }
 
     #[test]
@@ -327,7 +345,7 @@ mod tests {
             "later write b: KAFKA_STORAGE_ERROR",
             "later group: NOT_COORDINATOR",
         ];
-        assert_eq!(explained(Act::Sync, "/data/a-0/0.log", FULL), expected);
+        assert_eq!(explained(FileOperation::Sync, "/data/a-0/0.log", FULL), expected);
     }
 
     #[test]
@@ -339,6 +357,6 @@ mod tests {
             "later delete: NOT_CONTROLLER",
             "later id: COORDINATOR_LOAD_IN_PROGRESS",
         ];
-        assert_eq!(explained(Act::Sync, "/data/__cluster_metadata-0/0.log", FULL), expected);
+        assert_eq!(explained(FileOperation::Sync, "/data/__cluster_metadata-0/0.log", FULL), expected);
     }
 }

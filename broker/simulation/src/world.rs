@@ -16,7 +16,7 @@ use ottla_metadata::Image;
 use ottla_node::Node;
 use ottla_vocabulary::{Duration, Instant, Now, Principal, Timestamp};
 use ottla_waiting::simulation::Simulated;
-use ottla_waiting::{Disk, Runtime, Soon, Work};
+use ottla_waiting::{Disk, MaybeReady, Runtime, Work};
 use ottla_wire::ErrorCode;
 
 pub(crate) use self::process::{DIRECTORY, OFFSETS_PARTITIONS};
@@ -206,7 +206,7 @@ impl World {
     pub(crate) fn advance(&mut self, millis: u64) {
         if self.hangs_until.is_some_and(|until| until <= self.now.instant) {
             self.hangs_until = None;
-            self.runtime.hang_nothing();
+            self.runtime.resume_all();
         }
         self.runtime.pass(self.now.instant + Duration::from_millis(millis));
         self.now = self.runtime.now();
@@ -246,8 +246,8 @@ impl World {
         };
         self.known = known.clone();
         let answer = match apis.handle(self.now, &self.peer, &frame) {
-            Soon::Now(answer) => answer,
-            Soon::Later(answer) => {
+            MaybeReady::Now(answer) => answer,
+            MaybeReady::Later(answer) => {
                 let answer = self.runtime.start(answer);
                 self.clients[client].waits_for =
                     Some(Waiting { number, answer, question, since: self.now.instant, known });

@@ -259,11 +259,11 @@ fn a_life_is_remembered_until_something_that_was_written_in_it_may_be_lost() {
     let lived = |end: &dyn Fn(&SimulatedDisk, Log<SimulatedDisk>) -> SimulatedDisk| {
         let disk = SimulatedDisk::new(1);
         let mut directory = open(&disk);
-        directory.begin_life(life).unwrap();
+        directory.begin_incarnation(life).unwrap();
         let mut log = create(&mut directory, 0, FIRST);
         append(&mut log, 3);
         drop(directory);
-        open(&end(&disk, log)).past_lives().killed.contains(&life)
+        open(&end(&disk, log)).past_incarnations().killed.contains(&life)
     };
     assert!(lived(&|disk, _| disk.after_kill(2)));
     assert!(!lived(&|disk, _| disk.after_power_loss(2)));
@@ -283,9 +283,9 @@ fn a_life_is_remembered_until_something_that_was_written_in_it_may_be_lost() {
 fn a_broker_that_starts_again_on_a_full_disk_is_known_to_have_lost_nothing() {
     let disk = SimulatedDisk::new(1);
     let lives = [1, 2, 3].map(|life| Uuid([life; 16]));
-    open(&disk).begin_life(lives[0]).unwrap();
+    open(&disk).begin_incarnation(lives[0]).unwrap();
     disk.set_capacity(Some(disk.used()));
-    open(&disk).begin_life(lives[1]).unwrap();
-    open(&disk).begin_life(lives[2]).unwrap();
-    assert_eq!(open(&disk).past_lives().killed, lives);
+    open(&disk).begin_incarnation(lives[1]).unwrap();
+    open(&disk).begin_incarnation(lives[2]).unwrap();
+    assert_eq!(open(&disk).past_incarnations().killed, lives);
 }

@@ -1,6 +1,6 @@
 //! The files of a broker that has stopped are decoded, and damage in each kind of file is found.
 
-use ottla_test_cluster::PATIENCE;
+use ottla_test_cluster::TIMEOUT;
 
 use crate::shell::Shell;
 
@@ -13,7 +13,7 @@ fn a_directory_is_decoded_and_damage_is_found() {
         "aborted the rest",
     );
     shell.run("echo last | ottla produce a && ottla consume a --group g -n 4 --isolation-level read_committed");
-    broker.process.terminate(PATIENCE).unwrap();
+    broker.process.terminate(TIMEOUT).unwrap();
 
     assert_eq!(shell.cells("ottla dump-log data/a-0", "firstOffset lastOffset batches records state"), "0 8 9 9 ok");
     let dump = shell.run("ottla dump-log --files data --batches --print-data-log");

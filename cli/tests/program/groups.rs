@@ -40,7 +40,7 @@ fn offsets_are_previewed_and_reset_but_not_under_a_running_member() {
         );
         shell.fails(&reset("--to-earliest --execute"), "stop its consumers first");
         shell.fails(&format!("ottla groups delete {protocol}"), "hint: stop the group's consumers");
-        assert!(member.terminate(ottla_test_cluster::PATIENCE).unwrap().success());
+        assert!(member.terminate(ottla_test_cluster::TIMEOUT).unwrap().success());
         assert_eq!(lag(), "10 10 0");
     }
     assert_eq!(shell.cells("ottla groups --list --state empty", "group type"), "classic classic; consumer consumer");

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicI32, AtomicI64, AtomicU16, Ordering};
 
 use ottla_client::socket::{Bounds, Socket};
 use ottla_records::{BatchBuilder, BatchOptions};
-use ottla_test_cluster::{Cluster, PATIENCE, Shape};
+use ottla_test_cluster::{Cluster, Shape, TIMEOUT};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::describe_producers_response::{
     DescribeProducersResponse, PartitionResponse, ProducerState, TopicResponse,
@@ -93,7 +93,7 @@ async fn write_hanging(bootstrap: &str) {
         topic_data: vec![topic].into(),
     };
     let mut socket = Socket::connect(bootstrap, &Default::default()).await.unwrap();
-    let asked = socket.ask_within(Bounds { version_max: 11, patience: PATIENCE }, &request).await.unwrap();
+    let asked = socket.call_within(Bounds { version_max: 11, timeout: TIMEOUT }, &request).await.unwrap();
     let response: ProduceResponse<'_> = socket.answer(asked).unwrap();
     assert_eq!(response.responses.iter().next().unwrap().partition_responses.iter().next().unwrap().error_code, 0);
 }

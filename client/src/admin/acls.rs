@@ -47,7 +47,7 @@ impl Admin {
             operation: filter.operation.code(),
             permission_type: filter.permission.code(),
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: DescribeAclsResponse<'_> = answer.read()?;
         check("DescribeAcls", response.error_code, response.error_message.as_deref())?;
         let mut rules = Vec::new();
@@ -83,7 +83,7 @@ impl Admin {
             permission_type: rule.permission.code(),
         };
         let request = CreateAclsRequest { creations: rules.iter().map(creation).collect() };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: CreateAclsResponse<'_> = answer.read()?;
         let results = response.results.iter();
         let answers = results.map(|result| check("CreateAcls", result.error_code, result.error_message.as_deref()));
@@ -106,7 +106,7 @@ impl Admin {
             permission_type: filter.permission.code(),
         };
         let request = DeleteAclsRequest { filters: filters.iter().map(selection).collect() };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: DeleteAclsResponse<'_> = answer.read()?;
         let answers = response.filter_results.iter().map(|result| {
             check("DeleteAcls", result.error_code, result.error_message.as_deref())?;

@@ -42,7 +42,7 @@ impl Admin {
             configuration_keys: Some(keys.into_iter().map(Cow::from).collect()),
         };
         let request = DescribeConfigsRequest { resources: vec![resource].into(), ..Default::default() };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: DescribeConfigsResponse<'_> = answer.read()?;
         let mut settings = BTreeMap::new();
         for result in &response.results {
@@ -82,7 +82,7 @@ impl Admin {
             configuration_keys: Some(vec![key.into()].into()),
         });
         let request = DescribeConfigsRequest { resources: resources.collect(), ..Default::default() };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: DescribeConfigsResponse<'_> = answer.read()?;
         let mut values = BTreeMap::new();
         for result in &response.results {

@@ -76,7 +76,7 @@ impl Admin {
             include_documentation: true,
         };
         let mut owner = self.owner(kind, name).await?;
-        let answer = owner.as_mut().unwrap_or(self).connection.ask(&request).await?;
+        let answer = owner.as_mut().unwrap_or(self).connection.call(&request).await?;
         let response: DescribeConfigsResponse<'_> = answer.read()?;
         let mut configs = BTreeMap::new();
         for result in &response.results {
@@ -124,7 +124,7 @@ impl Admin {
             AlterConfigsResource { resource_type: kind as i8, resource_name: name.into(), configs: alterable(changes) };
         let validate_only = effect == Effect::ValidateOnly;
         let request = IncrementalAlterConfigsRequest { resources: vec![resource].into(), validate_only };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
         let mut results = response.responses.iter();
         results.try_for_each(|one| check("IncrementalAlterConfigs", one.error_code, one.error_message.as_deref()))
@@ -136,7 +136,7 @@ impl Admin {
     /// See [`ClientError`]. Brokers before 4.1 list only client metrics.
     pub async fn config_resources(&mut self, kind: ResourceType) -> Result<Vec<String>, ClientError> {
         let request = ListConfigResourcesRequest { resource_types: vec![kind as i8].into() };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: ListConfigResourcesResponse<'_> = answer.read()?;
         check("ListConfigResources", response.error_code, None)?;
         let mut names: Vec<String> = response.config_resources.iter().map(|one| one.resource_name.into()).collect();

@@ -47,7 +47,7 @@ impl Admin {
     /// See [`ClientError`].
     pub async fn scram_credentials(&mut self) -> Result<BTreeMap<String, BTreeSet<ScramMechanism>>, ClientError> {
         const REQUEST: &str = "DescribeUserScramCredentials";
-        let answer = self.connection.ask(&DescribeUserScramCredentialsRequest { users: None }).await?;
+        let answer = self.connection.call(&DescribeUserScramCredentialsRequest { users: None }).await?;
         let response: DescribeUserScramCredentialsResponse<'_> = answer.read()?;
         check(REQUEST, response.error_code, response.error_message.as_deref())?;
         let mut found = BTreeMap::new();
@@ -85,7 +85,7 @@ impl Admin {
             deletions: delete.iter().map(deletion).collect(),
             upsertions: set.iter().map(upsertion).collect(),
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
         let answers = response.results.iter().map(|result| {
             let answer = check("AlterUserScramCredentials", result.error_code, result.error_message.as_deref());

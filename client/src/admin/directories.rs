@@ -34,7 +34,7 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn log_directories(&mut self) -> Result<Vec<LogDirectory>, ClientError> {
-        let answer = self.connection.ask(&DescribeLogDirsRequest { topics: None }).await?;
+        let answer = self.connection.call(&DescribeLogDirsRequest { topics: None }).await?;
         let response: DescribeLogDirsResponse<'_> = answer.read()?;
         check("DescribeLogDirs", response.error_code, None)?;
         let mut directories = Vec::new();
@@ -75,7 +75,7 @@ impl Admin {
                 .map(|(name, partitions)| AlterReplicaLogDirTopic { name: name.into(), partitions: partitions.into() });
             AlterReplicaLogDir { path: path.into(), topics: topics.collect() }
         });
-        let answer = self.connection.ask(&AlterReplicaLogDirsRequest { dirs: dirs.collect() }).await?;
+        let answer = self.connection.call(&AlterReplicaLogDirsRequest { dirs: dirs.collect() }).await?;
         let response: AlterReplicaLogDirsResponse<'_> = answer.read()?;
         let mut refused = BTreeMap::new();
         for topic in &response.results {

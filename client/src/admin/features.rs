@@ -39,7 +39,7 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn features(&mut self) -> Result<BTreeMap<String, Feature>, ClientError> {
-        read(&self.connection.ask_at_most(VERSION, &request()).await?)
+        read(&self.connection.call_up_to_version(VERSION, &request()).await?)
     }
 
     /// Sets the levels of features atomically.
@@ -59,11 +59,11 @@ impl Admin {
             ..FeatureUpdateKey::default()
         });
         let request = UpdateFeaturesRequest {
-            timeout_ms: self.connection.server_patience(),
+            timeout_ms: self.connection.server_timeout(),
             feature_updates: updates.collect(),
             validate_only: effect == Effect::ValidateOnly,
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: UpdateFeaturesResponse<'_> = answer.read()?;
         check("UpdateFeatures", response.error_code, response.error_message.as_deref())?;
         let mut results = response.results.iter();

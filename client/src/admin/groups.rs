@@ -61,7 +61,7 @@ impl Admin {
     /// If any broker fails to respond, because the list would be incomplete.
     pub async fn groups(&mut self) -> Result<BTreeMap<String, ListedGroup>, ClientError> {
         let request = ListGroupsRequest::default();
-        let listed = self.ask_all_brokers(&request, |answer| {
+        let listed = self.call_all_brokers(&request, |answer| {
             let response: ListGroupsResponse<'_> = answer.read()?;
             check("ListGroups", response.error_code, None)?;
             let groups = response.groups.iter().map(|group| {
@@ -79,13 +79,13 @@ impl Admin {
     /// See [`ClientError`].
     pub async fn group(&mut self, id: &str) -> Result<Option<Group>, ClientError> {
         let request = ConsumerGroupDescribeRequest { group_ids: vec![id.into()].into(), ..Default::default() };
-        match self.ask_group(id, i16::MAX, &request, read_consumer_group).await {
+        match self.call_group(id, i16::MAX, &request, read_consumer_group).await {
             Err(ClientError::NoCommonVersion { .. }) => {}
             Err(error) if matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion)) => {}
             described => return described.map(Some),
         }
         let request = DescribeGroupsRequest { groups: vec![id.into()].into(), ..Default::default() };
-        match self.ask_group(id, i16::MAX, &request, read_classic_group).await {
+        match self.call_group(id, i16::MAX, &request, read_classic_group).await {
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
             // Brokers before 4.0 describe a missing group as dead.
             described => described.map(|group| Some(group).filter(|group| group.state != "Dead")),
@@ -97,7 +97,7 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn group_offsets(&mut self, id: &str) -> Result<Offsets, ClientError> {
-        self.ask_group(id, offsets::FETCH_VERSION, &offsets::fetch_all(id), offsets::read_fetched).await
+        self.call_group(id, offsets::FETCH_VERSION, &offsets::fetch_all(id), offsets::read_fetched).await
     }
 
     /// Sets committed offsets of a group that has no members. Creates the group if necessary.
@@ -106,7 +106,7 @@ impl Admin {
     /// [`ClientError::Refused`] with `UnknownMemberId` when the group has members.
     pub async fn set_group_offsets(&mut self, id: &str, new: &Offsets) -> Result<(), ClientError> {
         let outsider = Membership::outside(id);
-        self.ask_group(id, offsets::COMMIT_VERSION, &offsets::commit(&outsider, new), offsets::read_committed).await
+        self.call_group(id, offsets::COMMIT_VERSION, &offsets::commit(&outsider, new), offsets::read_committed).await
     }
 
     /// Deletes a group's offsets for these partitions.
@@ -124,7 +124,7 @@ impl Admin {
             OffsetDeleteRequestTopic { name: topic.into(), partitions: partitions.collect() }
         });
         let request = OffsetDeleteRequest { group_id: id.into(), topics: topics.collect() };
-        let deleted = self.ask_group(id, i16::MAX, &request, |answer| {
+        let deleted = self.call_group(id, i16::MAX, &request, |answer| {
             let response: OffsetDeleteResponse<'_> = answer.read()?;
             check("OffsetDelete", response.error_code, None)?;
             for topic in &response.topics {
@@ -141,7 +141,7 @@ impl Admin {
     /// [`ClientError::Refused`] with a code such as `NonEmptyGroup` or `GroupIdNotFound`.
     pub async fn delete_group(&mut self, id: &str) -> Result<(), ClientError> {
         let request = DeleteGroupsRequest { groups_names: vec![id.into()].into() };
-        let deleted = self.ask_group(id, i16::MAX, &request, |answer| {
+        let deleted = self.call_group(id, i16::MAX, &request, |answer| {
             let response: DeleteGroupsResponse<'_> = answer.read()?;
             response
                 .results
@@ -151,14 +151,14 @@ impl Admin {
         deleted.await
     }
 
-    async fn ask_group<'a, Request: Message<'a>, T>(
+    async fn call_group<'a, Request: Message<'a>, T>(
         &mut self,
         id: &str,
         version_max: i16,
         request: &Request,
         read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        self.coordinators.ask(&self.leaders, (&Key::Group(id.to_owned()), version_max), request, read).await
+        self.coordinators.call(&self.leaders, (&Key::Group(id.to_owned()), version_max), request, read).await
     }
 }
 

@@ -102,7 +102,7 @@ impl Admin {
     pub async fn registered_brokers(&mut self) -> Result<Vec<Broker>, ClientError> {
         let include_fenced_brokers = self.connection.socket().await?.serves::<DescribeClusterRequest>(2);
         let answer =
-            self.connection.ask(&DescribeClusterRequest { include_fenced_brokers, ..Default::default() }).await?;
+            self.connection.call(&DescribeClusterRequest { include_fenced_brokers, ..Default::default() }).await?;
         let response: DescribeClusterResponse<'_> = answer.read()?;
         check("DescribeCluster", response.error_code, response.error_message.as_deref())?;
         let brokers = response.brokers.iter().map(|broker| Broker {
@@ -136,7 +136,7 @@ impl Admin {
     pub async fn metadata_log(&mut self) -> Result<MetadataLog, ClientError> {
         let partitions = vec![PartitionData { partition_index: 0 }].into();
         let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions };
-        let answer = self.connection.ask(&DescribeQuorumRequest { topics: vec![topic].into() }).await?;
+        let answer = self.connection.call(&DescribeQuorumRequest { topics: vec![topic].into() }).await?;
         let response: DescribeQuorumResponse<'_> = answer.read()?;
         check("DescribeQuorum", response.error_code, response.error_message.as_deref())?;
         let partition = response.topics.iter().find_map(|topic| topic.partitions.iter().next());
@@ -172,8 +172,8 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn describe_reassignments(&mut self) -> Result<BTreeMap<PartitionName, Reassignment>, ClientError> {
-        let request = ListPartitionReassignmentsRequest { timeout_ms: self.connection.server_patience(), topics: None };
-        let answer = self.connection.ask(&request).await?;
+        let request = ListPartitionReassignmentsRequest { timeout_ms: self.connection.server_timeout(), topics: None };
+        let answer = self.connection.call(&request).await?;
         let response: ListPartitionReassignmentsResponse<'_> = answer.read()?;
         check("ListPartitionReassignments", response.error_code, response.error_message.as_deref())?;
         let nodes = |ids: &Array<'_, i32>| ids.iter().map(NodeId).collect();
@@ -224,11 +224,11 @@ impl Admin {
         let topics =
             topics.map(|(name, partitions)| ReassignableTopic { name: name.into(), partitions: partitions.into() });
         let request = AlterPartitionReassignmentsRequest {
-            timeout_ms: self.connection.server_patience(),
+            timeout_ms: self.connection.server_timeout(),
             topics: topics.collect(),
             ..Default::default()
         };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: AlterPartitionReassignmentsResponse<'_> = answer.read()?;
         check("AlterPartitionReassignments", response.error_code, response.error_message.as_deref())?;
         let mut refused = BTreeMap::new();
@@ -249,7 +249,7 @@ impl Admin {
     /// See [`ClientError`].
     pub async fn remove_voter(&mut self, id: NodeId, directory: Uuid) -> Result<(), ClientError> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: id.0, voter_directory_id: directory };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: RemoveRaftVoterResponse<'_> = answer.read()?;
         let removed = check("RemoveRaftVoter", response.error_code, response.error_message.as_deref());
         unless_absent(removed, ErrorCode::VoterNotFound)
@@ -260,7 +260,7 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn unregister_broker(&mut self, id: NodeId) -> Result<(), ClientError> {
-        let answer = self.connection.ask(&UnregisterBrokerRequest { broker_id: id.0 }).await?;
+        let answer = self.connection.call(&UnregisterBrokerRequest { broker_id: id.0 }).await?;
         let response: UnregisterBrokerResponse<'_> = answer.read()?;
         let forgotten = check("UnregisterBroker", response.error_code, response.error_message.as_deref());
         unless_absent(forgotten, ErrorCode::BrokerIdNotRegistered)
@@ -271,7 +271,7 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn unregister_controller(&mut self, id: NodeId) -> Result<(), ClientError> {
-        let answer = self.connection.ask(&UnregisterControllerRequest { controller_id: id.0 }).await?;
+        let answer = self.connection.call(&UnregisterControllerRequest { controller_id: id.0 }).await?;
         let response: UnregisterControllerResponse<'_> = answer.read()?;
         let forgotten = check("UnregisterController", response.error_code, response.error_message.as_deref());
         unless_absent(forgotten, ErrorCode::ControllerIdNotRegistered)

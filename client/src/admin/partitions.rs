@@ -26,7 +26,7 @@ impl Admin {
         let wanted: BTreeMap<_, _> = partitions.into_iter().map(|name| (name.clone(), query)).collect();
         let topics: Vec<&str> = by_topic(&wanted).into_keys().collect();
         self.leaders.refresh(&topics, Missing::StaysMissing).await?;
-        let settings = ConsumerSettings { trouble_max: self.leaders.settings().patience, ..Default::default() };
+        let settings = ConsumerSettings { trouble_max: self.leaders.settings().timeout, ..Default::default() };
         let mut found = offsets::find(&mut self.leaders, wanted, &settings).await?;
         found.retain(|_, offset| 0 <= offset.0);
         Ok(found)
@@ -47,8 +47,8 @@ impl Admin {
                 DeleteRecordsTopic { name: name.into(), partitions: partitions.collect() }
             });
             let request =
-                DeleteRecordsRequest { topics: topics.collect(), timeout_ms: self.connection.server_patience() };
-            starts.extend(self.ask_broker(leader, &request, read_starts).await?);
+                DeleteRecordsRequest { topics: topics.collect(), timeout_ms: self.connection.server_timeout() };
+            starts.extend(self.call_broker(leader, &request, read_starts).await?);
         }
         Ok(starts)
     }

@@ -32,7 +32,7 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn quotas(&mut self) -> Result<BTreeMap<QuotaEntity, BTreeMap<String, f64>>, ClientError> {
-        let answer = self.connection.ask(&DescribeClientQuotasRequest::default()).await?;
+        let answer = self.connection.call(&DescribeClientQuotasRequest::default()).await?;
         let response: DescribeClientQuotasResponse<'_> = answer.read()?;
         check("DescribeClientQuotas", response.error_code, response.error_message.as_deref())?;
         let entries = response.entries.iter().flatten().map(|entry| {
@@ -67,7 +67,7 @@ impl Admin {
         });
         let request =
             AlterClientQuotasRequest { entries: entries.collect(), validate_only: effect == Effect::ValidateOnly };
-        let answer = self.connection.ask(&request).await?;
+        let answer = self.connection.call(&request).await?;
         let response: AlterClientQuotasResponse<'_> = answer.read()?;
         let refused = response.entries.iter().filter_map(|entry| {
             let error = check("AlterClientQuotas", entry.error_code, entry.error_message.as_deref()).err()?;

@@ -31,18 +31,18 @@ impl Admin {
     }
 
     /// Sends a request to every running broker. Retries while a broker is still loading its coordinators.
-    pub(super) async fn ask_all_brokers<'a, Request: Message<'a>, T>(
+    pub(super) async fn call_all_brokers<'a, Request: Message<'a>, T>(
         &mut self,
         request: &Request,
         read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
     ) -> Result<BTreeMap<NodeId, T>, ClientError> {
         self.leaders.refresh(&[], Missing::StaysMissing).await?;
-        let deadline = Instant::now() + self.leaders.settings().patience;
+        let deadline = Instant::now() + self.leaders.settings().timeout;
         let mut backoff = Backoff::new();
         let mut answers = BTreeMap::new();
         for broker in self.leaders.brokers().clone().into_keys() {
             let answer = loop {
-                match self.ask_broker(broker, request, &read).await {
+                match self.call_broker(broker, request, &read).await {
                     Err(error) if error.is_retriable() && Instant::now() < deadline => backoff.wait().await,
                     settled => break settled?,
                 }
@@ -53,14 +53,14 @@ impl Admin {
     }
 
     /// Sends a request, without retries, to a broker from the last metadata lookup.
-    pub(super) async fn ask_broker<'a, Request: Message<'a>, T>(
+    pub(super) async fn call_broker<'a, Request: Message<'a>, T>(
         &mut self,
         broker: NodeId,
         request: &Request,
         read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
         let mut connection = self.leaders.lend(broker);
-        let answer = connection.ask(request).await.and_then(|answer| read(&answer));
+        let answer = connection.call(request).await.and_then(|answer| read(&answer));
         self.leaders.take_back(broker, connection);
         answer
     }

@@ -104,7 +104,7 @@ impl Admin {
             duration_filter: filter.older_than.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX)),
             transactional_id_pattern: None,
         };
-        let listed = self.ask_all_brokers(&request, |answer| {
+        let listed = self.call_all_brokers(&request, |answer| {
             let response: ListTransactionsResponse<'_> = answer.read()?;
             check("ListTransactions", response.error_code, None)?;
             if let Some(state) = response.unknown_state_filters.iter().next() {
@@ -135,7 +135,7 @@ impl Admin {
     pub async fn transaction(&mut self, transactional_id: &str) -> Result<Option<Transaction>, ClientError> {
         let request = DescribeTransactionsRequest { transactional_ids: vec![transactional_id.into()].into() };
         let key = Key::Transaction(transactional_id.to_owned());
-        match self.coordinators.ask(&self.leaders, (&key, i16::MAX), &request, read_transaction).await {
+        match self.coordinators.call(&self.leaders, (&key, i16::MAX), &request, read_transaction).await {
             Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => Ok(None),
             described => described.map(Some),
         }
@@ -148,11 +148,11 @@ impl Admin {
     pub async fn fence_producer(&mut self, transactional_id: &str) -> Result<(), ClientError> {
         let request = InitProducerIdRequest {
             transactional_id: Some(transactional_id.into()),
-            transaction_timeout_ms: millis(self.leaders.settings().patience),
+            transaction_timeout_ms: millis(self.leaders.settings().timeout),
             ..InitProducerIdRequest::default()
         };
         let key = Key::Transaction(transactional_id.to_owned());
-        self.coordinators.ask(&self.leaders, (&key, INIT_PRODUCER_ID_VERSION), &request, read_identity).await.map(drop)
+        self.coordinators.call(&self.leaders, (&key, INIT_PRODUCER_ID_VERSION), &request, read_identity).await.map(drop)
     }
 
     /// Returns the producers that the leaders of these partitions remember.
@@ -169,7 +169,7 @@ impl Admin {
             let topics =
                 topics.map(|(name, numbers)| TopicRequest { name: name.into(), partition_indexes: numbers.into() });
             let request = DescribeProducersRequest { topics: topics.collect() };
-            producers.extend(self.ask_broker(leader, &request, read_producers).await?);
+            producers.extend(self.call_broker(leader, &request, read_producers).await?);
         }
         Ok(producers)
     }
@@ -203,7 +203,7 @@ impl Admin {
             Ok(())
         };
         for leader in self.by_leader(&BTreeSet::from([partition.clone()])).await?.into_keys() {
-            self.ask_broker(leader, &request, read).await?;
+            self.call_broker(leader, &request, read).await?;
         }
         Ok(())
     }

@@ -44,7 +44,7 @@ pub(super) enum Found {
 pub(super) type Answers = BTreeMap<PartitionName, Result<Found, ClientError>>;
 
 /// Fetches from these positions, each paired with its current leader epoch. `turn` counts the requests to this broker.
-pub(super) async fn ask(
+pub(super) async fn call(
     connection: &mut Connection,
     positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>,
     settings: &ConsumerSettings,
@@ -60,7 +60,7 @@ pub(super) async fn ask(
         ..FetchRequest::default()
     };
     let (throttle_time_ms, answers) = {
-        let answer = connection.ask_at_most(VERSION_WITH_NAMES, &request).await?;
+        let answer = connection.call_up_to_version(VERSION_WITH_NAMES, &request).await?;
         let response: FetchResponse<'_> = answer.read()?;
         (response.throttle_time_ms, answers(&response, positions.keys()))
     };

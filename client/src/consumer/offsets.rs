@@ -20,7 +20,7 @@ use crate::metadata::Missing;
 pub(super) type Answers = BTreeMap<PartitionName, Result<Offset, ClientError>>;
 
 /// Queries one broker about partitions that it leads.
-pub(super) async fn ask(
+pub(super) async fn call(
     connection: &mut Connection,
     partitions: &BTreeMap<PartitionName, OffsetQuery>,
     isolation: Isolation,
@@ -41,9 +41,9 @@ pub(super) async fn ask(
         replica_id: NodeId::NONE.0,
         isolation_level: isolation as i8,
         topics: topics.collect(),
-        timeout_ms: connection.server_patience(),
+        timeout_ms: connection.server_timeout(),
     };
-    let answer = connection.ask(&request).await?;
+    let answer = connection.call(&request).await?;
     let response: ListOffsetsResponse<'_> = answer.read()?;
     let mut offsets = Answers::new();
     for topic in &response.topics {
@@ -110,7 +110,7 @@ async fn find_once(
     }
     for (leader, partitions) in requests {
         let mut connection = leaders.lend(leader);
-        let answered = ask(&mut connection, &partitions, isolation).await;
+        let answered = call(&mut connection, &partitions, isolation).await;
         leaders.take_back(leader, connection);
         match answered {
             Ok(mut answers) => offsets.extend(partitions.into_keys().map(|name| {

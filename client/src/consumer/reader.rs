@@ -97,7 +97,7 @@ impl Reader {
     /// Reads until the task is aborted.
     pub(super) async fn run(mut self) {
         loop {
-            self.ask_leaders().await;
+            self.call_leaders().await;
             let topics: BTreeSet<&str> = self.partitions.keys().map(|(topic, _)| topic.as_str()).collect();
             let topics: Vec<&str> = topics.into_iter().collect();
             let has_failed = self.partitions.values().any(|partition| partition.state == State::Failed);
@@ -116,7 +116,7 @@ impl Reader {
     }
 
     /// Sends a request to each leader that has none in flight.
-    async fn ask_leaders(&mut self) {
+    async fn call_leaders(&mut self) {
         let mut requests: BTreeMap<NodeId, (BTreeMap<PartitionName, OffsetQuery>, Positions)> = BTreeMap::new();
         let mut leaderless = Vec::new();
         for (name, partition) in self.partitions.iter().filter(|(_, partition)| partition.state == State::Ready) {
@@ -284,9 +284,9 @@ async fn round(
 ) -> Round {
     connection.wait_until_unmuted(settings.trouble_max).await;
     let answer = if edges.is_empty() {
-        fetch::ask(&mut connection, &positions, &settings, turn).await.map(Answer::Fetched)
+        fetch::call(&mut connection, &positions, &settings, turn).await.map(Answer::Fetched)
     } else {
-        offsets::ask(&mut connection, &edges, settings.isolation).await.map(Answer::Offsets)
+        offsets::call(&mut connection, &edges, settings.isolation).await.map(Answer::Offsets)
     };
     Round { leader, connection, answer }
 }

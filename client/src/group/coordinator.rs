@@ -87,7 +87,7 @@ impl Coordinator {
             protocols: vec![JoinGroupRequestProtocol { name: PROTOCOL.into(), metadata: (&metadata).into() }].into(),
             ..JoinGroupRequest::default()
         };
-        let answer = self.ask_while_others_join(&request).await?;
+        let answer = self.call_during_rebalance(&request).await?;
         let response: JoinGroupResponse<'_> = answer.read()?;
         let joined = check("JoinGroup", response.error_code, None);
         let is_leader = response.leader == response.member_id;
@@ -125,21 +125,21 @@ impl Coordinator {
             assignments: assignments.into(),
             ..SyncGroupRequest::default()
         };
-        let answer = self.ask_while_others_join(&request).await?;
+        let answer = self.call_during_rebalance(&request).await?;
         let response: SyncGroupResponse<'_> = answer.read()?;
         check("SyncGroup", response.error_code, None)?;
         range::read_assignment(&response.assignment).map_err(|error| garbled("SyncGroup", error))
     }
 
     /// Sends a heartbeat. An error says whether this member must join again.
-    pub(super) async fn beat(&mut self) -> Result<(), ClientError> {
+    pub(super) async fn heartbeat(&mut self) -> Result<(), ClientError> {
         let request = HeartbeatRequest {
             group_id: self.group.clone().into(),
             generation_id: self.generation,
             member_id: self.member_id.clone().into(),
             ..HeartbeatRequest::default()
         };
-        let answer = self.connection().await?.ask(&request).await?;
+        let answer = self.connection().await?.call(&request).await?;
         let response: HeartbeatResponse = answer.read()?;
         check("Heartbeat", response.error_code, None)
     }
@@ -148,7 +148,7 @@ impl Coordinator {
     /// coordinator has sent it, and the time until the next heartbeat.
     ///
     /// Every heartbeat carries all fields, so a lost response needs no special handling.
-    pub(super) async fn consumer_beat(
+    pub(super) async fn send_consumer_heartbeat(
         &mut self,
         topics: &BTreeSet<String>,
         owned: &Assignment,
@@ -166,7 +166,7 @@ impl Coordinator {
             topic_partitions: Some(owned.collect()),
             ..self.consumer_heartbeat(self.generation)
         };
-        let answer = self.connection().await?.ask(&request).await?;
+        let answer = self.connection().await?.call(&request).await?;
         let response: ConsumerGroupHeartbeatResponse<'_> = answer.read()?;
         check("ConsumerGroupHeartbeat", response.error_code, response.error_message.as_deref())?;
         let assignment = response.assignment.map(|assignment| {
@@ -207,12 +207,12 @@ impl Coordinator {
             GroupProtocol::Classic => {
                 let (group_id, member_id) = (self.group.clone().into(), self.member_id.clone().into());
                 let request = LeaveGroupRequest { group_id, member_id, ..LeaveGroupRequest::default() };
-                let answer = self.connection().await?.ask_at_most(LEAVE_GROUP_VERSION, &request).await?;
+                let answer = self.connection().await?.call_up_to_version(LEAVE_GROUP_VERSION, &request).await?;
                 check("LeaveGroup", answer.read::<LeaveGroupResponse<'_>>()?.error_code, None)
             }
             GroupProtocol::Consumer => {
                 let request = self.consumer_heartbeat(LEAVE_EPOCH);
-                let answer = self.connection().await?.ask(&request).await?;
+                let answer = self.connection().await?.call(&request).await?;
                 let response: ConsumerGroupHeartbeatResponse<'_> = answer.read()?;
                 check("ConsumerGroupHeartbeat", response.error_code, response.error_message.as_deref())
             }
@@ -227,7 +227,7 @@ impl Coordinator {
         }
         // Use the last identity that the coordinator issued. Without one, this would count as an admin commit.
         let request = offsets::commit(&self.membership.borrow(), offsets);
-        offsets::read_committed(&self.connection().await?.ask_at_most(offsets::COMMIT_VERSION, &request).await?)
+        offsets::read_committed(&self.connection().await?.call_up_to_version(offsets::COMMIT_VERSION, &request).await?)
     }
 
     /// Returns the committed offsets of these partitions, omitting partitions that have none.
@@ -236,7 +236,7 @@ impl Coordinator {
             return Ok(Offsets::new());
         }
         let request = offsets::fetch_stable(&self.group, partitions);
-        offsets::read_fetched(&self.connection().await?.ask_at_most(offsets::FETCH_VERSION, &request).await?)
+        offsets::read_fetched(&self.connection().await?.call_up_to_version(offsets::FETCH_VERSION, &request).await?)
     }
 
     /// Discards the coordinator or the member id if this error shows that it is stale.
@@ -260,15 +260,15 @@ impl Coordinator {
 
     /// Sends a request that blocks until all members have joined, for up to the rebalance timeout. Fails with
     /// `NotCoordinator` once another broker has taken over.
-    async fn ask_while_others_join<'a, Request: Message<'a>>(
+    async fn call_during_rebalance<'a, Request: Message<'a>>(
         &mut self,
         request: &Request,
     ) -> Result<Answer<'_>, ClientError> {
-        let patience = self.settings.rebalance_max + self.settings.consumer.connection.patience;
+        let timeout = self.settings.rebalance_max + self.settings.consumer.connection.timeout;
         let address = self.connection().await?.addresses().to_vec();
         let connection = self.connection.as_mut().expect("the coordinator is known");
         tokio::select! {
-            answer = connection.ask_within(Bounds { version_max: i16::MAX, patience }, request) => answer,
+            answer = connection.call_within(Bounds { version_max: i16::MAX, timeout }, request) => answer,
             () = has_moved(&self.leaders, &self.group, &address, self.settings.heartbeat) => {
                 let message = format!("{} does not coordinate the group any more", address.join(","));
                 Err(ClientError::Refused { request: Request::NAME, code: ErrorCode::NotCoordinator, message })

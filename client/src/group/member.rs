@@ -168,7 +168,7 @@ impl Member {
 
     /// Returns the committed offsets. Retries for a while, because rejoining would interrupt all other members.
     async fn committed(&mut self, partitions: &BTreeSet<PartitionName>) -> Result<Offsets, ClientError> {
-        let deadline = Instant::now() + self.settings.consumer.connection.patience;
+        let deadline = Instant::now() + self.settings.consumer.connection.timeout;
         let mut backoff = Backoff::new();
         loop {
             match self.coordinator.committed(partitions).await {
@@ -206,7 +206,7 @@ impl Member {
     }
 
     async fn must_join_after_beat(&mut self) -> bool {
-        let Err(error) = self.coordinator.beat().await else { return false };
+        let Err(error) = self.coordinator.heartbeat().await else { return false };
         self.coordinator.learn(&error);
         tracing::debug!(%error, "heartbeat");
         // After a transient error, the next heartbeat shows whether this is still a member. After a permanent one the group will
@@ -262,7 +262,7 @@ impl Member {
 
     /// Commits offsets. Retries for a while if the coordinator is moving.
     async fn commit(&mut self, offsets: &Offsets) -> Result<(), ClientError> {
-        let deadline = Instant::now() + self.settings.consumer.connection.patience;
+        let deadline = Instant::now() + self.settings.consumer.connection.timeout;
         let mut backoff = Backoff::new();
         loop {
             match self.coordinator.commit(offsets).await {

@@ -262,11 +262,11 @@ async fn produce(
     delivery_max: Duration,
 ) -> Sent {
     connection.wait_until_unmuted(delivery_max).await;
-    let answer = ask(&mut connection, &topic, &batches, transaction).await;
+    let answer = call(&mut connection, &topic, &batches, transaction).await;
     Sent { leader, connection, batches, answer }
 }
 
-async fn ask(
+async fn call(
     connection: &mut Connection,
     topic: &str,
     batches: &Batches,
@@ -287,11 +287,11 @@ async fn ask(
     let request = ProduceRequest {
         transactional_id: transaction.map(|(id, _)| id.into()),
         acks: ALL,
-        timeout_ms: connection.server_patience(),
+        timeout_ms: connection.server_timeout(),
         topic_data: vec![topic].into(),
     };
     let (throttle_time_ms, answers) = {
-        let answer = connection.ask_at_most(version_max, &request).await?;
+        let answer = connection.call_up_to_version(version_max, &request).await?;
         let response: ProduceResponse<'_> = answer.read()?;
         (response.throttle_time_ms, answers(&response))
     };

@@ -65,7 +65,7 @@ impl Requests {
             ..InitProducerIdRequest::default()
         };
         let to = (&self.key, INIT_PRODUCER_ID_VERSION);
-        let identity = self.coordinators.ask(leaders, to, &request, read_identity).await?;
+        let identity = self.coordinators.call(leaders, to, &request, read_identity).await?;
         Ok(Identity { transaction: Some((self.transactional_id.clone(), self.protocol)), ..identity })
     }
 
@@ -95,7 +95,7 @@ impl Requests {
             codes.sort_by_key(|code| ErrorCode::from(*code) == ErrorCode::OperationNotAttempted);
             codes.into_iter().try_for_each(|code| check("AddPartitionsToTxn", code, None))
         };
-        self.coordinators.ask(leaders, (&self.key, ADD_PARTITIONS_VERSION), &request, read).await
+        self.coordinators.call(leaders, (&self.key, ADD_PARTITIONS_VERSION), &request, read).await
     }
 
     /// Adds a group's offsets to the transaction.
@@ -138,7 +138,7 @@ impl Requests {
             Ok(())
         };
         let (group, version) = (Key::Group(membership.group.clone()), self.version());
-        self.coordinators.ask(leaders, (&group, version), &request, read).await
+        self.coordinators.call(leaders, (&group, version), &request, read).await
     }
 
     async fn add_group(&mut self, leaders: &Leaders, identity: &Identity, group: &str) -> Result<(), ClientError> {
@@ -152,7 +152,7 @@ impl Requests {
             let response: AddOffsetsToTxnResponse = answer.read()?;
             check("AddOffsetsToTxn", response.error_code, None)
         };
-        self.coordinators.ask(leaders, (&self.key, i16::MAX), &request, read).await
+        self.coordinators.call(leaders, (&self.key, i16::MAX), &request, read).await
     }
 
     /// Commits or aborts the transaction. With protocol 2, `identity` gets the epoch for the next one.
@@ -173,7 +173,7 @@ impl Requests {
             check("EndTxn", response.error_code, None).map(|()| response)
         };
         let version = self.version();
-        let response = self.coordinators.ask(leaders, (&self.key, version), &request, read).await?;
+        let response = self.coordinators.call(leaders, (&self.key, version), &request, read).await?;
         if 0 <= response.producer_id {
             identity.id = ProducerId(response.producer_id);
             identity.epoch = ProducerEpoch(response.producer_epoch);

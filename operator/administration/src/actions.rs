@@ -14,7 +14,7 @@ use crate::connection::{connect, connect_for_plan};
 
 /// Carries out an action that goes to the brokers. Returns `None` for any other action. If the brokers reject several
 /// partitions, returns the first error.
-pub async fn carry_out(action: &Action) -> Option<Result<(), ClientError>> {
+pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
     Some(match action {
         Action::Configure { access, scope, settings, .. } => configure(access, *scope, settings).await,
         Action::SetDefaultQuotas { access, quotas, .. } => set_default_quotas(access, quotas).await,

@@ -23,10 +23,10 @@ pub(crate) async fn connect_for_plan(access: &Access) -> Result<Admin, ClientErr
     connect_within(access, Duration::from_secs(3), 32 * 1024 * 1024).await
 }
 
-async fn connect_within(access: &Access, patience: Duration, answer_bytes_max: usize) -> Result<Admin, ClientError> {
+async fn connect_within(access: &Access, timeout: Duration, answer_bytes_max: usize) -> Result<Admin, ClientError> {
     let tls = |credentials: &Arc<Credentials>| Tls::new(&credentials.authorities, Some(&credentials.identity));
     let tls = access.credentials.as_ref().map(tls).transpose()?;
-    let settings = Settings { client_id: "ottla-operator".to_owned(), patience, answer_bytes_max, tls, login: None };
+    let settings = Settings { client_id: "ottla-operator".to_owned(), timeout, answer_bytes_max, tls, login: None };
     let addresses: Vec<String> = access.address.split(',').map(str::to_owned).collect();
     Admin::connect(&addresses, settings).await
 }

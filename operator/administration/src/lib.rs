@@ -4,7 +4,7 @@
 //! Deliberately not here: decisions, which `ottla-plan` makes; Kubernetes, so that plans can be carried out without it;
 //! and the clock, which callers pass in.
 //!
-//! Reading order: [`answer`], [`carry_out`], [`topics`], [`users`], [`connect`].
+//! Reading order: [`answer`], [`execute`], [`topics`], [`users`], [`connect`].
 //!
 //! ```no_run
 //! # async fn example(access: ottla_plan::Access) -> Result<(), ottla_client::ClientError> {
@@ -29,6 +29,6 @@ mod questions;
 pub mod topics;
 pub mod users;
 
-pub use actions::carry_out;
+pub use actions::execute;
 pub use connection::connect;
 pub use questions::answer;

@@ -66,7 +66,7 @@ impl TopicResource for KafkaTopic {
 impl<R: TopicResource> Task<R> {
     /// Returns the verdict if it does not depend on the topic: the resource is paused, unmanaged, invalid or being
     /// deleted.
-    pub fn verdict_without_asking(&self, now: Timestamp) -> Option<Verdict<R>> {
+    pub fn early_verdict(&self, now: Timestamp) -> Option<Verdict<R>> {
         let plan = self.plan(&self.resource.to_kafka_topic(), None, now);
         (!plan.depends_on_topic).then(|| self.settled(plan))
     }
@@ -106,7 +106,7 @@ impl<R: TopicResource> Task<R> {
 }
 
 /// Reconciles the tasks in `open`, and moves each to `settled` when it is done. `open` must not contain tasks that have
-/// a [verdict without asking](Task::verdict_without_asking): their topic names may be invalid.
+/// a [early verdict](Task::early_verdict): their topic names may be invalid.
 ///
 /// # Errors
 /// When the brokers do not respond. `open` then holds the unsettled tasks.
@@ -144,7 +144,7 @@ pub async fn reconcile<R: TopicResource>(
             commands.insert(name, plan.commands);
             open.push(task);
         }
-        let mut refused = brokers::carry_out(admin, &commands).await?;
+        let mut refused = brokers::execute(admin, &commands).await?;
         for task in std::mem::take(open) {
             match refused.remove(task.resource.topic_name()) {
                 Some(error) => settled.push(task.refused(error, now())),
@@ -172,7 +172,7 @@ mod tests {
         let verdict = |annotation: &str, spec: Value| {
             let mut resource = KafkaTopic::new("streams", "orders", spec);
             resource.metadata.annotations = Some([(annotation.to_owned(), "true".to_owned())].into());
-            Task { resource: Arc::new(resource), siblings: Vec::new() }.verdict_without_asking(Timestamp(0))
+            Task { resource: Arc::new(resource), siblings: Vec::new() }.early_verdict(Timestamp(0))
         };
         assert!(verdict("any", json!({"partitions": 3})).is_none());
         assert!(verdict("any", json!({"topicName": "__consumer_offsets"})).is_none());

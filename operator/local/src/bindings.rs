@@ -49,7 +49,7 @@ fn reconcile(access: &KafkaAccess, kafkas: &[Kafka], users: &[KafkaUser], state:
     let observed = ObservedBinding { kafka: find(kafkas, &binding.kafka), user, credentials, secrets };
     let plan = binding.plan(access, &observed, now());
     let objects = &mut state.namespaces.entry(access.namespace().to_owned()).or_default().objects;
-    plan.actions.iter().try_for_each(|action| objects.carry_out(action)).map_err(io::Error::other)?;
+    plan.actions.iter().try_for_each(|action| objects.execute(action)).map_err(io::Error::other)?;
     Ok(plan.status)
 }
 

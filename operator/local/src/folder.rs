@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ottla_crds::Kafka;
 use ottla_plan::Access;
-use ottla_plan::ground::{Ground, LOOPBACK, Machine};
+use ottla_plan::platform::{LOOPBACK, Machine, Platform};
 use rustix::fs::{FlockOperation, flock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -139,7 +139,7 @@ impl Folder {
     }
 
     /// Returns whether the folder still exists.
-    pub(crate) fn is_there(&self) -> bool {
+    pub(crate) fn exists(&self) -> bool {
         self.path.join(LOCK).exists()
     }
 }
@@ -190,7 +190,7 @@ pub fn access(path: &Path, kafka: &Kafka) -> Result<Access, FolderError> {
     let namespace = state.namespaces.remove(kafka.namespace()).unwrap_or_default();
     let mut world = namespace.world();
     let machine = Machine { host: LOOPBACK, folder: String::new(), ports: namespace.ports() };
-    world.ground = Ground::Machine(machine);
+    world.platform = Platform::Machine(machine);
     Ok(Access::within(&world, kafka.name(), kafka.namespace()))
 }
 

@@ -115,7 +115,7 @@ impl Objects {
 
     /// Carries out an action on the stored objects. Claims and pods have folders and processes behind them, so deleting
     /// one only marks it as terminating.
-    pub(crate) fn carry_out(&mut self, action: &Action) -> Result<(), random::Unavailable> {
+    pub(crate) fn execute(&mut self, action: &Action) -> Result<(), random::Unavailable> {
         match action {
             Action::Apply(object) => {
                 if !self.0.contains_key(&object.key) {
@@ -228,8 +228,8 @@ mod tests {
         let asked = with(json!({"force": "true"}));
         let apply = |body| Action::Apply(Object { key: key.clone(), body });
         objects.bring(&key, asked.clone()).unwrap();
-        objects.carry_out(&apply(with(json!({"force": "false"})))).unwrap();
-        objects.carry_out(&apply(with(json!({})))).unwrap();
+        objects.execute(&apply(with(json!({"force": "false"})))).unwrap();
+        objects.execute(&apply(with(json!({})))).unwrap();
         objects.bring(&key, asked).unwrap();
         assert_eq!(objects.get(&key).unwrap()["metadata"]["annotations"], json!({}));
         objects.bring(&key, with(json!({"force": "again"}))).unwrap();
@@ -243,12 +243,12 @@ mod tests {
         objects.create(key.clone(), json!({"spec": {"volumeName": "data"}})).unwrap();
         let apply = |objects: &mut Objects, labels: Value| {
             let body = json!({"metadata": {"labels": labels}, "spec": {"size": 1}});
-            objects.carry_out(&Action::Apply(Object { key: key.clone(), body })).unwrap();
+            objects.execute(&Action::Apply(Object { key: key.clone(), body })).unwrap();
         };
         apply(&mut objects, json!({"a": "1", "b": "1"}));
         let annotation = "ottla.io/emptied";
         let annotate = Action::Annotate { key: key.clone(), annotation, value: Some("true".to_owned()) };
-        objects.carry_out(&annotate).unwrap();
+        objects.execute(&annotate).unwrap();
         apply(&mut objects, json!({"b": "2"}));
         let body = objects.get(&key).unwrap();
         assert_eq!(body["metadata"]["labels"], json!({"b": "2"}));

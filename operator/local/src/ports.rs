@@ -10,7 +10,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use ottla_plan::ground::Socket;
+use ottla_plan::platform::Socket;
 use tokio::net::TcpSocket;
 
 const STEP: u16 = 100;

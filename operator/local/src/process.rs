@@ -94,7 +94,7 @@ impl Process {
     }
 
     /// Returns whether the node has stopped.
-    pub(crate) fn is_over(&self) -> bool {
+    pub(crate) fn has_stopped(&self) -> bool {
         self.task.is_finished()
     }
 
@@ -273,7 +273,7 @@ fn write_files(folder: &Path, recipe: &Recipe) -> std::io::Result<()> {
 }
 
 /// Returns whether the node's HTTP endpoint responds with 200 OK.
-async fn is_healthy(address: &str, path: &str, patience: Duration) -> bool {
+async fn is_healthy(address: &str, path: &str, time_limit: Duration) -> bool {
     let ask = async {
         let mut stream = TcpStream::connect(address).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
@@ -282,7 +282,7 @@ async fn is_healthy(address: &str, path: &str, patience: Duration) -> bool {
         stream.read_exact(&mut line).await?;
         Ok::<_, std::io::Error>(line.ends_with(b" 200"))
     };
-    matches!(timeout(patience, ask).await, Ok(Ok(true)))
+    matches!(timeout(time_limit, ask).await, Ok(Ok(true)))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{CustomResource, resource::Marker};
-use ottla_plan::ground::Socket;
+use ottla_plan::platform::Socket;
 use ottla_plan::{Object, ObjectKey, ObjectKind, WantedNode, World, names, world};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -107,7 +107,7 @@ impl Namespace {
     }
 
     /// Records newly assigned ports.
-    pub(crate) fn give_ports(&mut self, ports: &BTreeMap<Socket, u16>) {
+    pub(crate) fn record_ports(&mut self, ports: &BTreeMap<Socket, u16>) {
         self.ports.extend(ports.iter().map(|(socket, given)| (socket.pod.clone(), socket.port, *given)));
     }
 
@@ -160,7 +160,7 @@ mod tests {
         let objects = &mut state.namespaces.entry("a".to_owned()).or_default().objects;
         objects.create(secret("created").key, json!({})).unwrap();
         for name in ["annotated", "generated"] {
-            objects.carry_out(&Action::Apply(secret(name))).unwrap();
+            objects.execute(&Action::Apply(secret(name))).unwrap();
         }
         state
             .import(&[listed("a", "annotated"), listed("a", "kept"), listed("a", "removed"), listed("b", "kept")])

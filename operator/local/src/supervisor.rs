@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use ottla_crds::Kafka;
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
-use ottla_plan::ground::{Ground, LOOPBACK, Machine};
+use ottla_plan::platform::{LOOPBACK, Machine, Platform};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::{Action, Answer, ObjectKind, Plan, Progress, Question, Settings, names, plan_kafka, world};
 use serde_json::Value;
@@ -124,7 +124,7 @@ pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()
     supervisor.begin().await;
     supervisor.take(manifests)?;
     supervisor.work(seen, stop).await;
-    match supervisor.folder.is_there() {
+    match supervisor.folder.exists() {
         true => supervisor.end().await,
         // The folder is gone, so there is nowhere to save the state. Dropping the processes stops them.
         false => Ok(()),
@@ -224,7 +224,7 @@ impl Supervisor {
                     () = self.changed.notified() => break,
                     () = sleep_until(deadline) => break,
                     () = sleep(POLL_INTERVAL) => {
-                        if !self.folder.is_there() {
+                        if !self.folder.exists() {
                             return tracing::error!("the folder {} was removed; stopping all nodes", self.folder.path().display());
                         }
                         let present = manifests::fingerprint(&self.options.files);
@@ -289,7 +289,7 @@ impl Supervisor {
                 continue;
             }
             tracing::debug!(cluster = kafka.name(), "{action}");
-            if let Err(why) = self.carry_out(&home, action).await? {
+            if let Err(why) = self.execute(&home, action).await? {
                 tracing::warn!(cluster = kafka.name(), "{action}: {why}");
                 progress.failed(action, Some(why));
             }
@@ -329,7 +329,7 @@ impl Supervisor {
         let namespace = self.state.namespaces.entry(home.to_owned()).or_default();
         let folder = self.folder.path().join(home).display().to_string();
         let mut world = namespace.world();
-        world.ground = Ground::Machine(Machine { host: self.options.host, folder, ports: namespace.ports() });
+        world.platform = Platform::Machine(Machine { host: self.options.host, folder, ports: namespace.ports() });
         for _ in 0..ROUNDS_MAX {
             let mut plan = plan_kafka(kafka, &self.manifests.pools, &world, &self.settings, now());
             if plan.questions.is_empty() {
@@ -353,7 +353,7 @@ impl Supervisor {
                 let host = self.options.host;
                 let taken = self.state.namespaces.values().flat_map(|namespace| namespace.ports().into_values());
                 let ports = ports::assign(sockets, &taken.collect(), self.folder.path(), |port| is_free(host, port));
-                self.state.namespaces.entry(home.to_owned()).or_default().give_ports(&ports);
+                self.state.namespaces.entry(home.to_owned()).or_default().record_ports(&ports);
                 Answer::Ports(ports)
             }
             Question::PrivateKey { size: KeySize::Authority | KeySize::Node, .. }
@@ -372,12 +372,12 @@ impl Supervisor {
     }
 
     /// Carries out one action. The inner error is a rejection by the brokers.
-    async fn carry_out(&mut self, home: &str, action: &Action) -> Result<Result<(), String>, LocalError> {
-        if let Some(done) = ottla_administration::carry_out(action).await {
+    async fn execute(&mut self, home: &str, action: &Action) -> Result<Result<(), String>, LocalError> {
+        if let Some(done) = ottla_administration::execute(action).await {
             return Ok(done.map_err(|error| error.to_string()));
         }
         let namespace = self.state.namespaces.entry(home.to_owned()).or_default();
-        namespace.objects.carry_out(action)?;
+        namespace.objects.execute(action)?;
         let target = action.target();
         if let Action::RestartPod { pod, reasons, .. } = action {
             let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();

@@ -77,7 +77,7 @@ async fn work(
     for topic in topics {
         let rivals = topics.iter().filter(|other| !Arc::ptr_eq(other, topic) && topic_name(other) == topic_name(topic));
         let task = Task { resource: Arc::clone(topic), siblings: rivals.cloned().collect() };
-        match task.verdict_without_asking(now()) {
+        match task.early_verdict(now()) {
             Some(verdict) => verdicts.push(verdict),
             None => open.push(task),
         }

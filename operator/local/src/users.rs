@@ -9,7 +9,7 @@ use ottla_client::ClientError;
 use ottla_crds::{Kafka, KafkaUser, Kind};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
-    Circumstances, ClientsCa, Fresh, ObservedUser, UserPlan, plan_user, secrets, user_failed, user_unserved,
+    ClientsCa, Fresh, Inputs, ObservedUser, UserPlan, plan_user, secrets, user_failed, user_unserved,
 };
 use ottla_plan::{Access, ObjectKind, Settings, names};
 use tokio::time::Instant;
@@ -98,7 +98,7 @@ async fn work(
     let ca =
         ClientsCa::secrets(kafka.name()).map(|name| state.object(kafka.namespace(), &ObjectKind::Secret.named(name)));
     let (clients_ca, settings) = (ClientsCa::read(kafka.name(), &ca, controller), Settings::default());
-    let around = Circumstances { controller, clients_ca: &clients_ca, settings: &settings, fresh: Fresh::RANDOM };
+    let around = Inputs { controller, clients_ca: &clients_ca, settings: &settings, fresh: Fresh::RANDOM };
     let (mut plans, mut changes) = (Vec::new(), BTreeMap::new());
     for user in users {
         let (own, source) = secrets(user, controller);
@@ -138,7 +138,7 @@ fn settle(user: &mut KafkaUser, plan: UserPlan, refused: Option<&ClientError>, s
         tracing::debug!("{issued}");
     }
     let objects = &mut state.namespaces.entry(user.namespace().to_owned()).or_default().objects;
-    match plan.secret.as_ref().map_or(Ok(()), |action| objects.carry_out(action)) {
+    match plan.secret.as_ref().map_or(Ok(()), |action| objects.execute(action)) {
         Ok(()) => plan.status.into_iter().for_each(|status| state.report(user, status)),
         Err(error) => {
             let status = user_failed(user, &error.to_string(), now());

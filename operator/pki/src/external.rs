@@ -23,7 +23,7 @@ use crate::term::{self, Term};
 
 /// Why a certificate of an external authority cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum Unfit {
+pub enum UnusableCertificate {
     /// Its subject, which determines its rights on the nodes, is not the requested one.
     #[error("its subject must be \"{wanted}\" (got \"{found}\"); let the issuer keep the requested subject")]
     Subject {
@@ -91,25 +91,25 @@ impl Authority {
     ///
     /// # Errors
     /// When it differs from the request, or nodes would reject it.
-    pub fn accept(&self, issued: Identity, wanted: &Wanted, now: Timestamp) -> Result<Identity, Unfit> {
+    pub fn accept(&self, issued: Identity, wanted: &Wanted, now: Timestamp) -> Result<Identity, UnusableCertificate> {
         let own = &issued.chain[0];
         let subject = format!("O={ORGANIZATION}, CN={}", wanted.common_name);
         if own.subject != subject {
-            return Err(Unfit::Subject { wanted: subject, found: own.subject.clone() });
+            return Err(UnusableCertificate::Subject { wanted: subject, found: own.subject.clone() });
         }
         if let Some(missing) = wanted.names.difference(&own.names).next() {
-            return Err(Unfit::Name(missing.clone()));
+            return Err(UnusableCertificate::Name(missing.clone()));
         }
         if own.expires <= now {
-            return Err(Unfit::Expired(term::text(own.expires)));
+            return Err(UnusableCertificate::Expired(term::text(own.expires)));
         }
         verify(&issued.chain, &self.chain, now).map_err(|error| match error {
-            webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => Unfit::Foreign,
+            webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => UnusableCertificate::Foreign,
             // The error's own text contains the current time, and a condition must not change with every pass.
             webpki::Error::CertNotValidYet { .. } | webpki::Error::CertExpired { .. } => {
-                Unfit::Refused("its chain is outside its validity period".to_owned())
+                UnusableCertificate::Refused("its chain is outside its validity period".to_owned())
             }
-            other => Unfit::Refused(other.to_string()),
+            other => UnusableCertificate::Refused(other.to_string()),
         })?;
         Ok(Identity { generation: self.certificate_generation.filter(|_| self.phase() != Phase::Trust), ..issued })
     }

@@ -6,7 +6,7 @@
 //!
 //! One pass of the operator over an authority that it manages:
 //! 1. [`Authority::read`] the two Secrets and the pods' annotations ([`Carried`]),
-//! 2. [`Authority::decide_renewal`], [`Authority::carry_out`], [`Authority::without_outdated`],
+//! 2. [`Authority::decide_renewal`], [`Authority::execute`], [`Authority::without_outdated`],
 //! 3. write [`Authority::key_secret`] and after it [`Authority::certificate_secret`],
 //! 4. for each node and the operator [`Authority::decide_identity`], and [`Signer::issue`] where one is due,
 //! 5. annotate each pod with the new generations once its node has loaded these certificates; the next pass continues
@@ -29,7 +29,7 @@
 //! let authority = Authority::read(Role::Cluster, &stored.0, &stored.1, Vec::new())?;
 //! let renewal = authority.decide_renewal(&upkeep, now);
 //! assert_eq!(renewal, Renewal::Create);
-//! let authority = authority.carry_out(&renewal, upkeep.term, now, || PrivateKey::generate(KeySize::Authority))?;
+//! let authority = authority.execute(&renewal, upkeep.term, now, || PrivateKey::generate(KeySize::Authority))?;
 //! assert!(authority.certificate_secret().data.contains_key("ca.crt"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -53,7 +53,7 @@ mod term;
 pub use authority::{Authority, Role};
 pub use certificate::Certificate;
 pub use due::Due;
-pub use external::Unfit;
+pub use external::UnusableCertificate;
 pub use fault::{CryptoError, Fault, Problem};
 pub use issue::{Identity, ORGANIZATION, Signer, Wanted};
 pub use key::{KeySize, PrivateKey};

@@ -117,7 +117,7 @@ impl Authority {
     ///
     /// # Errors
     /// When no key can be generated, the new key equals the current one, or the certificate cannot be signed.
-    pub fn carry_out(
+    pub fn execute(
         mut self,
         renewal: &Renewal,
         term: Term,

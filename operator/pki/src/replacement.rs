@@ -105,7 +105,7 @@ impl Authority {
 
     /// Returns the time at which nodes will stop trusting each other if a key replacement stays stuck. Returns `None`
     /// before the last third of the previous certificate's renewal period.
-    pub fn parts_nodes_at(&self, term: Term, now: Timestamp) -> Option<Timestamp> {
+    pub fn trust_ends_at(&self, term: Term, now: Timestamp) -> Option<Timestamp> {
         let expires = self.previous(now)?.1[0].expires;
         term.is_urgent(expires, now).then_some(expires)
     }

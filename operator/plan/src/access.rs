@@ -9,9 +9,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::certificates::stored;
-use crate::ground;
 use crate::names;
 use crate::object::ObjectKind;
+use crate::platform;
 use crate::question::Inquiry;
 use crate::render;
 use crate::world::{self, World};
@@ -48,9 +48,9 @@ impl Access {
 
 /// Returns the access to any ready broker of a cluster.
 pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) -> Access {
-    let pods = inquiry.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
+    let pods = inquiry.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
     let is_plaintext = pods.into_iter().any(|(_, pod)| !render::has_certificates(pod));
-    let address = match inquiry.world.ground.machine() {
+    let address = match inquiry.world.platform.machine() {
         None => format!("{}.{namespace}.svc:{}", names::bootstrap_service(cluster), names::REPLICATION_PORT),
         Some(_) => brokers(cluster, inquiry.world),
     };
@@ -60,11 +60,12 @@ pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) 
 /// Returns the addresses of the brokers on one machine, ready brokers first.
 fn brokers(cluster: &str, world: &World) -> String {
     let is_broker = |pod: &Value| world::label(pod, names::BROKER_ROLE) == Some("true");
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster) && is_broker(pod));
+    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster) && is_broker(pod));
     let mut pods: Vec<(bool, &str)> = pods.map(|(name, pod)| (!world::is_ready(pod), name)).collect();
     pods.sort_unstable();
-    let address =
-        |(_, pod): (bool, &str)| format!("{}:{}", ground::LOOPBACK, world.ground.port(pod, names::REPLICATION_PORT));
+    let address = |(_, pod): (bool, &str)| {
+        format!("{}:{}", platform::LOOPBACK, world.platform.port(pod, names::REPLICATION_PORT))
+    };
     pods.into_iter().map(address).collect::<Vec<_>>().join(",")
 }
 
@@ -77,8 +78,8 @@ pub(crate) fn to_node(cluster: &str, namespace: &str, pod: &str, inquiry: &Inqui
 pub(crate) fn to_port(cluster: &str, namespace: &str, pod: &str, port: u16, inquiry: &Inquiry<'_>) -> Access {
     let found = inquiry.world.named(ObjectKind::Pod, pod);
     let is_plaintext = found.is_some_and(|pod| !render::has_certificates(pod));
-    let ground = &inquiry.world.ground;
-    let address = format!("{}:{}", ground.host(cluster, namespace, pod), ground.port(pod, port));
+    let platform = &inquiry.world.platform;
+    let address = format!("{}:{}", platform.host(cluster, namespace, pod), platform.port(pod, port));
     access(address, cluster, is_plaintext, inquiry)
 }
 

@@ -17,18 +17,18 @@ use serde_json::Value;
 use self::admission::admitted_host;
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
-use crate::ground;
 use crate::hosts;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::names;
 use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::Wait;
+use crate::platform;
 use crate::question::Inquiry;
 use crate::world::{self, World};
 
 /// How long a new broker waits for its address, from the creation of the Service or route. Most load balancers take
 /// less.
-const PATIENCE_MS: i64 = 60_000;
+const GRACE_MS: i64 = 60_000;
 /// The polling interval for routes without a host. Routes are not watched.
 const ROUTE_MS: i64 = 10_000;
 /// The port at which routers accept TLS.
@@ -67,14 +67,14 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, now: Timestam
             }
             admission::check(cluster, &listener, inquiry.world, findings);
             let (is_open, lacking) = find_brokers(cluster, &mut listener, inquiry.world);
-            let is_patient = |missing: &Missing| missing.since.is_none_or(|since| now.0 < since.0 + PATIENCE_MS);
-            if let Some(first) = lacking.iter().find(|missing| !is_patient(missing)) {
+            let is_in_grace = |missing: &Missing| missing.since.is_none_or(|since| now.0 < since.0 + GRACE_MS);
+            if let Some(first) = lacking.iter().find(|missing| !is_in_grace(missing)) {
                 let reason = if is_open { Reason::ListenerIncomplete } else { Reason::ListenerNotOpened };
                 findings.warn(&Subject::Kafka, reason, complaint(&listener, first, is_open));
             }
             let awaits_router = lacking.iter().any(|missing| missing.source.kind.is_route() && missing.since.is_some());
             outcome.look_at(awaits_router.then_some(Timestamp(now.0 + ROUTE_MS)));
-            missing.extend(lacking.into_iter().filter(is_patient));
+            missing.extend(lacking.into_iter().filter(is_in_grace));
             if !is_open {
                 cluster.awaited.push(listener);
                 continue;
@@ -233,10 +233,10 @@ fn last(cluster: &Cluster, pool: &Pool, node: &Node, listener: &Listener, world:
 
 /// Returns the bootstrap addresses of a listener.
 fn find_bootstrap(cluster: &Cluster, listener: &Listener, world: &World) -> Vec<Address> {
-    if let Some(machine) = cluster.ground.machine() {
+    if let Some(machine) = cluster.platform.machine() {
         let of_node = |(_, node): (&Pool, &Node)| Address {
             host: machine.host.to_string(),
-            port: cluster.ground.port(&node.pod, listener.port),
+            port: cluster.platform.port(&node.pod, listener.port),
         };
         return brokers(cluster).map(of_node).collect();
     }
@@ -276,7 +276,7 @@ fn service_host(cluster: &Cluster, listener: &Listener, service: &str) -> String
 
 /// Returns the name by which clients of an internal listener reach a pod.
 pub(crate) fn pod_host(cluster: &Cluster, listener: &Listener, pod: &str) -> String {
-    qualified(cluster, listener, cluster.ground.host(&cluster.name, &cluster.namespace, pod))
+    qualified(cluster, listener, cluster.platform.host(&cluster.name, &cluster.namespace, pod))
 }
 
 /// Appends the service domain if the listener asks for it.
@@ -312,7 +312,7 @@ fn hold_new_nodes(cluster: &mut Cluster, missing: &[Missing], world: &World, out
         let Some((place, missing)) = first.filter(|(place, _)| *place < pool.started) else { continue };
         pool.started = place;
         outcome.waits.push(Wait::Address(missing.pod.clone(), missing.source.clone()));
-        outcome.look_at(missing.since.map(|since| Timestamp(since.0 + PATIENCE_MS)));
+        outcome.look_at(missing.since.map(|since| Timestamp(since.0 + GRACE_MS)));
     }
 }
 
@@ -372,5 +372,5 @@ pub(crate) fn service_names(cluster: &Cluster, service: &str) -> [String; 4] {
 
 /// Formats an address as `host:port`.
 pub(crate) fn text(address: &Address) -> String {
-    format!("{}:{}", ground::host_text(&address.host), address.port)
+    format!("{}:{}", platform::host_text(&address.host), address.port)
 }

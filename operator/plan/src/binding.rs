@@ -12,7 +12,7 @@ use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 pub use self::listener::ClientListener;
-use crate::difference::is_as_wanted;
+use crate::difference::is_up_to_date;
 use crate::document::{Document, Place};
 use crate::finding::{Finding, Findings, Reason, Subject};
 use crate::model::Metadata;
@@ -169,7 +169,7 @@ impl Binding {
             );
             return BindingPlan { actions: Vec::new(), status: failed(refusal(Reason::MissingResource, why)) };
         }
-        let is_written = present.is_some_and(|present| is_as_wanted(&wanted, &present.body));
+        let is_written = present.is_some_and(|present| is_up_to_date(&wanted, &present.body));
         let mut actions = Vec::from_iter((!is_written).then_some(Action::Apply(wanted)));
         actions.extend(own.filter(|secret| secret.key != self.secret).map(delete));
         let mut conditions = vec![json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "Ready"})];

@@ -59,7 +59,7 @@ pub(crate) struct Certificates {
 }
 
 /// The result of reading a CA.
-enum Known {
+enum CaState {
     /// Not known until a question is answered.
     Nothing,
     /// One of its Secrets cannot be read, for this reason.
@@ -86,20 +86,20 @@ pub(crate) fn decide(
             }
             None => keep(cluster, role, carried, inquiry, now, findings, &mut certificates),
         };
-        if let Known::Whole(authority) = &known {
+        if let CaState::Whole(authority) = &known {
             warn_of_parting(cluster, role, authority, &pods, now, findings);
             certificates.replacing.extend(authority.trusts_other_keys().then_some(role));
         }
         known
     });
     let fault = match &clients_ca {
-        Known::Nothing => None,
-        Known::Broken(fault) => Some(fault.clone()),
-        Known::Whole(_) if cluster.clients_ca.cert_manager.is_some() => None,
-        Known::Whole(authority) => authority.signer(now).err().map(|fault| fault.to_string()),
+        CaState::Nothing => None,
+        CaState::Broken(fault) => Some(fault.clone()),
+        CaState::Whole(_) if cluster.clients_ca.cert_manager.is_some() => None,
+        CaState::Whole(authority) => authority.signer(now).err().map(|fault| fault.to_string()),
     };
     certificates.carried = match &clients_ca {
-        Known::Whole(authority) if fault.is_none() => {
+        CaState::Whole(authority) if fault.is_none() => {
             Carried { trusts: authority.key_generation(), uses: None }.annotations(Role::Clients)
         }
         _ => remembered(cluster, Role::Clients, inquiry.world),
@@ -143,14 +143,14 @@ fn read_named_secrets(
 
 /// Returns the generations of an authority that each pod of a cluster is known to have loaded.
 pub(crate) fn carried_by_pods<'a>(cluster: &str, role: Role, world: &'a World) -> BTreeMap<&'a str, Carried> {
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
+    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
     pods.map(|(name, pod)| (name, Carried::read(role, &annotations(pod)))).collect()
 }
 
 /// Closes listeners with TLS client authentication if no clients CA is available to verify users.
 fn close_without_authority(
     cluster: &mut Cluster,
-    clients_ca: &Known,
+    clients_ca: &CaState,
     complaint: &str,
     inquiry: &Inquiry<'_>,
     findings: &mut Findings,
@@ -161,7 +161,7 @@ fn close_without_authority(
     };
     let mut brokers = cluster.pools.iter().filter(|pool| pool.is_broker);
     let is_trusted = match clients_ca {
-        Known::Whole(authority) if authority.trusted().next().is_some() => true,
+        CaState::Whole(authority) if authority.trusted().next().is_some() => true,
         _ => brokers.all(|pool| is_known(names::pool_certificates(&cluster.name, &pool.name))),
     };
     cluster.keep_open(|listener| {
@@ -187,7 +187,7 @@ fn warn_of_parting(
     now: Timestamp,
     findings: &mut Findings,
 ) {
-    let Some(at) = authority.parts_nodes_at(cluster.authority(role).term, now) else { return };
+    let Some(at) = authority.trust_ends_at(cluster.authority(role).term, now) else { return };
     let behind = pods.iter().filter(|(_, carried)| !authority.is_trusted_by(carried)).map(|(name, _)| *name);
     let behind = behind.collect::<Vec<_>>().join(", ");
     let message = format!(
@@ -208,7 +208,7 @@ fn keep(
     now: Timestamp,
     findings: &mut Findings,
     certificates: &mut Certificates,
-) -> Known {
+) -> CaState {
     let wanted = cluster.authority(role);
     let names = names::authority(&cluster.name, role);
     let plan = |secrets: [Secret; 2], certificates: &mut Certificates| {
@@ -218,22 +218,22 @@ fn keep(
     };
     let [Some(key), Some(certificate)] = names.each_ref().map(|name| stored(inquiry, name)) else {
         plan(names.map(Secret::named), certificates);
-        return Known::Nothing;
+        return CaState::Nothing;
     };
     let (key, certificate) = match (key, certificate) {
         (Ok(key), Ok(certificate)) => (key, certificate),
-        (Err(why), _) | (_, Err(why)) => return Known::Broken(why),
+        (Err(why), _) | (_, Err(why)) => return CaState::Broken(why),
     };
     let authority = match Authority::read(role, &certificate, &key, pods) {
         Ok(authority) => authority,
-        Err(fault) => return Known::Broken(fault.to_string()),
+        Err(fault) => return CaState::Broken(fault.to_string()),
     };
     if !wanted.is_kept {
-        return Known::Whole(Box::new(authority));
+        return CaState::Whole(Box::new(authority));
     }
     let Some(authority) = recover(authority, role, cluster, inquiry) else {
         plan(names.map(Secret::named), certificates);
-        return Known::Nothing;
+        return CaState::Nothing;
     };
     let renewal = authority.decide_renewal(&upkeep(cluster, role, now), now);
     let needs_key = matches!(renewal, Renewal::Create | Renewal::ReplaceKey(_));
@@ -241,7 +241,7 @@ fn keep(
         if needs_key { inquiry.private_key(&names[0], algorithm::size(cluster, KeySize::Authority)) } else { None };
     if needs_key && new_key.is_none() {
         plan(names.map(Secret::named), certificates);
-        return Known::Nothing;
+        return CaState::Nothing;
     }
     match &renewal {
         Renewal::Unneeded => {}
@@ -253,11 +253,11 @@ fn keep(
         _ => certificates.issued.push(format!("Secret {}: {renewal}", names[1])),
     }
     let new_key = || Ok(new_key.expect("it was asked for when a renewal needs it"));
-    let authority = match authority.carry_out(&renewal, wanted.term, now, new_key) {
+    let authority = match authority.execute(&renewal, wanted.term, now, new_key) {
         Ok(authority) => authority.without_outdated(now),
         Err(error) => {
             findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, format!("Secret {}: {error}", names[1]));
-            return Known::Nothing;
+            return CaState::Nothing;
         }
     };
     let mut secrets = [
@@ -268,7 +268,7 @@ fn keep(
     plan(secrets, certificates);
     let expires = authority.trusted().next().map(|certificate| certificate.expires);
     certificates.is_due_at(expires.map(|expires| wanted.term.renewal_of(expires)));
-    Known::Whole(Box::new(authority))
+    CaState::Whole(Box::new(authority))
 }
 
 /// Recovers lost cluster CA certificates from the Secrets of the nodes, which still trust them. A new CA without them

@@ -37,7 +37,7 @@ pub(crate) fn changes(objects: &[Object], world: &World) -> Changes {
                     let uid = world::uid(observed).to_owned();
                     changes.actions.push(Action::Replace { key: object.key.clone(), uid, because });
                 }
-                None if is_as_wanted(object, observed) => {}
+                None if is_up_to_date(object, observed) => {}
                 None => changes.actions.push(Action::Apply(object.clone())),
             },
             None => changes.actions.push(Action::Apply(object.clone())),
@@ -58,7 +58,7 @@ pub(crate) fn prune(objects: &[Object], cluster: &str, owner: &str, world: &Worl
     };
     let observed = world.iter().filter(|(key, body)| {
         is_pruned(key.kind)
-            && world::is_marked_ours(body, cluster)
+            && world::has_our_labels(body, cluster)
             && world::is_owned_by(body, owner)
             && !world::is_terminating(body)
             && objects.iter().all(|object| object.key != **key)
@@ -89,7 +89,7 @@ fn fixed_difference(object: &Object, observed: &Value) -> Option<String> {
 }
 
 /// Returns whether an observed object is up to date, or as close to that as admission control allows.
-pub fn is_as_wanted(object: &Object, observed: &Value) -> bool {
+pub fn is_up_to_date(object: &Object, observed: &Value) -> bool {
     let remembered = world::annotation(observed, names::ADMITTED);
     world::annotation(&object.body, names::APPLIED) == world::annotation(observed, names::APPLIED)
         && (contains(observed, &object.body)
@@ -116,7 +116,7 @@ pub fn admitted(object: &Object, written: &Value) -> Option<String> {
 pub(crate) fn changed_on_admission<'a>(objects: &'a [Object], world: &World) -> Vec<(&'a ObjectKey, String)> {
     let changed = |object: &'a Object| {
         let observed = world.get(&object.key)?;
-        (is_as_wanted(object, observed) && !contains(observed, &object.body))
+        (is_up_to_date(object, observed) && !contains(observed, &object.body))
             .then(|| (&object.key, first_difference(&object.body, observed)))
     };
     objects.iter().filter_map(changed).collect()

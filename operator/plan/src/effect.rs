@@ -1,19 +1,19 @@
-//! Decides whether a configuration value has any effect on our brokers, using the `honoured` column of the key table in
+//! Decides whether a configuration value has any effect on our brokers, using the `support` column of the key table in
 //! `ottla-config`.
 //!
 //! Callers put the field's path in front of the returned text and report it.
 
-use ottla_config::key::{Honoured, Key};
+use ottla_config::key::{Key, Support};
 use ottla_config::value::Value;
 
 /// Returns why a value has no effect. Returns `None` if it has one, or if it is the default.
-pub(crate) fn why_none(key: &Key, value: &Value) -> Option<String> {
+pub(crate) fn why_no_effect(key: &Key, value: &Value) -> Option<String> {
     let is_default = *value == key.default_value();
-    match key.honoured {
+    match key.support {
         _ if is_default => None,
-        Honoured::NoEffect(why) => Some(format!("has no effect: {why}")),
-        Honoured::NotYet(what) => Some(format!("has no effect yet: {what} is not built")),
-        Honoured::By(_) => None,
+        Support::NoEffect(why) => Some(format!("has no effect: {why}")),
+        Support::NotYet(what) => Some(format!("has no effect yet: {what} is not built")),
+        Support::By(_) => None,
     }
 }
 
@@ -26,7 +26,7 @@ mod tests {
     fn the_table_and_the_value_decide() {
         let of_topic = |name: &str, text: &str| {
             let key = catalogue::topic_key(name).unwrap();
-            why_none(key, &key.parse(text).unwrap())
+            why_no_effect(key, &key.parse(text).unwrap())
         };
         assert_eq!(of_topic("retention.ms", "5"), None);
         assert_eq!(of_topic("remote.log.copy.disable", "FALSE"), None, "what holds anyway needs no word");
@@ -35,6 +35,6 @@ mod tests {
             "has no effect yet: tiered storage is not built"
         );
         let key = catalogue::broker_key("num.network.threads").unwrap();
-        assert!(why_none(key, &key.parse("9").unwrap()).unwrap().starts_with("has no effect: "));
+        assert!(why_no_effect(key, &key.parse("9").unwrap()).unwrap().starts_with("has no effect: "));
     }
 }

@@ -70,7 +70,7 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let present: Vec<&Value> = claims.iter().filter_map(|(claim, _)| *claim).collect();
     let staying: Vec<&Value> = present.iter().copied().filter(|claim| !world::is_terminating(claim)).collect();
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(kafka.name(), &pool.name));
-    let config = config.filter(|config| world::is_marked_ours(config, kafka.name()));
+    let config = config.filter(|config| world::has_our_labels(config, kafka.name()));
     let recorded = config.and_then(|config| record(kafka, config, &present)).or_else(|| inherited.clone());
     let is_old = is_older_than_record(kafka, config, &staying);
     let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
@@ -159,7 +159,7 @@ fn decide_without_disks(
     let pods: Vec<(&str, &Value)> = pods.chain(departing.iter().copied()).collect();
     let is_of_founder = |config: &&Value| validate::configured_pods(config).iter().any(|(pod, _)| pod == founder);
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-    let config = configs.filter(|config| world::is_marked_ours(config, kafka.name())).find(is_of_founder);
+    let config = configs.filter(|config| world::has_our_labels(config, kafka.name())).find(is_of_founder);
     let annotated = |key: &str| config.and_then(|config| world::annotation(config, key));
     // The record of a deleted pool is no longer updated, so it counts only while one of its pods lives.
     let inherited = inherited(kafka, pools, world).filter(|record| pods.iter().any(|(_, pod)| is_listed(record, pod)));
@@ -269,7 +269,7 @@ fn deleted_configs<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<&
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
     let deleted = configs.filter(|config| {
         let pool = world::label(config, names::POOL_NAME);
-        let is_ours = world::is_marked_ours(config, kafka.name()) && world::is_owned_by(config, owner);
+        let is_ours = world::has_our_labels(config, kafka.name()) && world::is_owned_by(config, owner);
         let is_empty = |present: &Pool| present.nodes.is_empty() || Some(present.name.as_str()) != pool;
         is_ours && pools.iter().all(is_empty)
     });
@@ -316,7 +316,7 @@ fn warn_of_lost_metadata(claim: &str, founder: &str, findings: &mut Findings) {
 /// Holds back all nodes but the founder until the founding is recorded, and until pods of a release without TLS have
 /// been restarted, because new nodes could not join those. Never stops a running node.
 fn start_others(cluster: &str, pools: &mut [Pool], founder: &str, is_recorded: bool, world: &World) {
-    let mut pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
+    let mut pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
     let is_plaintext = pods.any(|(_, pod)| !render::has_certificates(pod));
     for pool in pools.iter_mut().filter(|_| !is_recorded || is_plaintext) {
         let running = running(cluster, pool, world);

@@ -29,7 +29,7 @@ pub(crate) fn annotation(listener: &Listener) -> String {
 pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
     let mut actions = Vec::new();
     let pods = inquiry.world.of_kind(ObjectKind::Pod);
-    for (name, pod) in pods.filter(|(_, pod)| world::is_marked_ours(pod, cluster) && !world::is_terminating(pod)) {
+    for (name, pod) in pods.filter(|(_, pod)| world::has_our_labels(pod, cluster) && !world::is_terminating(pod)) {
         let awaited: Vec<&str> =
             render::awaited_hosts(pod).filter(|key| world::annotation(pod, key).is_none()).collect();
         let Some(machine) = pod["spec"]["nodeName"].as_str().filter(|_| !awaited.is_empty()) else { continue };
@@ -78,7 +78,7 @@ pub(crate) fn is_awaited(cluster: &Cluster, world: &World) -> bool {
 
 /// Returns the addresses that the pods of a cluster were given for a listener.
 pub(crate) fn known(cluster: &str, listener: &Listener, world: &World) -> BTreeSet<String> {
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_marked_ours(pod, cluster));
+    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
     pods.filter_map(|(_, pod)| of_pod(listener, pod).map(str::to_owned)).collect()
 }
 

@@ -10,20 +10,19 @@ use ottla_vocabulary::Timestamp;
 use crate::access;
 use crate::addresses;
 use crate::certificates::{self, Certificates};
-use crate::copies;
 use crate::difference;
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
-use crate::ground;
 use crate::hosts;
 use crate::inspect::inspect;
+use crate::internal_topics;
 use crate::model::Cluster;
 use crate::names;
-use crate::narrow;
 use crate::object::{Object, ObjectKind};
 use crate::orphans;
 use crate::ownership;
 use crate::plan::{Action, Plan, Wait};
+use crate::platform;
 use crate::pool_size;
 use crate::question::Inquiry;
 use crate::quotas;
@@ -31,12 +30,13 @@ use crate::racks;
 use crate::reconfigure;
 use crate::relabel;
 use crate::removal;
+use crate::remove_volume;
 use crate::render;
 use crate::roll;
 use crate::services;
 use crate::settings::Settings;
-use crate::standing;
 use crate::status::{self, Report};
+use crate::suspended;
 use crate::validate;
 use crate::world::{self, World};
 
@@ -63,7 +63,7 @@ pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, setting
 
 fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings: &Settings, now: Timestamp) -> Plan {
     if kafka.annotation(names::PAUSE) == Some("true") {
-        return Plan { status: status::paused(kafka, now), ..standing::plan(kafka, inquiry, settings) };
+        return Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
     }
     let (mut cluster, mut findings) = validate::validate(kafka, pools, inquiry.world, settings);
     // Runs in full even after a refusal, so that all errors are reported at once.
@@ -77,10 +77,10 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
     let mut renewal = None;
     if !findings.refusals.is_empty() {
         // The running cluster is left as it is.
-        inquiry.need_no_keys();
-        renewal = standing::decide_renewal(kafka, inquiry, settings, now, &mut findings);
+        inquiry.withdraw_key_requests();
+        renewal = suspended::decide_renewal(kafka, inquiry, settings, now, &mut findings);
         if renewal.is_none() {
-            standing::tell_expiry(kafka, inquiry, now, &mut findings);
+            suspended::report_expiry(kafka, inquiry, now, &mut findings);
         }
         decided = Plan { objects: decided.objects, ..Plan::default() };
     }
@@ -103,7 +103,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
     let status = status::of_kafka(&report);
     let pool_statuses = status::of_pools(&report, pools);
     let Some(cluster) = cluster else {
-        let mut plan = Plan { notes, status, pool_statuses, ..standing::plan(kafka, inquiry, settings) };
+        let mut plan = Plan { notes, status, pool_statuses, ..suspended::plan(kafka, inquiry, settings) };
         if let Some(renewal) = renewal {
             renewal.add_to(&mut plan, inquiry);
         }
@@ -132,15 +132,15 @@ fn decide(
     findings: &mut Findings,
 ) -> Plan {
     let world = inquiry.world;
-    inquiry.need_ports(ground::missing_ports(cluster));
+    inquiry.need_ports(platform::missing_ports(cluster));
     let removal = removal::decide(kafka, cluster, inquiry, now, findings);
     let has_rejected_listener = validate::listener_count(kafka) != cluster.listeners.len();
     let exposure = addresses::decide(cluster, inquiry, now, findings);
-    let [offsets, transactions] = copies::decide(cluster, inquiry, now);
+    let [offsets, transactions] = internal_topics::decide(cluster, inquiry, now);
     (cluster.offsets_copies, cluster.transactions_copies) = (offsets.count, transactions.count);
     let quotas = quotas::decide(cluster, inquiry, now, findings);
     cluster.may_have_default_quotas = quotas.may_be_set;
-    let narrowing = narrow::decide(cluster, inquiry, now, findings);
+    let volume_removal = remove_volume::decide(cluster, inquiry, now, findings);
     let certificates = certificates::decide(cluster, inquiry, now, findings);
     cluster.trusted.clone_from(&certificates.authorities);
     let cluster = &*cluster;
@@ -151,8 +151,8 @@ fn decide(
     actions.extend(founding::withdraw(&removal.held, world));
     actions.extend(orphans::decide(cluster, world));
     actions.extend(offsets.action.into_iter().chain(transactions.action));
-    actions.extend(narrowing.claims);
-    waits.extend(narrowing.waits);
+    actions.extend(volume_removal.claims);
+    waits.extend(volume_removal.waits);
     waits.extend(exposure.waits);
     waits.extend(certificates.waits.iter().cloned());
     actions.extend(changes.actions);
@@ -166,13 +166,21 @@ fn decide(
         (has_rejected_listener && has_address) || removal.held.contains(&target) || exposure.held.contains(&target)
     };
     actions.extend(unwanted.into_iter().filter(|action| !is_held(action)));
-    actions.extend(roll::hand_on_requests(cluster, world));
+    actions.extend(roll::propagate_requests(cluster, world));
     let services_at = services::inspect(cluster, inquiry, now, findings);
-    let times = [certificates.due_at, services_at, removal.again_at, narrowing.again_at, exposure.again_at];
+    let times = [certificates.due_at, services_at, removal.again_at, volume_removal.again_at, exposure.again_at];
     let times = times.into_iter().chain([offsets.again_at, transactions.again_at, quotas.again_at]);
-    let nodes = cluster.ground.machine().map(|_| render::nodes(cluster, &objects, world));
+    let nodes = cluster.platform.machine().map(|_| render::nodes(cluster, &objects, world));
     let mut plan = Plan { objects, nodes, actions, waits, again_at: times.flatten().min(), ..Plan::default() };
-    decide_for_pods(&mut plan, cluster, &certificates, (narrowing.moves, narrowing.occupied), inquiry, now, findings);
+    decide_for_pods(
+        &mut plan,
+        cluster,
+        &certificates,
+        (volume_removal.moves, volume_removal.occupied),
+        inquiry,
+        now,
+        findings,
+    );
     // Last, because after a refusal no further action on the same pod is tried.
     plan.actions.extend(quotas.action);
     Plan { issued: certificates.issued, ..plan }
@@ -199,7 +207,7 @@ fn decide_for_pods(
     let is_outdated = founder.is_some() && founder == cluster.founding.outdated.as_deref();
     let outdated = is_outdated.then(|| cluster.founding.founder.clone());
     restarts.extend(outdated.clone());
-    let circumstances = roll::Circumstances { pending, restarts, occupied, new_keys: loaded.restarts, outdated, now };
+    let circumstances = roll::Inputs { pending, restarts, occupied, new_keys: loaded.restarts, outdated, now };
     let roll = roll::decide_step(cluster, &plan.objects, &circumstances, inquiry);
     // A pod that restarts gets all of these changes at its next start.
     let restarted = roll.step.as_ref().map(Action::target);

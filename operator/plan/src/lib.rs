@@ -9,7 +9,7 @@
 //! - [`document`], `validate` and [`model`] read the resources.
 //! - [`names`], `render` and [`inspect`] build and check the objects.
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
-//! - `founding`, `removal`, `widen` and `narrow` handle the changes whose order matters most.
+//! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
 //! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
 //! - `certificates` issues certificates, and [`window`] decides when they may be renewed.
@@ -31,29 +31,29 @@
 
 mod accepted;
 mod access;
+mod add_volume;
 mod addresses;
 pub mod binding;
 mod certificates;
-mod copies;
 mod difference;
 pub mod document;
 mod effect;
 pub mod finding;
 mod fingerprint;
 mod founding;
-pub mod ground;
 mod hosts;
 pub mod inspect;
+mod internal_topics;
 pub mod kafka;
 pub mod model;
 pub mod names;
-mod narrow;
 mod new_disks;
 pub mod object;
 mod orphans;
 mod ownership;
 pub mod placement;
 pub mod plan;
+pub mod platform;
 mod pool_size;
 pub mod progress;
 mod quantity;
@@ -63,22 +63,22 @@ mod racks;
 mod reconfigure;
 mod relabel;
 mod removal;
+mod remove_volume;
 mod render;
 pub mod roll;
 mod services;
 pub mod settings;
-mod standing;
 mod status;
+mod suspended;
 pub mod topics;
 mod upgrade;
 pub mod users;
 mod validate;
-mod widen;
 pub mod window;
 pub mod world;
 
 pub use access::{Access, Credentials};
-pub use difference::{admitted, first_difference, is_as_wanted, with_additions};
+pub use difference::{admitted, first_difference, is_up_to_date, with_additions};
 pub use kafka::plan_kafka;
 pub use object::{Object, ObjectKey, ObjectKind};
 pub use plan::{Action, Plan, Wait};

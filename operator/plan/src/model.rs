@@ -20,9 +20,9 @@ pub use copied_file::{CopiedFile, FileKind};
 pub use exposure::{Address, Entrance, Exposure, ListenerType};
 pub use listener::{Advertised, Authentication, Listener, OwnCertificate};
 
-use crate::ground::Ground;
 use crate::names::Keys;
 use crate::object::ObjectKey;
+use crate::platform::Platform;
 use crate::settings::KeyPattern;
 use crate::window::Window;
 
@@ -43,7 +43,7 @@ pub struct Cluster {
     /// Whether claims created by Strimzi are adopted.
     pub adopts_claims: bool,
     /// Where its nodes run.
-    pub ground: Ground,
+    pub platform: Platform,
     /// The DNS domain of Kubernetes Services.
     pub service_domain: String,
     /// The pools, sorted by name.
@@ -392,7 +392,7 @@ impl Cluster {
     /// Returns whether any broker advertises an address that is not derived from its pod name.
     pub fn has_own_addresses(&self) -> bool {
         let has_own = |listener: &Listener| listener.kind != ListenerType::Internal || !listener.advertised.is_empty();
-        self.ground.machine().is_none() && self.listeners.iter().any(has_own)
+        self.platform.machine().is_none() && self.listeners.iter().any(has_own)
     }
 
     /// Returns the number of brokers, including those that are leaving.

@@ -20,7 +20,7 @@ const SHARED: &str = "shared";
 /// Records the current metadata log on the pods of brokers, and deletes those that follow a lost one.
 pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
     // On one machine, ephemeral volumes outlive restarts.
-    if cluster.ground.machine().is_some() || cluster.pools.iter().any(founding::has_disk) {
+    if cluster.platform.machine().is_some() || cluster.pools.iter().any(founding::has_disk) {
         return Vec::new();
     }
     let living = |name: &str| world.named(ObjectKind::Pod, name).filter(|pod| !world::is_terminating(pod));

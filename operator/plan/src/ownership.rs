@@ -88,14 +88,14 @@ pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'
 /// as the CA Secrets, are leftovers then.
 fn has_begun(cluster: &Cluster, world: &World) -> bool {
     let is_of_resource =
-        |body| world::is_marked_ours(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
+        |body| world::has_our_labels(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
     world.iter().any(|(_, body)| is_of_resource(body))
 }
 
 fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -> bool {
     match key.kind {
         // These are created by a StatefulSet, which may be gone for a while, so they are recognized by their labels.
-        ObjectKind::Pod => world::is_marked_ours(body, &cluster.name),
+        ObjectKind::Pod => world::has_our_labels(body, &cluster.name),
         ObjectKind::PersistentVolumeClaim => is_claim_of(&cluster.name, cluster.adopts_claims, body),
         ObjectKind::StrimziPodSet => false,
         // Strimzi's objects are owned by the same Kafka resource as ours.
@@ -116,12 +116,12 @@ pub(crate) fn is_claim_of(cluster: &str, adopts_claims: bool, claim: &Value) -> 
         world::label(claim, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
             && world::label(claim, names::CLUSTER) == Some(cluster)
     };
-    world::is_marked_ours(claim, cluster) || (adopts_claims && is_of_strimzi())
+    world::has_our_labels(claim, cluster) || (adopts_claims && is_of_strimzi())
 }
 
 /// Returns whether one of our objects has no owner, or is owned by a deleted Kafka resource of this name. The current
 /// resource adopts it. If the garbage collector is faster, the object is recreated.
 fn is_left_behind(cluster: &str, body: &Value) -> bool {
     let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-    world::is_marked_ours(body, cluster) && owners.all(|owner| owner["kind"] == "Kafka" && owner["name"] == cluster)
+    world::has_our_labels(body, cluster) && owners.all(|owner| owner["kind"] == "Kafka" && owner["name"] == cluster)
 }

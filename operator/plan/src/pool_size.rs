@@ -13,7 +13,7 @@ const DATA_BYTES_MAX: usize = 1024 * 1024;
 
 /// Refuses each pool whose ConfigMap or Secret the API server would reject. `resources` are the cluster's pools.
 pub(crate) fn check(cluster: &Cluster, resources: &[&KafkaNodePool], objects: &[Object], findings: &mut Findings) {
-    if cluster.ground.machine().is_some() {
+    if cluster.platform.machine().is_some() {
         return;
     }
     // Nodes that are leaving still have their files, and a refusal would stop them from leaving.

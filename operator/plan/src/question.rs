@@ -16,8 +16,8 @@ use ottla_vocabulary::{NodeId, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
-use crate::ground::Socket;
 use crate::object::{Object, ObjectKey};
+use crate::platform::Socket;
 use crate::quotas::Quotas;
 use crate::world::World;
 
@@ -295,7 +295,7 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
-    /// Requests ports. The answer is stored in [`World::ground`].
+    /// Requests ports. The answer is stored in [`World::platform`].
     pub(crate) fn need_ports(&self, sockets: BTreeSet<Socket>) {
         if !sockets.is_empty() {
             self.ask(Question::Ports(sockets));
@@ -313,7 +313,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Withdraws all requests for keys, because nothing will be written.
-    pub(crate) fn need_no_keys(&self) {
+    pub(crate) fn withdraw_key_requests(&self) {
         self.open.borrow_mut().retain(|question| !matches!(question, Question::PrivateKey { .. }));
     }
 

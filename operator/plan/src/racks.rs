@@ -17,7 +17,7 @@ use crate::world;
 pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
     let mut actions = Vec::new();
     let pods = inquiry.world.of_kind(ObjectKind::Pod);
-    for (name, pod) in pods.filter(|(_, pod)| world::is_marked_ours(pod, cluster) && !world::is_terminating(pod)) {
+    for (name, pod) in pods.filter(|(_, pod)| world::has_our_labels(pod, cluster) && !world::is_terminating(pod)) {
         let Some(key) = render::awaited_rack(pod).filter(|key| world::label(pod, key).is_none()) else { continue };
         let Some(machine) = pod["spec"]["nodeName"].as_str() else { continue };
         let why = match inquiry.machine_label(machine, key) {

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_config::key::{Default, Honoured, Key, Update};
+use ottla_config::key::{Default, Key, Support, Update};
 use ottla_config::{catalogue, layers, providers};
 use serde_json::Value;
 
@@ -16,10 +16,10 @@ use crate::access::{self, Access};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Node, Pool};
 use crate::names;
-use crate::narrow;
 use crate::object::ObjectKind;
 use crate::plan::{Action, Scope};
 use crate::question::{Inquiry, Setting};
+use crate::remove_volume;
 use crate::render;
 use crate::world::{self, World};
 
@@ -42,13 +42,13 @@ pub(crate) fn is_without_restart(key: &str) -> bool {
     // The authorizer reads its keys at startup. They are not in the key table.
     !ottla_config::broker::authorization::is_known(key)
         && !providers::is_declaration(key)
-        && row(key).is_none_or(|row| row.update != Update::ReadOnly || !matches!(row.honoured, Honoured::By(_)))
+        && row(key).is_none_or(|row| row.update != Update::ReadOnly || !matches!(row.support, Support::By(_)))
 }
 
 /// Returns whether a change of this key is sent to running brokers.
 pub(crate) fn is_changeable(key: &str) -> bool {
     !providers::is_declaration(key)
-        && row(key).is_some_and(|row| row.update != Update::ReadOnly && matches!(row.honoured, Honoured::By(_)))
+        && row(key).is_some_and(|row| row.update != Update::ReadOnly && matches!(row.support, Support::By(_)))
 }
 
 /// Returns the dynamic settings of a cluster.
@@ -60,7 +60,7 @@ pub(crate) fn changeable(cluster: &Cluster) -> Settings {
 /// Adds a broker's own settings to those of the cluster: its cordoned directories and its advertised listeners.
 fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, pod: &Value) -> Settings {
     let mut settings = of_cluster.clone();
-    let cordoned = narrow::cordoned(cluster, pool, node, pod).filter(|_| pool.is_broker);
+    let cordoned = remove_volume::cordoned(cluster, pool, node, pod).filter(|_| pool.is_broker);
     settings.extend(cordoned.map(|directories| (CORDONED.to_owned(), directories)));
     let was_checked = in_force(pod).is_some_and(|present| present.contains_key(ADVERTISED));
     if pool.is_broker && (was_checked || cluster.has_own_addresses()) {
@@ -90,7 +90,7 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
         keys.insert(ALWAYS_SET.to_owned()); // the cluster was founded under another configuration
         // Cluster-wide values outlive the pools under which they were set.
         let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-        keys.extend(configs.filter(|config| world::is_marked_ours(config, &cluster.name)).flat_map(recorded_keys));
+        keys.extend(configs.filter(|config| world::has_our_labels(config, &cluster.name)).flat_map(recorded_keys));
     }
     for node in &pool.nodes {
         let pod = world.named(ObjectKind::Pod, &node.pod);

@@ -99,7 +99,7 @@ pub(crate) fn decide(
 fn deleted_pools(cluster: &Cluster, world: &World) -> BTreeMap<String, Vec<Node>> {
     let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
     let sets = world.of_kind(ObjectKind::StatefulSet).map(|(_, set)| set);
-    let ours = configs.chain(sets).filter(|body| world::is_marked_ours(body, &cluster.name));
+    let ours = configs.chain(sets).filter(|body| world::has_our_labels(body, &cluster.name));
     let names: BTreeSet<&str> = ours.filter_map(|body| world::label(body, names::POOL_NAME)).collect();
     let deleted = names.into_iter().filter(|name| cluster.pools.iter().all(|pool| pool.name != *name));
     deleted.map(|name| (name.to_owned(), validate::started_nodes(&cluster.name, name, world))).collect()
@@ -296,7 +296,7 @@ fn release(
             // Without a StatefulSet, nothing else deletes these pods.
             let pods = nodes.iter().filter_map(|node| Some((&node.pod, world.named(ObjectKind::Pod, &node.pod)?)));
             let running =
-                pods.filter(|(_, pod)| world::is_marked_ours(pod, &cluster.name) && !world::is_terminating(pod));
+                pods.filter(|(_, pod)| world::has_our_labels(pod, &cluster.name) && !world::is_terminating(pod));
             let delete = |(name, pod): (&String, &Value)| Action::Delete {
                 key: ObjectKind::Pod.named(name),
                 uid: world::uid(pod).to_owned(),
@@ -308,7 +308,7 @@ fn release(
     }
     // The ConfigMap is the only record of the pool, so it is deleted last.
     let certificates = ObjectKind::Secret.named(names::pool_certificates(&cluster.name, pool));
-    if let Some(secret) = inquiry.object(&certificates).filter(|secret| world::is_marked_ours(secret, &cluster.name)) {
+    if let Some(secret) = inquiry.object(&certificates).filter(|secret| world::has_our_labels(secret, &cluster.name)) {
         removal.actions.push(Action::Delete { key: certificates, uid: world::uid(secret).to_owned() });
         removal.held.insert(config);
         return;
@@ -332,7 +332,7 @@ fn has_stopped(set: &str, node: &Node, world: &World) -> bool {
 /// Deletes a node's claims that have `deleteClaim`. Returns whether there are any. The node stays recorded until then,
 /// because nothing else refers to them.
 fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, removal: &mut Removal) -> bool {
-    let goes = |claim: &Value| world::is_marked_ours(claim, cluster) && world::is_owned_by(claim, owner);
+    let goes = |claim: &Value| world::has_our_labels(claim, cluster) && world::is_owned_by(claim, owner);
     let claims = new_disks::delete_claims(node, world, goes);
     let has_any = !claims.is_empty();
     if has_any {

@@ -10,6 +10,7 @@ use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
 use crate::access;
+use crate::add_volume;
 use crate::model::{Cluster, Node, Pool};
 use crate::names;
 use crate::new_disks;
@@ -17,7 +18,6 @@ use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
 use crate::question::{Inquiry, ObservedPartition};
-use crate::widen;
 use crate::world::{self, World};
 
 /// Why a pod is restarted; the names are those of Strimzi's events.
@@ -65,7 +65,7 @@ impl fmt::Display for RestartReason {
 }
 
 /// The inputs of restart decisions besides the cluster and the world.
-pub(crate) struct Circumstances {
+pub(crate) struct Inputs {
     /// Objects that are about to change.
     pub(crate) pending: BTreeSet<ObjectKey>,
     /// Pods whose brokers cannot apply a changed setting at run time.
@@ -112,7 +112,7 @@ struct Due<'a> {
 pub(crate) fn decide_step(
     cluster: &Cluster,
     objects: &[Object],
-    circumstances: &Circumstances,
+    circumstances: &Inputs,
     inquiry: &Inquiry<'_>,
 ) -> Roll {
     let world = inquiry.world;
@@ -168,11 +168,11 @@ fn look_at_pool<'a>(
     pool: &'a Pool,
     wanted: &Object,
     objects: &[Object],
-    circumstances: &Circumstances,
+    circumstances: &Inputs,
     world: &'a World,
     roll: &mut Roll,
 ) -> Vec<Due<'a>> {
-    let Circumstances { pending, now, .. } = circumstances;
+    let Inputs { pending, now, .. } = circumstances;
     let mut pods = pool.nodes.iter().map(|node| ObjectKind::Pod.named(&node.pod));
     let is_changing = pending.contains(&wanted.key)
         || needs(objects, &wanted.key).iter().any(|key| pending.contains(key))
@@ -190,7 +190,7 @@ fn look_at_pool<'a>(
     let turn = turn.map(Timestamp).filter(|turn| now < turn);
     let mut due = Vec::new();
     // Pods get an added volume in ordinal order, and none gets it while the StatefulSet is back on the old volumes; see
-    // `widen`.
+    // `add_volume`.
     let mut is_behind = pool.storage_now != pool.storage;
     for node in pool.nodes.iter().take(pool.started) {
         let Some(pod) = world.named(ObjectKind::Pod, &node.pod) else {
@@ -201,7 +201,7 @@ fn look_at_pool<'a>(
         if world::is_terminating(pod) {
             continue;
         }
-        let is_lacking = widen::lacks_volume(pool, pod);
+        let is_lacking = add_volume::lacks_volume(pool, pod);
         let is_next = !(is_lacking && is_behind);
         is_behind |= is_lacking;
         let must_restart = circumstances.restarts.contains(&node.pod);
@@ -235,7 +235,7 @@ fn outage(node: &Node, world: &World) -> Option<Wait> {
 
 /// Copies a StatefulSet's restart request to its pods, and removes it once every pod has it. A pod's annotation
 /// disappears with the pod, so each pod is restarted once, however often the operator restarts.
-pub(crate) fn hand_on_requests(cluster: &Cluster, world: &World) -> Vec<Action> {
+pub(crate) fn propagate_requests(cluster: &Cluster, world: &World) -> Vec<Action> {
     let annotation = names::MANUAL_ROLLING_UPDATE;
     let mut actions = Vec::new();
     for pool in &cluster.pools {

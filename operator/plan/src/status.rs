@@ -127,7 +127,7 @@ fn phase(report: &Report<'_>, state: &State) -> &'static str {
 /// existing pods.
 pub(crate) fn count_brokers(name: &str, cluster: Option<&Cluster>, world: &World) -> (usize, usize) {
     let is_broker =
-        |pod: &Value| world::is_marked_ours(pod, name) && world::label(pod, names::BROKER_ROLE) == Some("true");
+        |pod: &Value| world::has_our_labels(pod, name) && world::label(pod, names::BROKER_ROLE) == Some("true");
     let pods: Vec<&Value> = world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).filter(|pod| is_broker(pod)).collect();
     let ready = pods.iter().filter(|pod| world::is_ready(pod) && !world::is_terminating(pod)).count();
     (ready, cluster.map_or(pods.len(), Cluster::broker_count))

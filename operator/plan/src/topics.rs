@@ -11,7 +11,7 @@
 //! the resource.
 //!
 //! A topic is deleted after its resource. [`Control`] records the topics that this applies to, and
-//! [`takes_topic_along`] makes the final decision.
+//! [`deletes_topic`] makes the final decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -170,7 +170,7 @@ pub fn topic_unserved(resource: &KafkaTopic, message: &str, now: Timestamp) -> V
 
 /// Returns whether the topic of a deleted resource is deleted too. `last` is the resource as last seen, and `others`
 /// are the existing KafkaTopics. If one of them names the same topic, the topic stays, even if that resource is unmanaged.
-pub fn takes_topic_along(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
+pub fn deletes_topic(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
     let inherits = |other: &KafkaTopic| {
         // A replacement with another cluster label keeps the topic, as changing the label in place does.
         let is_related = other.label(names::CLUSTER) == last.label(names::CLUSTER) || other.name() == last.name();
@@ -260,7 +260,7 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
 fn idle_settings(resource: &KafkaTopic) -> Vec<String> {
     let why = |(key, text): (String, String)| {
         let row = catalogue::topic_key(&key)?;
-        Some(format!("{} {}", path_of(&key), effect::why_none(row, &row.parse(&text).ok()?)?))
+        Some(format!("{} {}", path_of(&key), effect::why_no_effect(row, &row.parse(&text).ok()?)?))
     };
     settings(resource).into_iter().filter_map(why).collect()
 }

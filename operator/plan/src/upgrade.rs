@@ -48,7 +48,7 @@ pub(crate) fn origin(
         restart_after: None,
     };
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
-    let Some(config) = config.filter(|config| world::is_marked_ours(config, &cluster.name)) else { return origin };
+    let Some(config) = config.filter(|config| world::has_our_labels(config, &cluster.name)) else { return origin };
     let last = world::annotation(config, names::ORIGIN).and_then(|text| serde_json::from_str::<Origin>(text).ok());
     let turn = || {
         let place = fingerprint::number(&cluster.owner.uid) % u128::from(SPREAD_MS);

@@ -23,7 +23,7 @@ use self::asked::{Asked, Authentication, PasswordSource};
 pub use self::clients_ca::ClientsCa;
 use self::secret::{Contents, OwnPassword};
 use crate::certificates;
-use crate::difference::is_as_wanted;
+use crate::difference::is_up_to_date;
 use crate::finding::{Finding, Findings, Reason, Subject};
 use crate::model::UserController;
 use crate::names;
@@ -37,7 +37,7 @@ use crate::world;
 
 /// The inputs that all users of a cluster share.
 #[derive(Clone, Copy, Debug)]
-pub struct Circumstances<'a> {
+pub struct Inputs<'a> {
     /// The cluster's settings for users.
     pub controller: &'a UserController,
     /// The CA that issues certificates.
@@ -146,12 +146,7 @@ impl UserController {
 }
 
 /// Plans for one KafkaUser.
-pub fn plan_user(
-    resource: &KafkaUser,
-    observed: ObservedUser<'_>,
-    around: &Circumstances<'_>,
-    now: Timestamp,
-) -> UserPlan {
+pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inputs<'_>, now: Timestamp) -> UserPlan {
     if resource.metadata.deletion_timestamp.is_some() {
         return UserPlan::default();
     }
@@ -238,7 +233,7 @@ fn rules(
     resource: &KafkaUser,
     asked: &Asked,
     observed: ObservedUser<'_>,
-    around: &Circumstances<'_>,
+    around: &Inputs<'_>,
     findings: &mut Findings,
 ) -> Decided<(BTreeSet<Rule>, BTreeSet<Rule>)> {
     if !around.controller.manages_acls {
@@ -271,7 +266,7 @@ fn credentials(
     resource: &KafkaUser,
     asked: &Asked,
     observed: ObservedUser<'_>,
-    around: &Circumstances<'_>,
+    around: &Inputs<'_>,
     findings: &mut Findings,
     now: Timestamp,
 ) -> Decided<(Option<Action>, Option<String>, Option<PasswordChange>)> {
@@ -312,7 +307,7 @@ fn credentials(
     // Brokers may have accepted a password that never reached the Secret, and the change may have been reverted since.
     let vouching = present.filter(|_| !may_have_failed(resource));
     let password = password_change(&wanted, &contents, &stored.data, vouching, observed.has_password, around.fresh)?;
-    let is_written = present.is_some_and(|present| is_as_wanted(&wanted, present));
+    let is_written = present.is_some_and(|present| is_up_to_date(&wanted, present));
     Ok(((!is_written).then_some(Action::Apply(wanted)), contents.issued, password))
 }
 

@@ -78,7 +78,7 @@ pub(crate) fn validate(
         if !settings.network_policies {
             listeners::warn_of_ignored_peers(&cluster.listeners, &mut findings);
         }
-        if world.ground.machine().is_some() {
+        if world.platform.machine().is_some() {
             machine::warn(kafka, pools, &mut findings);
         }
     }
@@ -161,7 +161,7 @@ fn read(
     let mut listeners = listeners::read(&part, &pools, world, findings);
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let mut config = config::read(&part.field("config"), broker_count, &listeners, findings);
-    config::hand_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
+    config::move_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
     check_versions(&part, findings);
     let cluster = Cluster {
         namespace: kafka.namespace().to_owned(),
@@ -169,7 +169,7 @@ fn read(
         inherited_labels: inherited(&kafka.metadata, settings),
         cluster_id: cluster_id(kafka, world, findings),
         adopts_claims: kafka.annotation(names::ADOPT_CLAIMS).is_some(),
-        ground: world.ground.clone(),
+        platform: world.platform.clone(),
         service_domain: settings.service_domain.clone(),
         listeners,
         awaited: Vec::new(),

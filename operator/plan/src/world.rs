@@ -10,9 +10,9 @@ use k8s_openapi::jiff;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use crate::ground::Ground;
 use crate::names;
 use crate::object::{Object, ObjectKey, ObjectKind};
+use crate::platform::Platform;
 use crate::question::{Answer, Question};
 
 /// The observed objects and answers. The default is a complete, empty world. Its `Debug` output lists only the keys of
@@ -27,7 +27,7 @@ pub struct World {
     /// Objects that cannot be read, with the reasons.
     unreadable: BTreeMap<ObjectKey, String>,
     /// Where nodes run.
-    pub ground: Ground,
+    pub platform: Platform,
 }
 
 impl World {
@@ -43,7 +43,7 @@ impl World {
             (Question::Object(key), Answer::Object(None)) => drop(self.absent.insert(key)),
             (Question::Object(key), Answer::Unreadable(why)) => drop(self.unreadable.insert(key, why)),
             (Question::Ports(_), Answer::Ports(ports)) => {
-                if let Ground::Machine(machine) = &mut self.ground {
+                if let Platform::Machine(machine) = &mut self.platform {
                     machine.ports.extend(ports);
                 }
             }
@@ -145,7 +145,7 @@ pub fn is_owned_by(body: &Value, owner: &str) -> bool {
 
 /// Returns whether an object's labels say that this operator manages it for this cluster. Owners are not checked:
 /// claims have none, and neither do pods while their StatefulSet is being replaced.
-pub fn is_marked_ours(body: &Value, cluster: &str) -> bool {
+pub fn has_our_labels(body: &Value, cluster: &str) -> bool {
     label(body, names::MANAGED_BY) == Some(names::OPERATOR) && label(body, names::CLUSTER) == Some(cluster)
 }
 

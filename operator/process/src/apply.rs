@@ -11,7 +11,7 @@ use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams
 use kube::runtime::events::{Event, EventType};
 use ottla_crds::Kafka;
 use ottla_plan::{
-    Action, Object, ObjectKey, ObjectKind, Plan, Progress, World, admitted, first_difference, is_as_wanted, names,
+    Action, Object, ObjectKey, ObjectKind, Plan, Progress, World, admitted, first_difference, is_up_to_date, names,
     with_additions, world,
 };
 use serde_json::{Value, json};
@@ -44,7 +44,7 @@ pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: 
         }
         let cluster = format!("{}/{}", kafka.namespace(), kafka.name());
         tracing::info!(%cluster, "{action}");
-        let Err(error) = carry_out(context, kafka, action, plan, world).await else { continue };
+        let Err(error) = execute(context, kafka, action, plan, world).await else { continue };
         tracing::warn!(%cluster, %error, "a step of the plan failed");
         let (is_answer, refusal) = (error.is_answer(), error.refusal());
         if let Some(why) = &refusal {
@@ -60,7 +60,7 @@ pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: 
     applied
 }
 
-async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan, world: &World) -> Result<(), Error> {
+async fn execute(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan, world: &World) -> Result<(), Error> {
     let namespace = kafka.namespace();
     match action {
         Action::Apply(object) => write(context, namespace, object, world).await?,
@@ -114,7 +114,7 @@ async fn carry_out(context: &Context, kafka: &Kafka, action: &Action, plan: &Pla
 
 /// Carries out an action that goes to the brokers, and publishes an event about it.
 async fn carry_out_on_brokers(context: &Context, kafka: &Kafka, action: &Action) -> Result<(), Error> {
-    let done = ottla_administration::carry_out(action).await.expect("the action goes to the brokers");
+    let done = ottla_administration::execute(action).await.expect("the action goes to the brokers");
     let summary = || action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
     let (reason, verb, note) = match action {
         Action::Configure { pod, .. } => {
@@ -239,7 +239,7 @@ async fn overwrite(api: &Api<DynamicObject>, key: &ObjectKey, body: &Value) -> k
 
 /// Returns the first field that differs from what was written, if any.
 fn changed_field(object: &Object, written: &Value) -> Option<String> {
-    (!is_as_wanted(object, written)).then(|| first_difference(&object.body, written))
+    (!is_up_to_date(object, written)).then(|| first_difference(&object.body, written))
 }
 
 /// Dry-runs the creation of a replacement object, so that the old one is not deleted if the new one would be rejected.

@@ -16,10 +16,10 @@ use ottla_plan::binding::{Binding, ObservedBinding, Reference, binding_failed};
 use ottla_plan::{REFUSED, names};
 use serde_json::Value;
 
+use crate::compact::{CompactAccess, CompactKafka};
 use crate::context::{Context, now};
 use crate::dependents::Trigger;
 use crate::error::{Attempt, Error, doubled};
-use crate::glimpse::{AccessGlimpse, KafkaGlimpse};
 use crate::settings::Scope;
 use crate::watched::Failures;
 use crate::{apply, kubernetes, observe, report, wake};
@@ -42,10 +42,10 @@ pub(crate) async fn run(
         () = available(&context, namespace) => {}
         () = &mut stop => return,
     }
-    let (store, writer) = reflector::store::<AccessGlimpse>();
+    let (store, writer) = reflector::store::<CompactAccess>();
     context.metrics.count(Kind::KafkaAccess, {
         let store = store.clone();
-        let counted = |access: &Arc<AccessGlimpse>| {
+        let counted = |access: &Arc<CompactAccess>| {
             (access.namespace().to_owned(), access.annotation(names::PAUSE) == Some("true"))
         };
         move || store.state().iter().map(counted).collect()
@@ -67,7 +67,7 @@ pub(crate) async fn run(
 
 /// Waits until KafkaAccess resources can be listed.
 async fn available(context: &Context, namespace: Option<&str>) {
-    let api = kubernetes::resources::<AccessGlimpse>(&context.client, namespace);
+    let api = kubernetes::resources::<CompactAccess>(&context.client, namespace);
     let mut failures = 0_u32;
     while let Err(error) = api.list(&ListParams::default().limit(1)).await.attempt(|| "list them".to_owned()) {
         if failures == 0 {
@@ -83,7 +83,7 @@ struct Bindings {
     trigger: Trigger,
 }
 
-async fn reconcile(access: Arc<AccessGlimpse>, bindings: Arc<Bindings>) -> Result<Action, Infallible> {
+async fn reconcile(access: Arc<CompactAccess>, bindings: Arc<Bindings>) -> Result<Action, Infallible> {
     let access = access.resource();
     let work = Box::pin(bindings.work(&access));
     Ok(bindings.context.reconcile(Kind::KafkaAccess, access.namespace(), access.name(), work).await)
@@ -117,7 +117,7 @@ impl Bindings {
             return Ok(false);
         }
         let Reference { namespace, name, .. } = kafka;
-        let api = kubernetes::resources::<KafkaGlimpse>(&self.context.client, Some(namespace));
+        let api = kubernetes::resources::<CompactKafka>(&self.context.client, Some(namespace));
         let selected = ListParams::default().labels(selector).fields(&format!("metadata.name={name}"));
         let found =
             api.list(&selected).await.attempt(|| format!("match Kafka {namespace}/{name} with the selector"))?;

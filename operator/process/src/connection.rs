@@ -33,7 +33,7 @@ struct Outage {
 
 /// A failure to reach the brokers.
 #[derive(Debug)]
-pub(crate) struct Unreached {
+pub(crate) struct Unreachable {
     /// The time until the next attempt.
     pub(crate) wait: Duration,
     /// The last error.
@@ -44,7 +44,7 @@ pub(crate) struct Unreached {
 
 impl Connection {
     /// Returns the connection to these brokers, opening it if necessary.
-    pub(crate) async fn open(&mut self, access: &Access) -> Result<&mut Admin, Unreached> {
+    pub(crate) async fn open(&mut self, access: &Access) -> Result<&mut Admin, Unreachable> {
         if self.access.as_ref() != Some(access) {
             *self = Connection { access: Some(access.clone()), ..Connection::default() };
         }
@@ -67,7 +67,7 @@ impl Connection {
     }
 
     /// Closes the connection after a failure, and increases the backoff.
-    pub(crate) fn failed(&mut self, error: &ClientError) -> Unreached {
+    pub(crate) fn failed(&mut self, error: &ClientError) -> Unreachable {
         let now = Instant::now();
         let (since, failures) = self.outage.as_ref().map_or((now, 0), |outage| (outage.since, outage.failures));
         let until = now + doubled(BACKOFF_FIRST, failures, BACKOFF_LONGEST);
@@ -79,8 +79,8 @@ impl Connection {
 }
 
 impl Outage {
-    fn at(&self, now: Instant) -> Unreached {
-        Unreached { wait: self.until - now, why: self.why.clone(), is_lasting: LASTING <= now - self.since }
+    fn at(&self, now: Instant) -> Unreachable {
+        Unreachable { wait: self.until - now, why: self.why.clone(), is_lasting: LASTING <= now - self.since }
     }
 }
 

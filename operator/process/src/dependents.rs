@@ -12,10 +12,10 @@ use ottla_crds::Kind;
 use ottla_plan::binding::Reference;
 
 use crate::clusters::Key;
-use crate::glimpse::AccessGlimpse;
+use crate::compact::CompactAccess;
 
 /// The channel to the controller that serves a KafkaAccess.
-pub(crate) type Trigger = UnboundedSender<ObjectRef<AccessGlimpse>>;
+pub(crate) type Trigger = UnboundedSender<ObjectRef<CompactAccess>>;
 
 type Subscriptions = BTreeMap<Reference, BTreeMap<Key, Trigger>>;
 

@@ -8,9 +8,9 @@ use ottla_crds::KafkaTopic;
 use ottla_plan::names;
 use serde_json::json;
 
+use crate::compact::CompactTopic;
 use crate::context::Context;
 use crate::error::{Attempt, Error};
-use crate::glimpse::TopicGlimpse;
 use crate::kubernetes;
 
 /// Removes the finalizer, provided that the resource is unchanged since it was read, so that no other finalizer is
@@ -28,7 +28,7 @@ pub(crate) async fn remove(context: &Context, topic: &KafkaTopic) -> Result<(), 
         "finalizers": finalizers,
     });
     let params = PatchParams { field_manager: Some(kubernetes::FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-    let api: Api<TopicGlimpse> = Api::namespaced(context.client.clone(), topic.namespace());
+    let api: Api<CompactTopic> = Api::namespaced(context.client.clone(), topic.namespace());
     match api.patch(topic.name(), &params, &Patch::Merge(&json!({"metadata": metadata}))).await {
         // The resource is already gone.
         Err(error) if kubernetes::is_absent(&error) => Ok(()),

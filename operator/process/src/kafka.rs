@@ -15,9 +15,9 @@ use ottla_plan::{Plan, Question, names, plan_kafka};
 
 use crate::apply::apply;
 use crate::clusters::Link;
+use crate::compact::CompactKafka;
 use crate::context::{Context, now};
 use crate::error::Error;
-use crate::glimpse::KafkaGlimpse;
 use crate::observe::Observed;
 use crate::watched::{Failures, Watched};
 use crate::{kubernetes, observe, report, wake};
@@ -46,7 +46,7 @@ pub(crate) async fn run(
         move |kafka| context.dependents.wake(Kind::Kafka, kafka.namespace(), kafka.name())
     });
     context.metrics.count(Kind::Kafka, {
-        let store: Store<KafkaGlimpse> = store.clone();
+        let store: Store<CompactKafka> = store.clone();
         move || store.state().iter().map(|kafka| (kafka.namespace().to_owned(), is_paused(kafka))).collect()
     });
     let (pools, writer) = reflector::store();
@@ -81,13 +81,13 @@ struct Kafkas {
     last_key_turn: Mutex<Instant>,
 }
 
-async fn reconcile(kafka: Arc<KafkaGlimpse>, kafkas: Arc<Kafkas>) -> Result<Action, Infallible> {
+async fn reconcile(kafka: Arc<CompactKafka>, kafkas: Arc<Kafkas>) -> Result<Action, Infallible> {
     let work = Box::pin(kafkas.work(&kafka));
     Ok(kafkas.context.reconcile(Kind::Kafka, kafka.namespace(), kafka.name(), work).await)
 }
 
 impl Kafkas {
-    async fn work(&self, kafka: &KafkaGlimpse) -> Result<Action, Error> {
+    async fn work(&self, kafka: &CompactKafka) -> Result<Action, Error> {
         let Kafkas { context, watched, .. } = self;
         let (namespace, name) = (kafka.namespace(), kafka.name());
         let Some((seen, mut plan)) = self.plan(kafka).await? else {
@@ -132,7 +132,7 @@ impl Kafkas {
 
     /// Plans from the watch caches. If that plan would write anything, plans again from fresh reads, because watches
     /// may lag and do not see objects without our labels. Returns `None` if the resource is gone or being deleted.
-    async fn plan(&self, kafka: &KafkaGlimpse) -> Result<Option<(Observed, Plan)>, Error> {
+    async fn plan(&self, kafka: &CompactKafka) -> Result<Option<(Observed, Plan)>, Error> {
         let context = &self.context;
         if let Some(mut seen) = self.watched.observed(kafka)
             && let Ok(plan) = answered_plan(context, &mut seen, false).await
@@ -197,6 +197,6 @@ fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
     asked.min(context.settings.full_interval)
 }
 
-fn is_paused(kafka: &KafkaGlimpse) -> bool {
+fn is_paused(kafka: &CompactKafka) -> bool {
     kafka.annotation(names::PAUSE) == Some("true")
 }

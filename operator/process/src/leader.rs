@@ -214,8 +214,8 @@ impl Candidate {
 }
 
 /// Applies a timeout to a request, because a connection can die silently.
-async fn in_time<T>(patience: Duration, work: impl Future<Output = kube::Result<T>>) -> kube::Result<T> {
-    timeout(patience, work).await.unwrap_or_else(|late| Err(kube::Error::Service(Box::new(late))))
+async fn in_time<T>(time_limit: Duration, work: impl Future<Output = kube::Result<T>>) -> kube::Result<T> {
+    timeout(time_limit, work).await.unwrap_or_else(|late| Err(kube::Error::Service(Box::new(late))))
 }
 
 impl Seen {

@@ -13,6 +13,7 @@
 mod apply;
 mod binding;
 mod clusters;
+mod compact;
 mod connection;
 mod context;
 mod dependents;
@@ -23,7 +24,6 @@ mod fake_api;
 #[cfg(test)]
 mod fake_broker;
 mod finalizer;
-mod glimpse;
 mod http;
 mod kafka;
 mod keys;

@@ -14,7 +14,7 @@ use ottla_crds::resource::Marker;
 use tokio::time::Instant;
 
 use crate::clusters::{Key, Link};
-use crate::glimpse::Glimpse;
+use crate::compact::CompactResource;
 
 /// The most resources in a batch, and so in one request to a broker. 200 topic descriptions take half a megabyte.
 const BATCH_MAX: usize = 200;
@@ -28,7 +28,7 @@ pub(crate) const GRACE: Duration = Duration::from_secs(5);
 /// The resources of one kind. `M` is the per-cluster state that is kept between passes.
 pub(crate) struct Members<K: Marker, M> {
     /// By namespace and name.
-    known: BTreeMap<Key, Arc<Glimpse<K>>>,
+    known: BTreeMap<Key, Arc<CompactResource<K>>>,
     /// The names of resources whose topic name differs from their own name, by namespace and topic.
     claims: BTreeMap<Key, BTreeSet<String>>,
     /// By namespace and cluster; the cluster is empty for resources without the label.
@@ -41,9 +41,9 @@ pub(crate) struct Members<K: Marker, M> {
 /// The resources of one cluster.
 struct Group<K: Marker, M> {
     link: Option<Arc<Link>>,
-    members: Turns,
+    members: DueQueue,
     /// Resources that have left the cluster, each with the time at which it is due.
-    gone: Vec<(Instant, Arc<Glimpse<K>>)>,
+    gone: Vec<(Instant, Arc<CompactResource<K>>)>,
     /// When a pass is due even if no member is.
     call: Option<Instant>,
     /// `None` while a pass is running.
@@ -61,15 +61,15 @@ pub(crate) struct Batch<K: Marker, M> {
     /// The resources that are due.
     pub(crate) members: Vec<Member<K>>,
     /// Resources that no longer belong to the cluster, as they were last seen.
-    pub(crate) gone: Vec<Arc<Glimpse<K>>>,
+    pub(crate) gone: Vec<Arc<CompactResource<K>>>,
 }
 
 /// A resource that is due.
 pub(crate) struct Member<K: Marker> {
     /// The resource.
-    pub(crate) glimpse: Arc<Glimpse<K>>,
+    pub(crate) compact: Arc<CompactResource<K>>,
     /// Other resources that claim the same topic.
-    pub(crate) siblings: Vec<Arc<Glimpse<K>>>,
+    pub(crate) siblings: Vec<Arc<CompactResource<K>>>,
 }
 
 /// The result of a pass.
@@ -81,7 +81,7 @@ pub(crate) struct Done<K: Marker, M> {
     /// The delay until each resource is due again, unless it changes earlier.
     pub(crate) next: Vec<(String, Duration)>,
     /// The departed resources that still need handling.
-    pub(crate) gone: Vec<Arc<Glimpse<K>>>,
+    pub(crate) gone: Vec<Arc<CompactResource<K>>>,
     /// The delay until the next pass, which also retries `gone`.
     pub(crate) again: Option<Duration>,
 }
@@ -100,12 +100,12 @@ impl<K: Marker, M> Default for Members<K, M> {
 
 impl<K: Marker, M: Default> Members<K, M> {
     /// Handles a watch event.
-    pub(crate) fn on_event(&mut self, event: Event<Glimpse<K>>, now: Instant) {
+    pub(crate) fn on_event(&mut self, event: Event<CompactResource<K>>, now: Instant) {
         match event {
             Event::Init => self.listing.clear(),
-            Event::InitApply(glimpse) => {
-                self.listing.insert(key_of(&glimpse));
-                self.put(glimpse, now);
+            Event::InitApply(compact) => {
+                self.listing.insert(key_of(&compact));
+                self.put(compact, now);
             }
             Event::InitDone => {
                 let listed = std::mem::take(&mut self.listing);
@@ -113,8 +113,8 @@ impl<K: Marker, M: Default> Members<K, M> {
                 unlisted.iter().for_each(|key| self.remove(key, None, now));
                 self.is_listed = true;
             }
-            Event::Apply(glimpse) => self.put(glimpse, now),
-            Event::Delete(glimpse) => self.remove(&key_of(&glimpse), Some(glimpse), now),
+            Event::Apply(compact) => self.put(compact, now),
+            Event::Delete(compact) => self.remove(&key_of(&compact), Some(compact), now),
         }
     }
 
@@ -143,10 +143,10 @@ impl<K: Marker, M: Default> Members<K, M> {
         let memory = group.memory.take()?;
         group.call = group.call.filter(|call| now < *call);
         let mut gone = Vec::new();
-        group.gone.retain(|(due, glimpse)| {
+        group.gone.retain(|(due, compact)| {
             let is_taken = *due <= now && gone.len() < GONE_MAX;
             if is_taken {
-                gone.push(Arc::clone(glimpse));
+                gone.push(Arc::clone(compact));
             }
             !is_taken
         });
@@ -169,7 +169,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         let next: Vec<(String, Duration)> = next.collect();
         next.into_iter().for_each(|(name, wait)| group.members.set(&name, now + wait));
         let again = done.again.map(|wait| now + wait);
-        group.gone.extend(done.gone.into_iter().map(|glimpse| (again.unwrap_or(now), glimpse)));
+        group.gone.extend(done.gone.into_iter().map(|compact| (again.unwrap_or(now), compact)));
         group.call = group.call.into_iter().chain(again).min();
         if group.link.is_none() && group.members.by_name.is_empty() && group.gone.is_empty() {
             self.groups.remove(&done.key);
@@ -182,41 +182,41 @@ impl<K: Marker, M: Default> Members<K, M> {
         let names = group.members.by_name.keys();
         let known = names.filter_map(|name| self.known.get(&(key.0.clone(), name.clone())));
         known
-            .chain(group.gone.iter().map(|(_, glimpse)| glimpse))
-            .filter_map(|glimpse| glimpse.meta().uid.clone())
+            .chain(group.gone.iter().map(|(_, compact)| compact))
+            .filter_map(|compact| compact.meta().uid.clone())
             .collect()
     }
 
     /// Returns the names of a cluster's resources, including departed ones that still need handling.
     pub(crate) fn names(&self, key: &Key) -> BTreeSet<String> {
         let Some(group) = self.groups.get(key) else { return BTreeSet::new() };
-        let gone = group.gone.iter().map(|(_, glimpse)| glimpse.name().to_owned());
+        let gone = group.gone.iter().map(|(_, compact)| compact.name().to_owned());
         group.members.by_name.keys().cloned().chain(gone).collect()
     }
 
     /// Returns all resources.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Glimpse<K>> {
-        self.known.values().map(|glimpse| &**glimpse)
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &CompactResource<K>> {
+        self.known.values().map(|compact| &**compact)
     }
 
-    fn put(&mut self, glimpse: Glimpse<K>, now: Instant) {
-        let key = key_of(&glimpse);
-        let glimpse = Arc::new(glimpse);
-        let old = self.known.insert(key.clone(), Arc::clone(&glimpse));
-        if old.as_ref().is_some_and(|old| old.has_same_desired_state(&glimpse)) {
+    fn put(&mut self, compact: CompactResource<K>, now: Instant) {
+        let key = key_of(&compact);
+        let compact = Arc::new(compact);
+        let old = self.known.insert(key.clone(), Arc::clone(&compact));
+        if old.as_ref().is_some_and(|old| old.has_same_desired_state(&compact)) {
             return;
         }
         if let Some(old) = old {
-            let is_same = old.meta().uid == glimpse.meta().uid;
+            let is_same = old.meta().uid == compact.meta().uid;
             let group = group_of(&old);
-            if !is_same || group != group_of(&glimpse) {
+            if !is_same || group != group_of(&compact) {
                 // The resource was recreated, or moved to another cluster.
                 self.leave(&group, &key.1, Arc::clone(&old), now);
             }
             self.disclaim(&old, now);
         }
-        self.groups.entry(group_of(&glimpse)).or_default().members.set(&key.1, now);
-        if let Some(topic) = glimpse.topic() {
+        self.groups.entry(group_of(&compact)).or_default().members.set(&key.1, now);
+        if let Some(topic) = compact.topic() {
             let claim = (key.0, topic.to_owned());
             self.wake(&claim, now);
             if claim.1 != key.1 {
@@ -226,20 +226,20 @@ impl<K: Marker, M: Default> Members<K, M> {
     }
 
     /// Removes a deleted resource. `last` is its final state, if known.
-    fn remove(&mut self, key: &Key, last: Option<Glimpse<K>>, now: Instant) {
+    fn remove(&mut self, key: &Key, last: Option<CompactResource<K>>, now: Instant) {
         let Some(old) = self.known.remove(key) else { return };
         self.disclaim(&old, now);
         let last = last.map_or_else(|| Arc::clone(&old), Arc::new);
         self.leave(&group_of(&old), &key.1, last, now);
     }
 
-    fn leave(&mut self, group: &Key, name: &str, last: Arc<Glimpse<K>>, now: Instant) {
+    fn leave(&mut self, group: &Key, name: &str, last: Arc<CompactResource<K>>, now: Instant) {
         let Some(group) = self.groups.get_mut(group) else { return };
         group.members.remove(name);
         group.gone.push((now + GRACE, last));
     }
 
-    fn disclaim(&mut self, old: &Glimpse<K>, now: Instant) {
+    fn disclaim(&mut self, old: &CompactResource<K>, now: Instant) {
         let Some(topic) = old.topic() else { return };
         let claim = (old.namespace().to_owned(), topic.to_owned());
         if let Some(names) = self.claims.get_mut(&claim) {
@@ -253,33 +253,33 @@ impl<K: Marker, M: Default> Members<K, M> {
 
     /// Makes all claimants of a topic due, because its owner may have changed.
     fn wake(&mut self, claim: &Key, now: Instant) {
-        for glimpse in self.claimants(claim) {
-            if let Some(group) = self.groups.get_mut(&group_of(&glimpse)) {
-                group.members.set(glimpse.name(), now);
+        for compact in self.claimants(claim) {
+            if let Some(group) = self.groups.get_mut(&group_of(&compact)) {
+                group.members.set(compact.name(), now);
             }
         }
     }
 
     /// Returns the resources that claim a topic.
-    fn claimants(&self, claim: &Key) -> Vec<Arc<Glimpse<K>>> {
-        let namesake = self.known.get(claim).filter(|glimpse| glimpse.topic() == Some(&claim.1));
+    fn claimants(&self, claim: &Key) -> Vec<Arc<CompactResource<K>>> {
+        let namesake = self.known.get(claim).filter(|compact| compact.topic() == Some(&claim.1));
         let others = self.claims.get(claim).into_iter().flatten();
         let others = others.filter_map(|name| self.known.get(&(claim.0.clone(), name.clone())));
         namesake.into_iter().chain(others).cloned().collect()
     }
 
     fn member(&self, namespace: &str, name: &str) -> Option<Member<K>> {
-        let glimpse = self.known.get(&(namespace.to_owned(), name.to_owned())).cloned()?;
-        let claim = glimpse.topic().map(|topic| (namespace.to_owned(), topic.to_owned()));
+        let compact = self.known.get(&(namespace.to_owned(), name.to_owned())).cloned()?;
+        let claim = compact.topic().map(|topic| (namespace.to_owned(), topic.to_owned()));
         let mut siblings = claim.map_or_else(Vec::new, |claim| self.claimants(&claim));
         siblings.retain(|other| other.name() != name);
-        Some(Member { glimpse, siblings })
+        Some(Member { compact, siblings })
     }
 }
 
 impl<K: Marker, M: Default> Default for Group<K, M> {
     fn default() -> Self {
-        Group { link: None, members: Turns::default(), gone: Vec::new(), call: None, memory: Some(M::default()) }
+        Group { link: None, members: DueQueue::default(), gone: Vec::new(), call: None, memory: Some(M::default()) }
     }
 }
 
@@ -294,13 +294,13 @@ impl<K: Marker, M> Group<K, M> {
 
 /// A queue of names, ordered by when each is due.
 #[derive(Default)]
-struct Turns {
+struct DueQueue {
     /// `None` while the resource is being reconciled.
     by_name: BTreeMap<String, Option<Instant>>,
     order: BTreeSet<(Instant, String)>,
 }
 
-impl Turns {
+impl DueQueue {
     /// Schedules a name at `at`, unless it is already due earlier.
     fn set(&mut self, name: &str, at: Instant) {
         let due = self.by_name.entry(name.to_owned()).or_default();
@@ -339,12 +339,12 @@ impl Turns {
     }
 }
 
-fn key_of<K: Marker>(glimpse: &Glimpse<K>) -> Key {
-    (glimpse.namespace().to_owned(), glimpse.name().to_owned())
+fn key_of<K: Marker>(compact: &CompactResource<K>) -> Key {
+    (compact.namespace().to_owned(), compact.name().to_owned())
 }
 
-fn group_of<K: Marker>(glimpse: &Glimpse<K>) -> Key {
-    (glimpse.namespace().to_owned(), glimpse.cluster().unwrap_or_default().to_owned())
+fn group_of<K: Marker>(compact: &CompactResource<K>) -> Key {
+    (compact.namespace().to_owned(), compact.cluster().unwrap_or_default().to_owned())
 }
 
 #[cfg(test)]

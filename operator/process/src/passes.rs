@@ -15,8 +15,8 @@ use ottla_crds::resource::Marker;
 use tokio::time::{Instant, sleep_until};
 
 use crate::clusters::{Clusters, Key, Link};
+use crate::compact::CompactResource;
 use crate::context::Context;
-use crate::glimpse::Glimpse;
 use crate::members::{Batch, Done, Members};
 use crate::{kubernetes, wake};
 
@@ -63,7 +63,7 @@ pub(crate) async fn run<C: Reconciler>(
     reconciler: &C,
     stop: impl Future<Output = ()>,
 ) {
-    let api = kubernetes::resources::<Glimpse<C::Kind>>(&context.watch_client, namespace);
+    let api = kubernetes::resources::<CompactResource<C::Kind>>(&context.watch_client, namespace);
     // Watch unlabelled resources too, so that removing the label is not mistaken for a deletion.
     let events = wake::log_errors(watcher(api, watcher::Config::default()).default_backoff());
     let events = events.inspect_ok(|event| {

@@ -13,9 +13,9 @@ pub(crate) use ottla_plan::not_ready;
 use ottla_plan::{Plan, REFUSED};
 use serde_json::{Value, json};
 
+use crate::compact::CompactResource;
 use crate::context::now;
 use crate::error::{Attempt, Error};
-use crate::glimpse::Glimpse;
 use crate::kubernetes::{self, FIELD_MANAGER};
 use crate::observe::Observed;
 
@@ -79,8 +79,8 @@ pub(crate) async fn status<K: Marker>(
         {"op": "add", "path": "/status", "value": status},
     ]);
     let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("it is a JSON patch"));
-    // Parse the response as a glimpse: it is not needed, and may be nested too deeply for a full parse.
-    let api: Api<Glimpse<K>> = Api::namespaced(client.clone(), resource.namespace());
+    // Parse the response in compact form: it is not needed, and may be nested too deeply for a full parse.
+    let api: Api<CompactResource<K>> = Api::namespaced(client.clone(), resource.namespace());
     let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     match api.patch_status(resource.name(), &params, &patch).await {
         Ok(_) => Ok(()),

@@ -29,10 +29,10 @@ use self::departure::Orphan;
 use self::origin::Origin;
 use self::record::Record;
 use crate::clusters::{Clusters, Key, Link, Part};
-use crate::connection::{Connection, Unreached};
+use crate::compact::CompactTopic;
+use crate::connection::{Connection, Unreachable};
 use crate::context::{Context, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
-use crate::glimpse::TopicGlimpse;
 use crate::members::{Batch, Done, GRACE, Member};
 use crate::passes::{self, Reconciler, Shared, lock};
 use crate::unserved::{Served, served};
@@ -58,8 +58,8 @@ struct Topics {
     members: Shared<OfKafkaTopic, Memory>,
 }
 
-type Task = topics::Task<TopicGlimpse>;
-type Verdict = topics::Verdict<TopicGlimpse>;
+type Task = topics::Task<CompactTopic>;
+type Verdict = topics::Verdict<CompactTopic>;
 
 /// The per-cluster state that is kept between passes.
 #[derive(Default)]
@@ -71,7 +71,7 @@ struct Memory {
 }
 
 /// Departed resources that still need handling, and the delay until the retry.
-type Gone = (Vec<Arc<TopicGlimpse>>, Option<Duration>);
+type Gone = (Vec<Arc<CompactTopic>>, Option<Duration>);
 
 impl Reconciler for Topics {
     type Kind = OfKafkaTopic;
@@ -103,7 +103,7 @@ impl Reconciler for Topics {
             }
         };
         let is_free = self.explain_unserved(&key, link.as_deref(), tasks, &mut verdicts).await;
-        let may_go = |topic: &TopicGlimpse| is_free && topic.meta().deletion_timestamp.is_some();
+        let may_go = |topic: &CompactTopic| is_free && topic.meta().deletion_timestamp.is_some();
         let next = self.conclude(verdicts, None, self.context.settings.full_interval, began, may_go).await;
         let gone = if again.is_some() { gone } else { Vec::new() };
         Done { key, memory, next, gone, again }
@@ -119,12 +119,12 @@ impl Topics {
         memory: &mut Memory,
         tasks: Vec<Task>,
         verdicts: &mut Vec<Verdict>,
-        gone: Vec<Arc<TopicGlimpse>>,
+        gone: Vec<Arc<CompactTopic>>,
     ) -> Gone {
         let (mut missed, later) = self.load(key, link, memory, &gone).await;
         let mut open = Vec::new();
         for task in tasks {
-            match task.verdict_without_asking(now()) {
+            match task.early_verdict(now()) {
                 Some(verdict) => verdicts.push(verdict),
                 None => open.push(task),
             }
@@ -134,7 +134,7 @@ impl Topics {
         } else {
             match self.ask(key, memory, &link.access, &mut open, verdicts, &gone).await {
                 Ok(left) => left,
-                Err(Unreached { wait, why, is_lasting }) => {
+                Err(Unreachable { wait, why, is_lasting }) => {
                     let why = Some(why.as_str()).filter(|_| is_lasting);
                     verdicts.extend(open.into_iter().map(|task| unserved(task, why, Some(wait))));
                     (gone, Some(wait))
@@ -152,7 +152,7 @@ impl Topics {
         key: &Key,
         link: &Arc<Link>,
         memory: &mut Memory,
-        gone: &[Arc<TopicGlimpse>],
+        gone: &[Arc<CompactTopic>],
     ) -> Option<Duration> {
         let (missed, again) = self.load(key, link, memory, gone).await;
         let record = memory.record.as_mut()?;
@@ -169,7 +169,7 @@ impl Topics {
 
     /// Reads the record of a new or changed cluster. Returns the recorded resources that no longer exist, except those
     /// whose final state is already known: `gone`, and any others that are waiting to be handled.
-    async fn load(&self, key: &Key, link: &Arc<Link>, memory: &mut Memory, gone: &[Arc<TopicGlimpse>]) -> Gone {
+    async fn load(&self, key: &Key, link: &Arc<Link>, memory: &mut Memory, gone: &[Arc<CompactTopic>]) -> Gone {
         let is_outdated = memory.record.as_ref().is_some_and(Record::is_outdated);
         if !is_outdated && memory.link.as_ref().is_some_and(|known| Arc::ptr_eq(known, link)) {
             return Gone::default();
@@ -207,8 +207,8 @@ impl Topics {
         access: &Access,
         open: &mut Vec<Task>,
         verdicts: &mut Vec<Verdict>,
-        gone: &[Arc<TopicGlimpse>],
-    ) -> Result<Gone, Unreached> {
+        gone: &[Arc<CompactTopic>],
+    ) -> Result<Gone, Unreachable> {
         let Memory { connection, record, .. } = memory;
         let admin = connection.open(access).await?;
         let asked = async {
@@ -235,7 +235,7 @@ impl Topics {
         key: &Key,
         record: &mut Record,
         admin: &mut Admin,
-        gone: &[Arc<TopicGlimpse>],
+        gone: &[Arc<CompactTopic>],
     ) -> Result<Gone, ClientError> {
         let orphans = match departure::topics_to_delete(&self.context, key, record, gone).await {
             Ok(orphans) => orphans,
@@ -260,7 +260,7 @@ impl Topics {
                 }
             }
         }
-        let uid = |seen: &TopicGlimpse| seen.meta().uid.clone().unwrap_or_default();
+        let uid = |seen: &CompactTopic| seen.meta().uid.clone().unwrap_or_default();
         let (left, dealt): (Vec<_>, Vec<_>) =
             gone.iter().cloned().partition(|seen| refused.contains(uid(seen).as_str()));
         let dealt: Vec<String> = dealt.iter().map(|seen| uid(seen)).collect();
@@ -288,7 +288,7 @@ impl Topics {
         match served(&self.context, Part::Topics, key, link).await {
             Ok(served) => {
                 verdicts.extend(tasks.into_iter().map(|task| judged(&served, task)));
-                served.is_nowhere()
+                served.is_unserved()
             }
             Err(error) => {
                 tracing::warn!(namespace = key.0, cluster = key.1, %error, "failed to determine who serves these KafkaTopics");
@@ -305,7 +305,7 @@ impl Topics {
         record: Option<&mut Record>,
         interval: Duration,
         began: Instant,
-        is_free: impl Fn(&TopicGlimpse) -> bool,
+        is_free: impl Fn(&CompactTopic) -> bool,
     ) -> Vec<(String, Duration)> {
         let controls = verdicts.iter().filter_map(|verdict| {
             Some((verdict.resource.meta().uid.as_deref()?, verdict.resource.topic()?, verdict.control))
@@ -341,7 +341,7 @@ impl Topics {
     }
 }
 
-impl TopicResource for TopicGlimpse {
+impl TopicResource for CompactTopic {
     fn topic_name(&self) -> &str {
         self.topic().unwrap_or_default()
     }
@@ -354,9 +354,9 @@ impl TopicResource for TopicGlimpse {
 /// Converts a batch into tasks, and into verdicts for the resources that cannot be parsed.
 fn read(members: Vec<Member<OfKafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
     let (mut tasks, mut verdicts) = (Vec::new(), Vec::new());
-    for Member { glimpse, siblings } in members {
-        let task = Task { resource: glimpse, siblings };
-        if task.resource.is_whole() {
+    for Member { compact, siblings } in members {
+        let task = Task { resource: compact, siblings };
+        if task.resource.is_within_depth_limit() {
             tasks.push(task);
             continue;
         }
@@ -374,7 +374,7 @@ fn read(members: Vec<Member<OfKafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
 fn judged(served: &Served, task: Task) -> Verdict {
     let topic = task.resource.resource();
     let status = served.why_not(&topic).map(|why| {
-        let wrong = task.verdict_without_asking(now()).and_then(|verdict| verdict.status);
+        let wrong = task.early_verdict(now()).and_then(|verdict| verdict.status);
         wrong.unwrap_or_else(|| topic_unserved(&topic, why, now()))
     });
     Verdict { resource: task.resource, control: Control::Keep, status, next: Ok(served.next()) }

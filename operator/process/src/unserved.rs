@@ -8,9 +8,9 @@ use ottla_crds::resource::Marker;
 use ottla_plan::names;
 
 use crate::clusters::{Key, Link, Part};
+use crate::compact::CompactKafka;
 use crate::context::Context;
 use crate::error::{Attempt, Error};
-use crate::glimpse::KafkaGlimpse;
 use crate::kubernetes;
 use crate::settings::Scope;
 
@@ -91,7 +91,7 @@ impl Served {
     }
 
     /// Returns whether no operator serves the resources, so that the finalizer of a deleted one may be removed.
-    pub(crate) fn is_nowhere(&self) -> bool {
+    pub(crate) fn is_unserved(&self) -> bool {
         matches!(self, Served::Nowhere { .. })
     }
 }
@@ -111,14 +111,14 @@ async fn exists(context: &Context, part: Part, namespace: &str, cluster: &str) -
         Scope::Some(served) => served.iter().map(String::as_str).chain([namespace]).map(Some).collect(),
     };
     let (_, controller) = part.words();
-    let could_serve = |kafka: &KafkaGlimpse| {
+    let could_serve = |kafka: &CompactKafka| {
         let spec = kafka.resource().spec;
         // The oldest API version has `topicOperator` at the top of the spec.
         let sections = [&spec["entityOperator"][controller], &spec[controller]];
         kafka.namespace() == namespace || sections.iter().any(|section| section["watchedNamespace"] == namespace)
     };
     for namespace in namespaces {
-        let api = kubernetes::resources::<KafkaGlimpse>(&context.client, namespace);
+        let api = kubernetes::resources::<CompactKafka>(&context.client, namespace);
         if api.list(&named).await.attempt(attempt)?.items.iter().any(could_serve) {
             return Ok(true);
         }

@@ -18,16 +18,16 @@ use ottla_crds::resource::OfKafkaUser;
 use ottla_crds::{KafkaUser, Kind};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
-    Circumstances, ClientsCa, Fresh, ObservedUser, UserChange, UserPlan, plan_user, secrets, user_failed, user_unserved,
+    ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user, secrets, user_failed, user_unserved,
 };
 use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED, Settings};
 use serde_json::Value;
 
 use crate::clusters::{Clusters, Key, Link, Part};
-use crate::connection::{Connection, Unreached};
+use crate::compact::CompactUser;
+use crate::connection::{Connection, Unreachable};
 use crate::context::{Context, USERS_MAX, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
-use crate::glimpse::UserGlimpse;
 use crate::members::{Batch, Done, Member};
 use crate::passes::{self, Reconciler, Shared, lock};
 use crate::unserved::served;
@@ -69,12 +69,12 @@ struct Memory {
 
 /// A due user, with its own Secret and the Secret that holds a user-provided password.
 struct Task {
-    glimpse: Arc<UserGlimpse>,
+    compact: Arc<CompactUser>,
     user: KafkaUser,
     secrets: Result<[Option<Object>; 2], Error>,
 }
 
-/// The [`Circumstances`] of a batch, in a form that threads can share.
+/// The [`Inputs`] of a batch, in a form that threads can share.
 struct Common {
     controller: UserController,
     clients_ca: ClientsCa,
@@ -136,7 +136,7 @@ impl Reconciler for Users {
             }
             Err(unreached) => {
                 memory.known = None;
-                let members = tasks.into_iter().map(|task| Member { glimpse: task.glimpse, siblings: Vec::new() });
+                let members = tasks.into_iter().map(|task| Member { compact: task.compact, siblings: Vec::new() });
                 let next = self.postpone(members.collect(), &unreached, began).await;
                 done(memory, next, Some(unreached.wait))
             }
@@ -147,9 +147,9 @@ impl Reconciler for Users {
 impl Users {
     /// Reads the Secrets of a user, unless the user is paused, being deleted or unreadable.
     async fn task(&self, member: Member<OfKafkaUser>, controller: &UserController) -> Task {
-        let (glimpse, user) = (Arc::clone(&member.glimpse), member.glimpse.resource());
-        if glimpse.is_paused() || glimpse.meta().deletion_timestamp.is_some() || !glimpse.is_whole() {
-            return Task { glimpse, user, secrets: Ok([None, None]) };
+        let (compact, user) = (Arc::clone(&member.compact), member.compact.resource());
+        if compact.is_paused() || compact.meta().deletion_timestamp.is_some() || !compact.is_within_depth_limit() {
+            return Task { compact, user, secrets: Ok([None, None]) };
         }
         let (own, source) = secrets(&user, controller);
         let read = async {
@@ -162,7 +162,7 @@ impl Users {
             Ok([own, source])
         };
         let secrets = read.await;
-        Task { glimpse, user, secrets }
+        Task { compact, user, secrets }
     }
 
     async fn read(&self, namespace: &str, key: &ObjectKey) -> Result<Option<Object>, Error> {
@@ -190,7 +190,7 @@ impl Users {
         memory: &mut Memory,
         tasks: &[Task],
         common: &Arc<Common>,
-    ) -> Result<Vec<Outcome>, Unreached> {
+    ) -> Result<Vec<Outcome>, Unreachable> {
         let Memory { connection, known: memory, has_more_removals, .. } = memory;
         let admin = connection.open(&link.access).await?;
         let worked = async {
@@ -321,7 +321,7 @@ impl Users {
     async fn postpone(
         &self,
         members: Vec<Member<OfKafkaUser>>,
-        unreached: &Unreached,
+        unreached: &Unreachable,
         began: Instant,
     ) -> Vec<(String, Duration)> {
         let status = |user: &KafkaUser| {
@@ -342,8 +342,8 @@ impl Users {
         let status = &status;
         let told = members.into_iter().map(|member| async move {
             let _permit = self.context.writes.acquire().await;
-            let user = member.glimpse.resource();
-            let done = match status(&user).filter(|_| !member.glimpse.is_paused()) {
+            let user = member.compact.resource();
+            let done = match status(&user).filter(|_| !member.compact.is_paused()) {
                 Some(status) => report::status(&self.context.client, &user, &status).await,
                 None => Ok(()),
             };
@@ -358,7 +358,7 @@ impl Users {
 /// status.
 async fn plan(task: &Task, known: &KnownUsers, common: Arc<Common>) -> UserPlan {
     let name = task.user.name();
-    if !task.glimpse.is_whole() {
+    if !task.compact.is_within_depth_limit() {
         let status = user_failed(&task.user, "spec is nested too deeply to be read", now());
         return UserPlan { status: Some(status), ..UserPlan::default() };
     }
@@ -374,7 +374,7 @@ async fn plan(task: &Task, known: &KnownUsers, common: Arc<Common>) -> UserPlan 
             has_password: has_password.as_ref().copied().map_err(String::as_str),
         };
         let Common { controller, clients_ca, settings } = &*common;
-        plan_user(&user, observed, &Circumstances { controller, clients_ca, settings, fresh: Fresh::RANDOM }, now())
+        plan_user(&user, observed, &Inputs { controller, clients_ca, settings, fresh: Fresh::RANDOM }, now())
     });
     planned.await.expect("planning does not panic")
 }

@@ -14,9 +14,9 @@ use kube::runtime::{WatchStreamExt, watcher as watch};
 use kube::{Client, Resource, ResourceExt};
 use ottla_plan::{ObjectKind, names};
 
-use crate::glimpse::{KafkaGlimpse, PoolGlimpse};
+use crate::compact::{CompactKafka, CompactPool};
 use crate::kubernetes;
-use crate::watched::{Failures, ObjectGlimpse};
+use crate::watched::{CompactObject, Failures};
 
 /// The kinds that are created for a Kafka resource, directly or by its StatefulSets.
 pub(crate) const OWNED: [ObjectKind; 8] = [
@@ -41,9 +41,9 @@ pub(crate) fn kafkas(
     client: &Client,
     namespace: Option<&str>,
     selector: Option<String>,
-    writer: Writer<KafkaGlimpse>,
+    writer: Writer<CompactKafka>,
     failures: &Failures,
-) -> impl Stream<Item = Result<KafkaGlimpse, watcher::Error>> + Send + use<> {
+) -> impl Stream<Item = Result<CompactKafka, watcher::Error>> + Send + use<> {
     let selected = Config { label_selector: selector, ..Config::default() };
     cached(watch(kubernetes::resources(client, namespace), selected), writer, failures.clone())
 }
@@ -52,9 +52,9 @@ pub(crate) fn kafkas(
 pub(crate) fn pools(
     client: &Client,
     namespace: Option<&str>,
-    writer: Writer<PoolGlimpse>,
+    writer: Writer<CompactPool>,
     failures: &Failures,
-) -> impl Stream<Item = Result<PoolGlimpse, watcher::Error>> + Send + use<> {
+) -> impl Stream<Item = Result<CompactPool, watcher::Error>> + Send + use<> {
     cached(watch(kubernetes::resources(client, namespace), Config::default()), writer, failures.clone())
 }
 
@@ -63,11 +63,11 @@ pub(crate) fn owned(
     client: &Client,
     namespace: Option<&str>,
     kind: ObjectKind,
-    writer: Writer<ObjectGlimpse>,
+    writer: Writer<CompactObject>,
     failures: &Failures,
-) -> impl Stream<Item = Result<ObjectGlimpse, watcher::Error>> + Send + use<> {
+) -> impl Stream<Item = Result<CompactObject, watcher::Error>> + Send + use<> {
     let resource = kubernetes::resource(kind);
-    let api: Api<ObjectGlimpse> = match namespace {
+    let api: Api<CompactObject> = match namespace {
         Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
         None => Api::all_with(client.clone(), &resource),
     };
@@ -122,7 +122,7 @@ pub(crate) fn log_errors<T: Send>(
 }
 
 /// Returns the Kafka resource that an object's label names.
-pub(crate) fn cluster_of<K: ResourceExt>(object: &K) -> Option<ObjectRef<KafkaGlimpse>> {
+pub(crate) fn cluster_of<K: ResourceExt>(object: &K) -> Option<ObjectRef<CompactKafka>> {
     let cluster = object.labels().get(names::CLUSTER)?;
     Some(ObjectRef::new(cluster).within(&object.namespace()?))
 }
@@ -150,7 +150,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_change_wakes_nobody_before_the_store_shows_it() {
-        let pool = |name: &str, version: &str| -> PoolGlimpse {
+        let pool = |name: &str, version: &str| -> CompactPool {
             let metadata = json!({"name": name, "namespace": "a", "resourceVersion": version});
             serde_json::from_value(json!({"metadata": metadata})).unwrap()
         };
@@ -167,7 +167,7 @@ mod tests {
         ];
         let (store, writer) = reflector::store();
         let changes = cached(stream::iter(events.map(Ok)), writer, Failures::default());
-        let kept = |pool: &PoolGlimpse| store.get(&ObjectRef::from_obj(pool)).and_then(|kept| kept.resource_version());
+        let kept = |pool: &CompactPool| store.get(&ObjectRef::from_obj(pool)).and_then(|kept| kept.resource_version());
         let changes = changes.map(|pool| pool.unwrap()).map(|pool| {
             assert_eq!(kept(&pool), pool.resource_version());
             format!("{}{}", pool.name(), pool.resource_version().unwrap())

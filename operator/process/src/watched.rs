@@ -21,7 +21,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::clusters::Key;
-use crate::glimpse::{KafkaGlimpse, PoolGlimpse};
+use crate::compact::{CompactKafka, CompactPool};
 use crate::observe::{Observed, observed};
 
 /// How long the cache is distrusted after a watch fails. This exceeds the longest backoff of a watch, so one that keeps
@@ -38,8 +38,8 @@ const SECRETS_KEPT_MAX: Duration = Duration::from_secs(100);
 
 /// The cached clusters of one namespace, or of all.
 pub(crate) struct Watched {
-    pools: Store<PoolGlimpse>,
-    objects: Vec<(ObjectKind, Store<ObjectGlimpse>)>,
+    pools: Store<CompactPool>,
+    objects: Vec<(ObjectKind, Store<CompactObject>)>,
     failures: Failures,
     /// How long Secrets and routes are cached. This is shorter than the full reconciliation interval, so each full
     /// reconciliation sees annotations that users have set.
@@ -60,8 +60,8 @@ struct Pass {
 impl Watched {
     /// Creates the view from the stores of the watches.
     pub(crate) fn new(
-        pools: Store<PoolGlimpse>,
-        objects: Vec<(ObjectKind, Store<ObjectGlimpse>)>,
+        pools: Store<CompactPool>,
+        objects: Vec<(ObjectKind, Store<CompactObject>)>,
         failures: Failures,
         full_interval: Duration,
     ) -> Watched {
@@ -71,7 +71,7 @@ impl Watched {
 
     /// Returns a Kafka resource with its pools and objects, if the cache can be trusted. It is not trusted again until
     /// [`Watched::expect`] is called, so a pass that fails or is cancelled makes the next one use fresh reads.
-    pub(crate) fn observed(&self, kafka: &KafkaGlimpse) -> Option<Observed> {
+    pub(crate) fn observed(&self, kafka: &CompactKafka) -> Option<Observed> {
         let (expected, secrets) = {
             let mut passes = self.passes();
             let last = passes.get_mut(&key(kafka))?;
@@ -84,7 +84,7 @@ impl Watched {
             return None;
         }
         let mut pools = self.pools.state_filter(|pool| is_of(kafka, pool));
-        if !kafka.is_whole() || !pools.iter().all(|pool| pool.is_whole()) {
+        if !kafka.is_within_depth_limit() || !pools.iter().all(|pool| pool.is_within_depth_limit()) {
             return None;
         }
         // Use the same order as the API server.
@@ -101,12 +101,12 @@ impl Watched {
     }
 
     /// Records that a pass is reading everything from the API server.
-    pub(crate) fn read(&self, kafka: &KafkaGlimpse) {
+    pub(crate) fn read(&self, kafka: &CompactKafka) {
         self.passes().insert(key(kafka), Pass { read_at: Instant::now(), left: None, secrets: None });
     }
 
     /// Records the objects of a successful pass, and caches the Secrets that it read unless it may have changed them.
-    pub(crate) fn expect(&self, kafka: &KafkaGlimpse, plan: &Plan, world: &World) {
+    pub(crate) fn expect(&self, kafka: &CompactKafka, plan: &Plan, world: &World) {
         let keys = plan.objects.iter().map(|object| &object.key);
         let left = keys.filter(|key| !key.kind.is_asked_for()).cloned().collect();
         if let Some(pass) = self.passes().get_mut(&key(kafka)) {
@@ -135,7 +135,7 @@ impl Watched {
     }
 }
 
-fn key(kafka: &KafkaGlimpse) -> Key {
+fn key(kafka: &CompactKafka) -> Key {
     (kafka.namespace().to_owned(), kafka.name().to_owned())
 }
 
@@ -149,7 +149,7 @@ where
 }
 
 /// Returns whether an object or a pool has the label of this Kafka resource.
-fn is_of(kafka: &KafkaGlimpse, object: &impl Resource) -> bool {
+fn is_of(kafka: &CompactKafka, object: &impl Resource) -> bool {
     let metadata = object.meta();
     let cluster = metadata.labels.as_ref().and_then(|labels| labels.get(names::CLUSTER));
     metadata.namespace.as_deref() == Some(kafka.namespace()) && cluster.is_some_and(|cluster| cluster == kafka.name())
@@ -175,26 +175,26 @@ impl Failures {
 /// parsed document.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "Value")]
-pub(crate) struct ObjectGlimpse {
+pub(crate) struct CompactObject {
     /// Only the fields that a watch needs, and the cluster label. `text` has the whole object.
     metadata: ObjectMeta,
     text: Arc<str>,
 }
 
-impl ObjectGlimpse {
+impl CompactObject {
     fn object(&self, kind: ObjectKind) -> Option<Object> {
         observed(kind, serde_json::from_str(&self.text).ok()?)
     }
 }
 
-impl From<Value> for ObjectGlimpse {
-    fn from(mut body: Value) -> ObjectGlimpse {
+impl From<Value> for CompactObject {
+    fn from(mut body: Value) -> CompactObject {
         // Managed fields make up more than half of many objects.
         body.get_mut("metadata").and_then(Value::as_object_mut).map(|metadata| metadata.remove("managedFields"));
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let metadata = &body["metadata"];
         let cluster = text(&metadata["labels"][names::CLUSTER]);
-        ObjectGlimpse {
+        CompactObject {
             metadata: ObjectMeta {
                 name: text(&metadata["name"]),
                 namespace: text(&metadata["namespace"]),
@@ -208,7 +208,7 @@ impl From<Value> for ObjectGlimpse {
     }
 }
 
-impl Resource for ObjectGlimpse {
+impl Resource for CompactObject {
     type DynamicType = ApiResource;
     type Scope = DynamicResourceScope;
 
@@ -255,8 +255,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn watches_are_relied_on_only_while_they_show_what_the_last_pass_left_behind() {
-        let (pools, mut pool_writer) = reflector::store::<PoolGlimpse>();
-        let mut writer = Writer::<ObjectGlimpse>::new(kubernetes::resource(ObjectKind::ConfigMap));
+        let (pools, mut pool_writer) = reflector::store::<CompactPool>();
+        let mut writer = Writer::<CompactObject>::new(kubernetes::resource(ObjectKind::ConfigMap));
         let failures = Failures::default();
         let watched = Watched::new(
             pools,
@@ -264,7 +264,7 @@ mod tests {
             failures.clone(),
             Duration::from_secs(3600),
         );
-        let kafka: KafkaGlimpse = resource("b", &json!({}));
+        let kafka: CompactKafka = resource("b", &json!({}));
         let object = |kind: ObjectKind, name: &str| Object { key: kind.named(name), body: json!({}) };
         let plan = Plan { objects: vec![object(ObjectKind::ConfigMap, "x")], ..Plan::default() };
         watched.read(&kafka);
@@ -283,7 +283,7 @@ mod tests {
         assert_eq!(names_seen().as_deref(), Some("x"), "only objects of the cluster belong to it");
         assert!(watched.observed(&kafka).is_none(), "the last pass did not come to its end");
 
-        let going: KafkaGlimpse = resource("b", &json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}));
+        let going: CompactKafka = resource("b", &json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}));
         watched.read(&going);
         watched.expect(&going, &Plan::default(), &World::default());
         assert!(watched.observed(&going).is_none());
@@ -314,11 +314,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn secrets_are_read_again_within_a_short_interval() {
-        let (pools, mut writer) = reflector::store::<PoolGlimpse>();
+        let (pools, mut writer) = reflector::store::<CompactPool>();
         writer.apply_watcher_event(&Event::InitDone);
         let interval = Duration::from_secs(10);
         let watched = Watched::new(pools, Vec::new(), Failures::default(), interval);
-        let kafka: KafkaGlimpse = resource("b", &json!({}));
+        let kafka: CompactKafka = resource("b", &json!({}));
         let (key, mut world) = (ObjectKind::Secret.named("s"), World::default());
         world.insert(Object { key: key.clone(), body: json!({}) });
         watched.read(&kafka);
@@ -333,8 +333,8 @@ mod tests {
     fn an_object_is_kept_as_fresh_reads_show_it() {
         let metadata = json!({"name": "x", "uid": "u", "resourceVersion": "1", "managedFields": [{}]});
         let body = json!({"metadata": metadata, "data": {"a": "1"}});
-        let glimpse: ObjectGlimpse = serde_json::from_value(body.clone()).unwrap();
-        assert_eq!(glimpse.metadata.resource_version.as_deref(), Some("1"));
-        assert_eq!(glimpse.object(ObjectKind::ConfigMap), observed(ObjectKind::ConfigMap, body));
+        let compact: CompactObject = serde_json::from_value(body.clone()).unwrap();
+        assert_eq!(compact.metadata.resource_version.as_deref(), Some("1"));
+        assert_eq!(compact.object(ObjectKind::ConfigMap), observed(ObjectKind::ConfigMap, body));
     }
 }

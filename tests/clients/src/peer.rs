@@ -8,7 +8,7 @@ use ottla_wire::Message;
 use ottla_wire::exchange::{Asked, Exchange};
 
 /// How long an answer to [`Peer::connect`]'s connection may take.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A connection that has completed ApiVersions.
 #[derive(Debug)]
@@ -30,19 +30,19 @@ impl Peer {
     /// Connects to a broker.
     ///
     /// # Errors
-    /// When nobody listens there, or does not answer within [`PATIENCE`].
+    /// When nobody listens there, or does not answer within [`TIMEOUT`].
     pub fn connect(address: &str) -> io::Result<Peer> {
-        Peer::connect_within(address, PATIENCE)
+        Peer::connect_within(address, TIMEOUT)
     }
 
     /// Connects to a broker, with a timeout for each response.
     ///
     /// # Errors
     /// When nobody listens there, or does not answer in time.
-    pub fn connect_within(address: &str, patience: Duration) -> io::Result<Peer> {
+    pub fn connect_within(address: &str, timeout: Duration) -> io::Result<Peer> {
         let mut exchange = Exchange::new("peer");
         let mut stream = TcpStream::connect(address)?;
-        stream.set_read_timeout(Some(patience))?;
+        stream.set_read_timeout(Some(timeout))?;
         stream.set_nodelay(true)?;
         let (frame, asked) = exchange.introduce().expect("an introduction can be written");
         let answer = round(&mut stream, &frame)?;

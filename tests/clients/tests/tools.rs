@@ -22,7 +22,7 @@ use ottla_test_clients::tool::{self, Ran, Tools};
 use ottla_test_clients::{Broker, install};
 
 /// How long a query is retried. Apache Kafka responds before its own metadata is up to date.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Debug, Default)]
 struct Case {
@@ -103,7 +103,7 @@ impl Stage {
 
     fn run(&mut self, case: &Case) -> Vec<String> {
         if case.mark.contains('^') {
-            self.beside[case.command.parse::<usize>().unwrap()].terminate(PATIENCE).unwrap();
+            self.beside[case.command.parse::<usize>().unwrap()].terminate(TIMEOUT).unwrap();
             return Vec::new();
         }
         let mut command = case.command.clone();
@@ -233,11 +233,11 @@ fn check_with(name: &str, properties: &[&str]) {
     let is_ours = matches!(stage.broker, Broker::Ottla(_));
     let (mut written, mut wrong) = (Vec::new(), Vec::new());
     for case in cases {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let mut printed = stage.run(&case);
         if is_transcribed {
             // Nothing is expected yet, so there is no answer to wait for.
-            std::thread::sleep(if case.mark.contains('&') { PATIENCE } else { Duration::from_millis(200) });
+            std::thread::sleep(if case.mark.contains('&') { TIMEOUT } else { Duration::from_millis(200) });
         }
         while !is_transcribed && printed != case.expected && case.is_question() && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(200));

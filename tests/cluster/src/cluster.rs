@@ -21,7 +21,7 @@ use self::node::{Addresses, Node, Program, Roles, host};
 use crate::certificates::Authority;
 use crate::leader::connect;
 use crate::questions::{self, Partition};
-use crate::{PATIENCE, until};
+use crate::{TIMEOUT, until};
 
 /// Short sessions, so that tests do not wait long for a dead broker to be fenced. Benchmarks use the defaults.
 const SESSIONS: [&str; 2] = ["broker.heartbeat.interval.ms=300", "broker.session.timeout.ms=3000"];
@@ -211,7 +211,7 @@ impl Cluster {
     /// # Errors
     /// When it does not, or takes too long; with the end of its log.
     pub fn end_node(&mut self, id: i32) -> Result<()> {
-        let status = self.take(id)?.terminate(PATIENCE)?;
+        let status = self.take(id)?.terminate(TIMEOUT)?;
         ensure!(status.success(), "node {id} ended with {status}");
         Ok(())
     }

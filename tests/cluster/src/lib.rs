@@ -22,21 +22,21 @@ pub use trouble::Trouble;
 pub use writers::Writers;
 
 /// How long the cluster may take to recover from any fault, even on a busy machine.
-pub const PATIENCE: Duration = Duration::from_secs(90);
+pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Retries until `attempt` returns a value. Failures are reported only when time runs out.
 ///
 /// # Errors
-/// After [`PATIENCE`], with the last failure.
+/// After [`TIMEOUT`], with the last failure.
 pub fn until<T>(what: &str, mut attempt: impl FnMut() -> Result<Option<T>>) -> Result<T> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let tried = attempt();
         if let Ok(Some(found)) = tried {
             return Ok(found);
         }
         if deadline < Instant::now() {
-            let waited = || format!("wait {PATIENCE:?} until {what}");
+            let waited = || format!("wait {TIMEOUT:?} until {what}");
             tried.with_context(waited)?;
             bail!("{}", waited());
         }

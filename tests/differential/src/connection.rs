@@ -12,7 +12,7 @@ use crate::notation::parse_fields;
 use crate::request::{Scope, build};
 
 /// How long any answer or any awaited state may take. No case waits for a timer, so this only ends a run that hangs.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How a broker reacted to a request.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ impl Connection {
     pub fn open(port: u16) -> Result<Connection> {
         let stream = TcpStream::connect(("127.0.0.1", port)).with_context(|| format!("connect to port {port}"))?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         Ok(Connection { stream })
     }
 
@@ -53,12 +53,12 @@ impl Connection {
     /// Reads the answer to a frame.
     ///
     /// # Errors
-    /// When nothing happens within [`PATIENCE`].
+    /// When nothing happens within [`TIMEOUT`].
     pub fn receive(&mut self, api: Api, version: i16, request: &[u8]) -> Result<Outcome> {
         let answer = match read_frame(&mut self.stream) {
             Ok(answer) => answer,
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
-                bail!("no answer to {} within {PATIENCE:?}", api.key.name())
+                bail!("no answer to {} within {TIMEOUT:?}", api.key.name())
             }
             Err(_) => return Ok(Outcome::Closed),
         };
@@ -71,7 +71,7 @@ impl Connection {
     /// Finds out how the broker took a request that has no answer, by sending one that has.
     ///
     /// # Errors
-    /// When nothing happens within [`PATIENCE`].
+    /// When nothing happens within [`TIMEOUT`].
     pub fn probe(&mut self) -> Result<Outcome> {
         Ok(match self.exchange(ApiKey::ApiVersions, 0, "")? {
             Outcome::Answer(_) => Outcome::Silent,

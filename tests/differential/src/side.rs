@@ -14,7 +14,7 @@ use ottla_wire::ApiKey;
 use ottla_wire_oracle::value::Value;
 
 use crate::api::Decoded;
-use crate::connection::{Connection, PATIENCE};
+use crate::connection::{Connection, TIMEOUT};
 
 /// The topic whose configuration is changed to push metadata through. Its name looks like another conversation's.
 const BARRIER: &str = "zz00000000-barrier";
@@ -168,11 +168,11 @@ impl Side {
 /// Polls until a condition holds.
 ///
 /// # Errors
-/// When it does not hold within [`PATIENCE`].
+/// When it does not hold within [`TIMEOUT`].
 pub fn wait_for(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
-    let (deadline, mut pause) = (Instant::now() + PATIENCE, Duration::from_millis(1));
+    let (deadline, mut pause) = (Instant::now() + TIMEOUT, Duration::from_millis(1));
     while !holds()? {
-        ensure!(Instant::now() < deadline, "waited {PATIENCE:?} for {what}");
+        ensure!(Instant::now() < deadline, "waited {TIMEOUT:?} for {what}");
         std::thread::sleep(pause);
         pause = (pause * 2).min(Duration::from_millis(100));
     }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::kubernetes::{Kubernetes, checkout, feed, kubernetes, run};
 
 /// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 /// The polling interval. Each poll starts kubectl, which takes CPU time away from the pods.
 const POLL_INTERVAL: Duration = Duration::from_millis(600);
 /// The most lines in one section of a diagnosis: enough for the logs of three pods.
@@ -105,7 +105,7 @@ impl Namespace {
     /// # Errors
     /// On timeout. The error includes the resource.
     pub fn wait(&self, resource: &str, what: &str, is_so: impl Fn(&Value) -> bool) -> Result<Value> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let found = self.get(resource)?;
             if is_so(&found) {

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 
 /// It takes a few seconds, and longer on a machine that compiles meanwhile.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The polling interval.
 const GLANCE: Duration = Duration::from_millis(200);
 /// The suffix of Strimzi's API groups. Other groups may have broken CRDs.
@@ -23,7 +23,7 @@ const GROUPS: &str = "strimzi.io";
 /// # Errors
 /// When one is not listed in time, or kubectl fails.
 pub fn await_listed(kubectl: impl Fn() -> Command) -> Result<()> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let defined = names(kubectl().args(["get", "customresourcedefinitions", "--output=name"]), true)?;
         // It fails when any other group cannot be listed, after having printed those that can.
@@ -32,7 +32,7 @@ pub fn await_listed(kubectl: impl Fn() -> Command) -> Result<()> {
         if missing.is_empty() {
             return Ok(());
         }
-        ensure!(Instant::now() < deadline, "defined, and not listed after {} s: {missing:?}", PATIENCE.as_secs());
+        ensure!(Instant::now() < deadline, "defined, and not listed after {} s: {missing:?}", TIMEOUT.as_secs());
         sleep(GLANCE);
     }
 }

@@ -84,28 +84,28 @@ impl Process {
     /// Waits until this port of 127.0.0.1 accepts connections.
     ///
     /// # Errors
-    /// When the process ends before, or `patience` runs out; with the end of its log.
-    pub fn wait_for_port(&mut self, port: u16, patience: Duration) -> Result<()> {
-        self.wait_until(patience, &format!("port {port} is open"), |_| TcpStream::connect(("127.0.0.1", port)).is_ok())
+    /// When the process ends before, or `timeout` runs out; with the end of its log.
+    pub fn wait_for_port(&mut self, port: u16, timeout: Duration) -> Result<()> {
+        self.wait_until(timeout, &format!("port {port} is open"), |_| TcpStream::connect(("127.0.0.1", port)).is_ok())
     }
 
     /// Waits until its output contains `text`.
     ///
     /// # Errors
-    /// When the process ends before, or `patience` runs out; with the end of its log.
-    pub fn wait_for_output(&mut self, text: &str, patience: Duration) -> Result<()> {
-        self.wait_until(patience, &format!("it prints `{text}`"), |process| process.output().contains(text))
+    /// When the process ends before, or `timeout` runs out; with the end of its log.
+    pub fn wait_for_output(&mut self, text: &str, timeout: Duration) -> Result<()> {
+        self.wait_until(timeout, &format!("it prints `{text}`"), |process| process.output().contains(text))
     }
 
-    fn wait_until(&mut self, patience: Duration, what: &str, reached: impl Fn(&Process) -> bool) -> Result<()> {
-        let deadline = Instant::now() + patience;
+    fn wait_until(&mut self, timeout: Duration, what: &str, reached: impl Fn(&Process) -> bool) -> Result<()> {
+        let deadline = Instant::now() + timeout;
         while !reached(self) {
             if let Some(status) = self.ended()? {
                 bail!("{} ended ({status}) before {what}; the end of its log:\n{}", self.name, self.last_lines());
             }
             if Instant::now() > deadline {
                 bail!(
-                    "{} did not get so far in {patience:?} that {what}; the end of its log:\n{}",
+                    "{} did not get so far in {timeout:?} that {what}; the end of its log:\n{}",
                     self.name,
                     self.last_lines()
                 );
@@ -118,17 +118,17 @@ impl Process {
     /// Sends SIGTERM and waits for the process to exit.
     ///
     /// # Errors
-    /// When it has not ended after `patience`; with the end of its log.
-    pub fn terminate(&mut self, patience: Duration) -> Result<ExitStatus> {
+    /// When it has not ended after `timeout`; with the end of its log.
+    pub fn terminate(&mut self, timeout: Duration) -> Result<ExitStatus> {
         self.signal("TERM")?;
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         loop {
             if let Some(status) = self.ended()? {
                 return Ok(status);
             }
             if Instant::now() > deadline {
                 bail!(
-                    "{} did not end within {patience:?} of SIGTERM; the end of its log:\n{}",
+                    "{} did not end within {timeout:?} of SIGTERM; the end of its log:\n{}",
                     self.name,
                     self.last_lines()
                 );

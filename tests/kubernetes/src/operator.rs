@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::{Kubectl, checkout, documents, with_hosts};
 
 /// The timeout for waits. They take a second or two on an idle machine, but longer on one that is compiling.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The polling interval. Most checks start kubectl, which takes CPU time away from the operator.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The role of the chart that is granted in every namespace served.
@@ -212,9 +212,9 @@ impl Drop for Operator {
 /// # Panics
 /// On timeout.
 pub fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !is_so() {
-        assert!(Instant::now() < deadline, "{what}: not within {} s", PATIENCE.as_secs());
+        assert!(Instant::now() < deadline, "{what}: not within {} s", TIMEOUT.as_secs());
         std::thread::sleep(POLL_INTERVAL);
     }
 }

@@ -115,7 +115,7 @@ fn certificates_are_requested_from_cert_manager_and_deleted_when_it_signs_no_mor
     let now = Timestamp(std::time::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis() as i64);
     let term = Term::new(365, 30).expect("a term");
     let issuer = Authority::read(Role::Cluster, &Secret::default(), &Secret::default(), Vec::new()).expect("nothing");
-    let issuer = issuer.carry_out(&Renewal::Create, term, now, PrivateKey::sample).expect("a key");
+    let issuer = issuer.execute(&Renewal::Create, term, now, PrivateKey::sample).expect("a key");
     store("company", json!({"ca.crt": issuer.truststore()}));
     let manager =
         json!({"issuerRef": {"name": "company"}, "caCert": {"secretName": "company", "certificate": "ca.crt"}});

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 const DURATION_MAX: Duration = Duration::from_secs(60);
 /// The timeout. A measurement that misses the goals should still produce a result, and the keys of 200 authorities take
 /// minutes.
-const PATIENCE: Duration = Duration::from_secs(1200);
+const TIMEOUT: Duration = Duration::from_secs(1200);
 /// The number of objects that one call of kubectl creates.
 const LIST: usize = 500;
 /// Logs every request and every batch.
@@ -51,13 +51,13 @@ fn user(number: usize) -> Value {
 
 /// Waits until a check succeeds. Returns when that check began, since listing thousands of resources takes seconds.
 fn wait(mut is_so: impl FnMut() -> bool) -> Instant {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let began = Instant::now();
         if is_so() {
             return began;
         }
-        assert!(began < deadline, "not within {PATIENCE:?}");
+        assert!(began < deadline, "not within {TIMEOUT:?}");
         std::thread::sleep(Duration::from_secs(1));
     }
 }

@@ -12,7 +12,7 @@ use ottla_harness::process::{self, Process};
 use tempfile::TempDir;
 
 /// The timeout for waits. They take a second or two on an idle machine, but may take minutes on one that is compiling.
-pub const PATIENCE: Duration = Duration::from_secs(120);
+pub const TIMEOUT: Duration = Duration::from_secs(120);
 /// The polling interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -225,7 +225,7 @@ pub fn signal(name: &str, id: u32) -> Result<()> {
 /// # Errors
 /// On timeout, or when `look` fails.
 pub fn wait<T>(what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         if let Some(found) = look()? {
             return Ok(found);

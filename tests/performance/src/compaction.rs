@@ -29,7 +29,7 @@ const VALUE_BYTES: usize = 100;
 const ALTER_CONFIGS: i16 = 1;
 const TOPIC_RESOURCE: i8 = 2;
 /// A cleaner that takes longer has given up on the log.
-const PATIENCE: Duration = Duration::from_secs(2 * 60 * 60);
+const TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);
 
 /// Fills a topic and has it compacted.
 ///
@@ -52,7 +52,7 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     set(&mut connection, "cleanup.policy", "compact")?;
     let data = folder.join("data");
     while cleaned(&data) < records {
-        ensure!(began.elapsed() < PATIENCE, "only {} of {records} records are compacted", cleaned(&data));
+        ensure!(began.elapsed() < TIMEOUT, "only {} of {records} records are compacted", cleaned(&data));
         std::thread::sleep(Duration::from_millis(50));
     }
     report.push(TIME, whose, began.elapsed().as_secs_f64());

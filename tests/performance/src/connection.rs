@@ -57,8 +57,8 @@ impl Connection {
     ///
     /// # Errors
     /// When the system refuses.
-    pub fn limit(&self, patience: Duration) -> Result<()> {
-        self.socket.0.get_ref().set_read_timeout(Some(patience)).context("limit the wait for an answer")
+    pub fn limit(&self, timeout: Duration) -> Result<()> {
+        self.socket.0.get_ref().set_read_timeout(Some(timeout)).context("limit the wait for an answer")
     }
 
     /// Sends a frame that [`frame`] made.

@@ -34,7 +34,7 @@ const MEMBERS: usize = 10;
 const PARTITIONS: usize = 900;
 
 /// How long a coordinator may take to load, and a group to settle.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Measures all three on one server.
 ///
@@ -83,7 +83,7 @@ fn repeat(
 
 /// Repeats a request until its coordinator has loaded.
 fn when_loaded<T>(mut attempt: impl FnMut() -> Result<(i16, T)>) -> Result<T> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         match attempt()? {
             (0, answer) => return Ok(answer),
@@ -156,7 +156,7 @@ fn transact(producers: &mut [Producer]) -> Result<()> {
     producers.iter_mut().try_for_each(Producer::send_record)?;
     for producer in producers.iter_mut() {
         // The server gives up if the previous transaction's markers take long; clients then send again.
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while let Err(error) = load::produced(&mut producer.connection) {
             ensure!(Instant::now() < deadline, error);
             producer.send_record()?;
@@ -255,7 +255,7 @@ fn settle(server: &Server, group: &'static str) -> Result<Duration> {
     }
     let began = Instant::now();
     while members.iter().any(|member| member.partitions.len() != PARTITIONS / MEMBERS) {
-        ensure!(began.elapsed() < PATIENCE, "{group} has not settled after {PATIENCE:?}");
+        ensure!(began.elapsed() < TIMEOUT, "{group} has not settled after {TIMEOUT:?}");
         let next = members.iter_mut().min_by_key(|member| member.due).context("the group has members")?;
         std::thread::sleep(next.due.saturating_duration_since(Instant::now()));
         next.beat()?;

@@ -291,12 +291,12 @@ pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, usize)
 }
 
 /// Returns the p99 latency of a produce in milliseconds, at a low fixed rate. A request that is delayed by the previous
-/// one counts from when it was due. A request that takes longer than [`PATIENCE`] ends the measurement with that value.
+/// one counts from when it was due. A request that takes longer than [`TIMEOUT`] ends the measurement with that value.
 pub fn tail(address: &str, topic: &str, partition: i32, seconds: u64) -> Result<f64> {
     const INTERVAL: Duration = Duration::from_millis(2);
     let frame = load::produce(topic, partition, -1, &batch::of(0, 1024)?)?;
     let mut connection = Connection::open(address)?;
-    connection.limit(PATIENCE)?;
+    connection.limit(TIMEOUT)?;
     let mut took = Vec::new();
     let began = Instant::now();
     for number in 0..seconds * 500 {
@@ -306,7 +306,7 @@ pub fn tail(address: &str, topic: &str, partition: i32, seconds: u64) -> Result<
         }
         connection.send(&frame)?;
         let answered = load::produced(&mut connection);
-        if answered.is_err() && PATIENCE <= due.elapsed() {
+        if answered.is_err() && TIMEOUT <= due.elapsed() {
             return Ok(due.elapsed().as_secs_f64() * 1e3);
         }
         answered?;
@@ -317,4 +317,4 @@ pub fn tail(address: &str, topic: &str, partition: i32, seconds: u64) -> Result<
 }
 
 /// The timeout of a produce at a fixed rate.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);

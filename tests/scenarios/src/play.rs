@@ -17,7 +17,7 @@ use crate::status::comparable;
 use crate::{checkout, scripts};
 
 /// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 /// How long the final statuses may take to match the accepted ones.
 const FINAL_STATUS_TIMEOUT: Duration = Duration::from_secs(20);
 /// The polling interval.
@@ -229,13 +229,13 @@ impl<'d> Player<'d> {
     }
 
     fn wait(&self, mut is_so: impl FnMut(&Self) -> Result<bool>) -> Result<()> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let began = Instant::now();
             if is_so(self)? {
                 return Ok(());
             }
-            ensure!(Instant::now() < deadline, "timed out after {} s", PATIENCE.as_secs());
+            ensure!(Instant::now() < deadline, "timed out after {} s", TIMEOUT.as_secs());
             // A check that starts kubectl would otherwise keep a core busy.
             std::thread::sleep((began.elapsed() * 2).clamp(POLL_INTERVAL, POLL_INTERVAL_MAX));
         }

@@ -21,7 +21,7 @@ pub const MANIFEST: &str = "deploy/examples/kafka-persistent.yaml";
 pub const PARTITIONS: usize = 6;
 
 /// Everything is ready within seconds; a machine that compiles meanwhile may need minutes.
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 /// The polling interval.
 const GLANCE: Duration = Duration::from_millis(200);
 
@@ -99,7 +99,7 @@ impl Cluster {
         }
         self.ask(&[&delete[..], &["kafka", CLUSTER]].concat())?;
         self.ask(&[&delete[..], &["kafkanodepool", "--selector", &format!("strimzi.io/cluster={CLUSTER}")]].concat())?;
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while !self
             .ask(&["get", "pods", "--selector", &format!("strimzi.io/cluster={CLUSTER}"), "--output=name"])?
             .is_empty()
@@ -114,7 +114,7 @@ impl Cluster {
     }
 
     /// Whether there is a cluster already.
-    pub fn is_there(&self) -> Result<bool> {
+    pub fn exists(&self) -> Result<bool> {
         Ok(!self.ask(&["get", "kafka", CLUSTER, "--ignore-not-found", "--output=name"])?.is_empty())
     }
 
@@ -143,7 +143,7 @@ impl Cluster {
             |name: &str| self.ask(&["get", "pod", name, "--ignore-not-found", "--output=jsonpath={.metadata.uid}"]);
         let before = uid(&name)?;
         self.ask(&["delete", "pod", &name, "--grace-period=0", "--force"])?;
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let now = uid(&name)?;
             let ready = "--output=jsonpath={.status.conditions[?(@.type=='Ready')].status}";
@@ -166,7 +166,7 @@ impl Cluster {
     }
 
     fn wait_ready(&self, resource: &str) -> Result<()> {
-        let timeout = format!("--timeout={}s", PATIENCE.as_secs());
+        let timeout = format!("--timeout={}s", TIMEOUT.as_secs());
         self.ask(&["wait", "--for=condition=Ready", &timeout, resource])
             .map(drop)
             .with_context(|| self.diagnosis(&format!("{resource} does not become ready")))

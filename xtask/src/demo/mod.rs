@@ -26,7 +26,7 @@ use crate::{images, kubernetes, packages, program, progress};
 /// The group that the two consumers share.
 const GROUP: &str = "demo";
 /// Consumers recover from anything that happens here within two session timeouts of 10 s.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// A tenth of the records is produced only after the broker was killed.
 const KEPT_BACK: usize = 10;
 
@@ -166,7 +166,7 @@ type Part<'a> = (Producer, &'a DataSet, &'a [Record], &'a [Record]);
 
 /// Creates a new cluster with its topics, and returns its bootstrap address.
 fn create(cluster: &Cluster, topics: &[&str]) -> Result<String> {
-    if cluster.is_there()? {
+    if cluster.exists()? {
         let step = progress::step("remove the cluster of an earlier demonstration");
         cluster.clear(topics)?;
         step.done();
@@ -228,7 +228,7 @@ fn wait_read(group: &mut [Follower; 2], count: usize) -> Result<()> {
 /// Waits until the group has committed everything, so that it must resume from there.
 fn wait_committed(clients: &Clients) -> Result<()> {
     let step = progress::step("the group commits");
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         match clients.lag(GROUP) {
             Ok(0) => break,
@@ -243,12 +243,12 @@ fn wait_committed(clients: &Clients) -> Result<()> {
 }
 
 fn wait(group: &mut [Follower; 2], what: &str, is_so: impl Fn(&[Follower; 2]) -> bool) -> Result<()> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !is_so(group) {
         group.iter_mut().try_for_each(Follower::check)?;
         if Instant::now() > deadline {
             let states: Vec<String> = group.iter().map(state).collect();
-            bail!("{what}: not after {} s\n{}", PATIENCE.as_secs(), states.join("\n"));
+            bail!("{what}: not after {} s\n{}", TIMEOUT.as_secs(), states.join("\n"));
         }
         sleep(Duration::from_millis(50));
     }

@@ -12,7 +12,7 @@ use super::programs::KUBERNETES;
 use crate::program;
 
 /// Ready after 3 s on an idle machine; a machine that compiles meanwhile may need twenty times that.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Starts the processes that are not running, and waits until the API server is ready.
 pub fn start(layout: &Layout, processes: &Processes) -> Result<()> {
@@ -20,7 +20,7 @@ pub fn start(layout: &Layout, processes: &Processes) -> Result<()> {
     processes.ensure(&api_server(layout)?)?;
     let access = Access::local(layout)?;
     processes
-        .wait("the API server to be ready", &["etcd", "apiserver"], PATIENCE, || {
+        .wait("the API server to be ready", &["etcd", "apiserver"], TIMEOUT, || {
             program::output(access.kubectl().args(["get", "--raw", "/readyz"])).map(Some)
         })
         .context("start the control plane")?;

@@ -19,7 +19,7 @@ use super::{network, node, state};
 use crate::program;
 
 /// Everything stops within a second of SIGTERM, except the API server.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Takes the cluster of this shape down.
 pub fn down(layout: &Layout) -> Result<()> {
@@ -35,14 +35,14 @@ pub fn remove(layout: &Layout) -> Result<()> {
         processes.names().into_iter().partition(|name| name.starts_with("containerd"));
     let (kubelets, others): (Vec<String>, Vec<String>) =
         others.into_iter().partition(|name| name.starts_with("kubelet"));
-    processes.end(&kubelets, PATIENCE)?;
-    processes.end(&others, PATIENCE)?;
+    processes.end(&kubelets, TIMEOUT)?;
+    processes.end(&others, TIMEOUT)?;
     if layout.shape == Shape::Whole {
         for node in 1..=NODES_MAX {
             remove_containers(layout, node)?;
         }
     }
-    processes.end(&containerds, PATIENCE)?;
+    processes.end(&containerds, TIMEOUT)?;
     if layout.shape == Shape::Whole {
         unmount(&layout.run)?;
         for node in 1..=NODES_MAX {
@@ -60,7 +60,7 @@ pub fn remove(layout: &Layout) -> Result<()> {
 
 /// Kills the processes in a node's cgroups, and then their shims.
 fn remove_containers(layout: &Layout, node: u8) -> Result<()> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let members: Vec<i32> = node::cgroups(node).iter().flat_map(|group| members(group)).collect();
         if members.is_empty() {
@@ -112,7 +112,7 @@ fn shims(layout: &Layout, node: u8) -> Result<Vec<i32>> {
 /// Unmounts everything in `directory`, deepest first. An exiting process may remove its own mounts, so only the mount
 /// table shows what is left.
 fn unmount(directory: &Path) -> Result<()> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let mounted = mounts(directory)?;
         let Some(point) = mounted.last() else { return Ok(()) };
@@ -152,7 +152,7 @@ fn remove_cgroup(group: &Path) -> Result<()> {
     for below in directories(group) {
         remove_cgroup(&below)?;
     }
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while let Err(error) = fs::remove_dir(group) {
         if Instant::now() > deadline {
             return Err(error).with_context(|| format!("remove the control group {}", group.display()));

@@ -15,7 +15,7 @@ use super::{network, sandbox};
 use crate::program;
 
 /// containerd answers within a second; a busy machine gets more.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The mount point of the cgroup hierarchies.
 pub const CGROUPS: &str = "/sys/fs/cgroup";
 
@@ -44,7 +44,7 @@ pub fn start(layout: &Layout, processes: &Processes, node: u8) -> Result<()> {
     let path = std::env::var("PATH").unwrap_or_default();
     process.environment.push(("PATH".to_owned(), format!("{}:{path}", CONTAINERD.directory()?.join("bin").display())));
     processes.ensure(&process)?;
-    processes.wait("containerd to answer", &[&containerd_name(node)], PATIENCE, || {
+    processes.wait("containerd to answer", &[&containerd_name(node)], TIMEOUT, || {
         program::output(ctr(layout, node)?.arg("version")).map(Some)
     })?;
     for archive in sandbox::archives()? {

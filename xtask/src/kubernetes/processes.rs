@@ -122,10 +122,10 @@ impl Processes {
         names
     }
 
-    /// Stops the named processes with SIGTERM, and kills those that still run after `patience`.
-    pub fn end(&self, names: &[String], patience: Duration) -> Result<()> {
+    /// Stops the named processes with SIGTERM, and kills those that still run after `timeout`.
+    pub fn end(&self, names: &[String], timeout: Duration) -> Result<()> {
         for signal in [Signal::TERM, Signal::KILL] {
-            let deadline = Instant::now() + patience;
+            let deadline = Instant::now() + timeout;
             for record in names.iter().filter_map(|name| self.alive(name)) {
                 send(record.pid, signal);
             }
@@ -148,10 +148,10 @@ impl Processes {
         &self,
         what: &str,
         processes: &[&str],
-        patience: Duration,
+        timeout: Duration,
         mut ready: impl FnMut() -> Result<Option<T>>,
     ) -> Result<T> {
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         let mut obstacle = None;
         loop {
             match ready() {
@@ -163,7 +163,7 @@ impl Processes {
                 bail!("{dead} ended while waiting for {what}. {}", self.last_words(dead));
             }
             if Instant::now() >= deadline {
-                let mut story = format!("{what}: not after {} s.", patience.as_secs());
+                let mut story = format!("{what}: not after {} s.", timeout.as_secs());
                 if let Some(obstacle) = obstacle {
                     story.push_str(&format!("\nThe last attempt: {obstacle:#}"));
                 }

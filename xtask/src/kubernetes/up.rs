@@ -18,7 +18,7 @@ use crate::packages::{self, Package};
 use crate::{program, progress};
 
 /// A node is ready in 5 s on an idle machine.
-const NODE_PATIENCE: Duration = Duration::from_secs(120);
+const NODE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A cluster with at least `nodes` nodes.
 pub fn whole(nodes: u8) -> Result<Access> {
@@ -160,7 +160,7 @@ fn start(layout: &Layout, nodes: u8) -> Result<Access> {
 
 /// Pods need the default account of their namespace, which the controller manager makes.
 fn wait_for_account(processes: &Processes, access: &Access) -> Result<()> {
-    processes.wait("the default service account", &["apiserver", "controller-manager"], NODE_PATIENCE, || {
+    processes.wait("the default service account", &["apiserver", "controller-manager"], NODE_TIMEOUT, || {
         access.ask(&["get", "serviceaccount", "default"]).map(Some)
     })?;
     Ok(())
@@ -170,7 +170,7 @@ fn wait_for_node(processes: &Processes, access: &Access, node: u8) -> Result<()>
     let name = node_name(node);
     let kubelet = node::kubelet_name(node);
     let containerd = node::containerd_name(node);
-    processes.wait(&format!("{name} to be ready"), &[&kubelet, &containerd, "scheduler"], NODE_PATIENCE, || {
+    processes.wait(&format!("{name} to be ready"), &[&kubelet, &containerd, "scheduler"], NODE_TIMEOUT, || {
         let ready =
             access.ask(&["get", "node", &name, "--output=jsonpath={.status.conditions[?(@.type=='Ready')].status}"])?;
         Ok((ready == "True").then_some(()))
@@ -186,7 +186,7 @@ fn wait_for_node(processes: &Processes, access: &Access, node: u8) -> Result<()>
 
 fn wait_for_names(processes: &Processes) -> Result<()> {
     let address = format!("{}:8181", network::dns_address());
-    processes.wait("the cluster's DNS", &["coredns", "kube-proxy", "local-path"], NODE_PATIENCE, || {
+    processes.wait("the cluster's DNS", &["coredns", "kube-proxy", "local-path"], NODE_TIMEOUT, || {
         use std::io::{Read, Write};
         let mut connection = std::net::TcpStream::connect(&address)?;
         connection.set_read_timeout(Some(Duration::from_secs(2)))?;

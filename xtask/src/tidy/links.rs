@@ -16,8 +16,8 @@ const FOLDERS: &[&str] =
 /// # Errors
 /// When git cannot list the pages or one cannot be read.
 pub fn findings() -> Result<Vec<String>> {
-    let is_there = |path: &Path| place::checkout().join(path).exists();
-    Ok(super::texts(&["*.md"])?.iter().flat_map(|(file, text)| judge(file, text, is_there)).collect())
+    let exists = |path: &Path| place::checkout().join(path).exists();
+    Ok(super::texts(&["*.md"])?.iter().flat_map(|(file, text)| judge(file, text, exists)).collect())
 }
 
 /// Returns the targets of the links in a line of Markdown that lead to other files of the checkout.
@@ -26,13 +26,13 @@ pub fn relative_targets(line: &str) -> impl Iterator<Item = &str> {
     targets.filter(|target| !target.is_empty() && !target.starts_with('#') && !target.contains("://"))
 }
 
-fn judge(file: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> Vec<String> {
+fn judge(file: &str, text: &str, exists: impl Fn(&Path) -> bool) -> Vec<String> {
     let folder = Path::new(file).parent().unwrap_or(Path::new(""));
     let mut findings = Vec::new();
     let mut is_shell = false;
     for (number, line) in text.lines().enumerate() {
         let mut look = |path: &Path, said: &str| {
-            if !is_there(path) {
+            if !exists(path) {
                 findings.push(format!("{file}:{}: there is no {said}", number + 1));
             }
         };
@@ -60,8 +60,8 @@ mod tests {
         let page = "[a](there.md#part) and [b](gone.md), [c](https://example.com/x)\n\
                     ```sh\nkubectl apply -f deploy/there.yaml\nkubectl apply -f deploy/gone.yaml # docs\n```\n\
                     Not a command: deploy/gone.yaml\n";
-        let is_there = |path: &Path| ["docs/there.md", "deploy/there.yaml"].map(Path::new).contains(&path);
-        let found = judge("docs/page.md", page, is_there);
+        let exists = |path: &Path| ["docs/there.md", "deploy/there.yaml"].map(Path::new).contains(&path);
+        let found = judge("docs/page.md", page, exists);
         assert_eq!(found, ["docs/page.md:1: there is no gone.md", "docs/page.md:4: there is no deploy/gone.yaml"]);
     }
 }

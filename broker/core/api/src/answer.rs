@@ -5,7 +5,7 @@
 //! is a [`Failure`], which becomes a [`Close`] once the API and version are known.
 
 use ottla_commit_log::{Files, LogFile, SpanOf};
-use ottla_waiting::{Disk, Soon};
+use ottla_waiting::{Disk, MaybeReady};
 use ottla_wire::{ErrorCode, WireError};
 
 use crate::response::{Encoded, Head};
@@ -89,18 +89,18 @@ impl<D> From<Encoded> for Answer<D> {
 /// A request that has been handled as far as possible without waiting.
 pub struct Handled<D> {
     /// The answer. Dropping it cancels the request.
-    pub answer: Soon<Answer<D>>,
+    pub answer: MaybeReady<Answer<D>>,
     /// Whether the connection's next produce may be handled before this answer is sent. This holds for a produce whose
     /// batches are all in their logs, and whose client is not throttled.
     pub may_overlap: bool,
 }
 
 /// The return type of handlers that call the node: an answer that is available now or later.
-pub(crate) type Answered<F> = Result<Soon<Answer<DescriptorOf<F>>>, Failure>;
+pub(crate) type Answered<F> = Result<MaybeReady<Answer<DescriptorOf<F>>>, Failure>;
 
 /// Wraps a response that is available immediately.
-pub(crate) fn now<F: Files>(encoded: Encoded) -> Soon<Answer<DescriptorOf<F>>> {
-    Soon::Now(encoded.into())
+pub(crate) fn now<F: Files>(encoded: Encoded) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    MaybeReady::Now(encoded.into())
 }
 
 /// Why a request cannot be answered.

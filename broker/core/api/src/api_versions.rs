@@ -27,7 +27,7 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>
         None
     };
     if 3 <= context.version() && refusal.is_none() {
-        context.peer.on_introduced(&request.client_software_name, &request.client_software_version);
+        context.peer.on_api_versions(&request.client_software_name, &request.client_software_version);
     }
     let answer = match refusal {
         Some(code) => ApiVersionsResponse {

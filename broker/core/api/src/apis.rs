@@ -12,7 +12,7 @@ use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_node::Node;
 use ottla_vocabulary::Now;
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use ottla_waiting::backlog::Backlog;
 
 use crate::answer::{Answer, Answered, DescriptorOf, Failure, Handled, now};
@@ -20,7 +20,7 @@ use crate::audit::{Audit, NoAudit};
 use crate::authorizer::{Authorizer, StandardAuthorizer};
 use crate::auto_create::InFlight;
 use crate::configs::{FixedLoggers, Loggers, Preflight, Reports};
-use crate::context::{Context, Late, View};
+use crate::context::{Context, OwnedContext, View};
 use crate::gssapi::{Acceptor, NoKerberos};
 use crate::peer::{ListenerRole, Peer};
 use crate::request::{self, Body, receive};
@@ -79,12 +79,12 @@ impl<F: Files> core::fmt::Debug for Apis<F> {
 }
 
 /// A snapshot of the broker's metadata and configuration. A request sees newer state only after it has waited.
-pub(crate) struct Known {
+pub(crate) struct BrokerState {
     image: Arc<Image>,
     config: Arc<BrokerConfig>,
 }
 
-impl Known {
+impl BrokerState {
     pub(crate) fn view<'a, F: Files>(&'a self, apis: &'a Apis<F>) -> View<'a> {
         let identity = apis.node.identity();
         View {
@@ -114,12 +114,12 @@ impl<F: Files> Apis<F> {
         &self.node
     }
 
-    pub(crate) fn known(&self) -> Known {
-        Known { image: self.node.image(), config: self.node.config() }
+    pub(crate) fn known(&self) -> BrokerState {
+        BrokerState { image: self.node.image(), config: self.node.config() }
     }
 
     /// Handles one request. Returns a future if the request has to wait; dropping the future cancels the request.
-    pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Soon<Answer<DescriptorOf<F>>> {
+    pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> {
         self.handle_pipelined(now, peer, frame).answer
     }
 
@@ -135,7 +135,7 @@ impl<F: Files> Apis<F> {
                     false => self.handle_throttled(context, body),
                 }
             }
-            Err(close) => Soon::Now(Answer::Close(close)),
+            Err(close) => MaybeReady::Now(Answer::Close(close)),
         };
         Handled { answer, may_overlap: may_overlap.into_inner() }
     }
@@ -145,7 +145,7 @@ impl<F: Files> Apis<F> {
         self: &Arc<Self>,
         context: &Context<'a>,
         body: Body<'a>,
-    ) -> Soon<Answer<DescriptorOf<F>>> {
+    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
         let authorization = &context.view.config.authorization;
         let is_super_user = || authorization.iter().any(|config| config.super_users.contains(&context.peer.principal));
         match &self.hooks.policy {
@@ -154,9 +154,13 @@ impl<F: Files> Apis<F> {
         }
     }
 
-    pub(crate) fn answer<'a>(self: &Arc<Self>, context: &Context<'a>, body: Body<'a>) -> Soon<Answer<DescriptorOf<F>>> {
+    pub(crate) fn answer<'a>(
+        self: &Arc<Self>,
+        context: &Context<'a>,
+        body: Body<'a>,
+    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
         request::answer(self, context, body)
-            .unwrap_or_else(|failure| Soon::Now(Answer::Close(failure.close(context.head))))
+            .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))))
     }
 
     /// Handles a closed connection. A broker that sent heartbeats over it may have died.
@@ -171,12 +175,12 @@ impl<F: Files> Apis<F> {
     pub(crate) fn answer_with<T: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,
-        result: Soon<T>,
+        result: MaybeReady<T>,
         answer: impl FnOnce(&Context<'_>, T) -> Result<Encoded, Failure> + Send + 'static,
     ) -> Answered<F> {
         match result {
-            Soon::Now(result) => answer(context, result).map(now::<F>),
-            Soon::Later(result) => Ok(self.answer_later(context, result, answer)),
+            MaybeReady::Now(result) => answer(context, result).map(now::<F>),
+            MaybeReady::Later(result) => Ok(self.answer_later(context, result, answer)),
         }
     }
 
@@ -186,9 +190,9 @@ impl<F: Files> Apis<F> {
         context: &Context<'_>,
         result: impl Future<Output = T> + Send + 'static,
         answer: impl FnOnce(&Context<'_>, T) -> Result<Encoded, Failure> + Send + 'static,
-    ) -> Soon<Answer<DescriptorOf<F>>> {
-        let (this, late) = (Arc::clone(self), Late::of(context));
-        Soon::Later(Box::pin(async move {
+    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+        let (this, late) = (Arc::clone(self), OwnedContext::of(context));
+        MaybeReady::Later(Box::pin(async move {
             let result = result.await;
             let known = this.known();
             let context = late.context(this.node.runtime().now(), known.view(&this));

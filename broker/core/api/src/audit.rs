@@ -5,7 +5,7 @@ use core::fmt;
 
 use ottla_authorization::Code;
 
-use crate::authorizer::{Asker, Operation, Resource, Verdict};
+use crate::authorizer::{Operation, Requester, Resource, Verdict};
 
 /// The purpose of an authorization check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,9 +20,9 @@ pub enum Purpose {
 
 /// An authorization check and its verdict.
 #[derive(Clone, Copy, Debug)]
-pub struct Judged<'a> {
+pub struct AuditEvent<'a> {
     /// The sender of the request.
-    pub asker: Asker<'a>,
+    pub requester: Requester<'a>,
     /// The operation that was checked.
     pub operation: Operation,
     /// The resource that was checked.
@@ -33,20 +33,20 @@ pub struct Judged<'a> {
     pub purpose: Purpose,
 }
 
-impl fmt::Display for Judged<'_> {
+impl fmt::Display for AuditEvent<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Judged { asker, operation, resource, verdict, .. } = self;
+        let AuditEvent { requester, operation, resource, verdict, .. } = self;
         write!(
             f,
             "Principal = {} is {} operation = {} from host = {} on resource = {:?}:LITERAL:{} for request = {} with \
              resourceRefCount = 1 based on rule {verdict}",
-            asker.principal,
+            requester.principal,
             if verdict.is_allowed() { "Allowed" } else { "Denied" },
             operation.constant(),
-            asker.host,
+            requester.host,
             resource.kind(),
             resource.name(),
-            asker.request,
+            requester.request,
         )
     }
 }
@@ -54,7 +54,7 @@ impl fmt::Display for Judged<'_> {
 /// Receives every verdict.
 pub trait Audit: Send + Sync {
     /// Records a verdict.
-    fn note(&self, judged: &Judged<'_>);
+    fn note(&self, judged: &AuditEvent<'_>);
 }
 
 /// Discards all verdicts.
@@ -62,7 +62,7 @@ pub trait Audit: Send + Sync {
 pub struct NoAudit;
 
 impl Audit for NoAudit {
-    fn note(&self, _: &Judged<'_>) {}
+    fn note(&self, _: &AuditEvent<'_>) {}
 }
 
 #[cfg(test)]
@@ -88,10 +88,10 @@ mod tests {
             permission: Permission::Deny,
         };
         let principal = Principal::new("User", "CN=shop,O=Acme");
-        let asker =
-            Asker { principal: &principal, host: IpAddr::from([10, 1, 2, 3]), listener: "TLS", request: "Produce" };
+        let requester =
+            Requester { principal: &principal, host: IpAddr::from([10, 1, 2, 3]), listener: "TLS", request: "Produce" };
         let judged = |operation, resource, verdict| {
-            Judged { asker, operation, resource, verdict, purpose: Purpose::Access }.to_string()
+            AuditEvent { requester, operation, resource, verdict, purpose: Purpose::Access }.to_string()
         };
         let denied = judged(Operation::Write, Resource::Topic("payments"), Verdict::Denied(&rule));
         assert_eq!(

@@ -12,7 +12,7 @@ use ottla_vocabulary::{Offset, Principal};
 
 /// The subject of an authorization check.
 #[derive(Clone, Copy, Debug)]
-pub struct Asker<'a> {
+pub struct Requester<'a> {
     /// The authenticated principal.
     pub principal: &'a Principal,
     /// The client's address.
@@ -25,7 +25,7 @@ pub struct Asker<'a> {
 
 /// The node's state on which a verdict is based.
 #[derive(Clone, Copy, Debug)]
-pub struct Grounds<'a> {
+pub struct AuthorizerState<'a> {
     /// The cluster metadata, including the access rules.
     pub image: &'a Image,
     /// The node's configuration.
@@ -37,14 +37,19 @@ pub trait Authorizer: Send + Sync {
     /// Decides whether the asker may perform the operation on the resource.
     fn judge<'g>(
         &self,
-        grounds: Grounds<'g>,
-        asker: &Asker<'_>,
+        grounds: AuthorizerState<'g>,
+        requester: &Requester<'_>,
         operation: Operation,
         resource: Resource<'_>,
     ) -> Verdict<'g>;
 
     /// Decides whether the asker may perform the operation on at least one topic.
-    fn judge_any_topic<'g>(&self, grounds: Grounds<'g>, asker: &Asker<'_>, operation: Operation) -> Verdict<'g>;
+    fn judge_any_topic<'g>(
+        &self,
+        grounds: AuthorizerState<'g>,
+        requester: &Requester<'_>,
+        operation: Operation,
+    ) -> Verdict<'g>;
 }
 
 /// Kafka's StandardAuthorizer, which decides by the cluster's access rules. A node without `authorizer.class.name`
@@ -55,32 +60,37 @@ pub struct StandardAuthorizer;
 impl Authorizer for StandardAuthorizer {
     fn judge<'g>(
         &self,
-        grounds: Grounds<'g>,
-        asker: &Asker<'_>,
+        grounds: AuthorizerState<'g>,
+        requester: &Requester<'_>,
         operation: Operation,
         resource: Resource<'_>,
     ) -> Verdict<'g> {
-        by_rules(grounds, asker, |settings| {
-            grounds.image.access_rules.judge(settings, asker.principal, asker.host, operation, resource)
+        by_rules(grounds, requester, |settings| {
+            grounds.image.access_rules.judge(settings, requester.principal, requester.host, operation, resource)
         })
     }
 
-    fn judge_any_topic<'g>(&self, grounds: Grounds<'g>, asker: &Asker<'_>, operation: Operation) -> Verdict<'g> {
-        by_rules(grounds, asker, |settings| {
+    fn judge_any_topic<'g>(
+        &self,
+        grounds: AuthorizerState<'g>,
+        requester: &Requester<'_>,
+        operation: Operation,
+    ) -> Verdict<'g> {
+        by_rules(grounds, requester, |settings| {
             let rules = &grounds.image.access_rules;
-            rules.judge_any(settings, asker.principal, asker.host, operation, ResourceType::Topic)
+            rules.judge_any(settings, requester.principal, requester.host, operation, ResourceType::Topic)
         })
     }
 }
 
 fn by_rules<'g>(
-    grounds: Grounds<'g>,
-    asker: &Asker<'_>,
+    grounds: AuthorizerState<'g>,
+    requester: &Requester<'_>,
     judge: impl FnOnce(Settings<'g>) -> Verdict<'g>,
 ) -> Verdict<'g> {
     let Some(config) = &grounds.config.authorization else { return Verdict::Open };
     // A controller receives requests, such as votes, before it has replayed any rule.
-    if grounds.image.end == Offset::ZERO && !config.super_users.contains(asker.principal) {
+    if grounds.image.end == Offset::ZERO && !config.super_users.contains(requester.principal) {
         return Verdict::NotReady;
     }
     judge(Settings { super_users: &config.super_users, allows_unmentioned: config.allows_unmentioned })

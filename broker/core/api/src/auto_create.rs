@@ -122,7 +122,7 @@ pub(crate) fn create_for_client<F: Files>(
     mut topics: Vec<CreatableTopic<'static>>,
 ) -> Result<(), Failure> {
     if topics.is_empty() || context.quota(Kind::Mutation).is_none() {
-        create_soon(apis, topics);
+        create_in_background(apis, topics);
         return Ok(());
     }
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return Ok(()) };
@@ -138,7 +138,7 @@ pub(crate) fn create_for_client<F: Files>(
 }
 
 /// Asks the active controller to create these topics, without waiting for the result. The client will retry.
-pub(crate) fn create_soon<F: Files>(apis: &Apis<F>, mut topics: Vec<CreatableTopic<'static>>) {
+pub(crate) fn create_in_background<F: Files>(apis: &Apis<F>, mut topics: Vec<CreatableTopic<'static>>) {
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return };
     let request =
         CreateTopicsRequest { topics: topics.clone().into(), timeout_ms: TIMEOUT_MS, ..CreateTopicsRequest::default() };

@@ -12,8 +12,8 @@ use ottla_quotas::Kind;
 use ottla_vocabulary::{Duration, NodeId, Now};
 
 use crate::answer::Failure;
-use crate::audit::{Audit, Judged, Purpose};
-use crate::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
+use crate::audit::{Audit, AuditEvent, Purpose};
+use crate::authorizer::{Authorizer, AuthorizerState, Operation, Requester, Resource, Verdict};
 use crate::configs::{Loggers, Reports};
 use crate::inquiry::Inquiry;
 use crate::peer::{ListenerRole, Peer};
@@ -128,7 +128,7 @@ impl<'a> Context<'a> {
 
     /// Returns whether the peer may perform the operation on at least one topic.
     pub(crate) fn allows_on_any_topic(&self, operation: Operation) -> bool {
-        let by_rules = || self.view.authorizer.judge_any_topic(self.grounds(), &self.asker(), operation);
+        let by_rules = || self.view.authorizer.judge_any_topic(self.grounds(), &self.requester(), operation);
         let Some(verdict) = self.verdict(operation, None, by_rules) else { return false };
         self.note(Purpose::Access, operation, Resource::Topic("*"), verdict)
     }
@@ -141,7 +141,7 @@ impl<'a> Context<'a> {
     }
 
     /// Checks a right that will be needed after the first side effect, so that the policy rules on it in advance.
-    pub(crate) fn anticipate(&self, operation: Operation, resource: Resource<'_>) {
+    pub(crate) fn prefetch_ruling(&self, operation: Operation, resource: Resource<'_>) {
         self.judge(Purpose::Description, operation, resource);
     }
 
@@ -168,7 +168,7 @@ impl<'a> Context<'a> {
     }
 
     fn judge(&self, purpose: Purpose, operation: Operation, resource: Resource<'_>) -> bool {
-        let by_rules = || self.view.authorizer.judge(self.grounds(), &self.asker(), operation, resource);
+        let by_rules = || self.view.authorizer.judge(self.grounds(), &self.requester(), operation, resource);
         let Some(mut verdict) = self.verdict(operation, Some(resource), by_rules) else { return false };
         // ClusterAction is not honoured on client listeners, even if it was granted by mistake.
         let is_for_nodes = operation == Operation::ClusterAction && purpose != Purpose::Description;
@@ -179,16 +179,16 @@ impl<'a> Context<'a> {
     }
 
     fn note(&self, purpose: Purpose, operation: Operation, resource: Resource<'_>, verdict: Verdict<'_>) -> bool {
-        self.view.audit.note(&Judged { asker: self.asker(), operation, resource, verdict, purpose });
+        self.view.audit.note(&AuditEvent { requester: self.requester(), operation, resource, verdict, purpose });
         verdict.is_allowed()
     }
 
-    fn grounds(&self) -> Grounds<'a> {
-        Grounds { image: self.view.image, config: self.view.config }
+    fn grounds(&self) -> AuthorizerState<'a> {
+        AuthorizerState { image: self.view.image, config: self.view.config }
     }
 
-    fn asker(&self) -> Asker<'a> {
-        Asker {
+    fn requester(&self) -> Requester<'a> {
+        Requester {
             principal: &self.peer.principal,
             host: self.peer.address.ip().to_canonical(),
             listener: &self.peer.listener.name,
@@ -199,7 +199,7 @@ impl<'a> Context<'a> {
 
 /// An owned copy of a request's context, for a response that is built later. Does not include the frame.
 #[derive(Clone, Debug)]
-pub(crate) struct Late {
+pub(crate) struct OwnedContext {
     /// The API, version and correlation id.
     pub(crate) head: Head,
     /// The sender.
@@ -210,10 +210,10 @@ pub(crate) struct Late {
     veto: Option<String>,
 }
 
-impl Late {
+impl OwnedContext {
     /// Copies the parts of the context that a waiting request needs.
-    pub(crate) fn of(context: &Context<'_>) -> Late {
-        Late {
+    pub(crate) fn of(context: &Context<'_>) -> OwnedContext {
+        OwnedContext {
             head: context.head,
             peer: context.peer.clone(),
             client_id: context.client_id.map(str::to_owned),

@@ -8,12 +8,12 @@ use ottla_commit_log::Files;
 use ottla_controller::{ActiveController, CommitPoint};
 use ottla_vocabulary::Duration;
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{Soon, Wanted};
+use ottla_waiting::{MaybeReady, Wanted};
 use ottla_wire::ErrorCode;
 
 use crate::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply};
 use crate::apis::Apis;
-use crate::context::{Context, Late};
+use crate::context::{Context, OwnedContext};
 use crate::envelope;
 use crate::request::{self, Body};
 use crate::response::{Encoded, Head};
@@ -23,11 +23,11 @@ pub(crate) enum Decided<F: Files> {
     /// A reply that can be sent immediately: a refusal, or state that only the controller has.
     Reply(Reply<DescriptorOf<F>>),
     /// A reply that must wait for a decision to take effect.
-    Depends(Depending),
+    Depends(ConditionalReply),
 }
 
 /// The reply for a decision that takes effect, and a fallback for one that does not.
-pub(crate) struct Depending {
+pub(crate) struct ConditionalReply {
     commit_point: Result<CommitPoint, ErrorCode>,
     /// How long the client waits.
     timeout: Duration,
@@ -49,7 +49,7 @@ impl<F: Files> Decided<F> {
         reply: Encoded,
         otherwise: impl FnOnce(ErrorCode) -> Result<Encoded, Failure> + Send + 'static,
     ) -> Decided<F> {
-        Decided::Depends(Depending { commit_point, timeout, reply, otherwise: Box::new(otherwise) })
+        Decided::Depends(ConditionalReply { commit_point, timeout, reply, otherwise: Box::new(otherwise) })
     }
 }
 
@@ -62,16 +62,16 @@ impl<F: Files> Apis<F> {
             return request::forward(self, context, body);
         }
         let Some(frame) = self.node.controller.backlog.hold_request(body.frame) else {
-            return Ok(Soon::Now(Answer::Close(Close::Crowded)));
+            return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));
         };
-        let deciding = Arc::clone(self).decide_here(Late::of(context), frame, body.begin());
-        Ok(Soon::Later(Box::pin(deciding)))
+        let deciding = Arc::clone(self).decide_here(OwnedContext::of(context), frame, body.begin());
+        Ok(MaybeReady::Later(Box::pin(deciding)))
     }
 
     /// Decodes and decides the request on this node's controller thread.
     pub(crate) async fn decide_here(
         self: Arc<Self>,
-        late: Late,
+        late: OwnedContext,
         frame: Waiting,
         begin: usize,
     ) -> Answer<DescriptorOf<F>> {
@@ -94,8 +94,8 @@ impl<F: Files> Apis<F> {
         }
     }
 
-    async fn conclude(&self, head: Head, depending: Depending) -> Answer<DescriptorOf<F>> {
-        let Depending { commit_point, timeout, reply, otherwise } = depending;
+    async fn conclude(&self, head: Head, depending: ConditionalReply) -> Answer<DescriptorOf<F>> {
+        let ConditionalReply { commit_point, timeout, reply, otherwise } = depending;
         match self.node.wait_until_visible(commit_point, timeout).await {
             Ok(()) => reply.into(),
             Err(code) => otherwise(code).map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_vocabulary::{Offset, PartitionIndex};
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use ottla_wire::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use ottla_wire::{Budget, DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode};
 
@@ -52,7 +52,7 @@ pub(crate) fn handle<'a, F: Files>(
     let deleted = topics.into_iter().map(|topic| {
         topic.map(|id, index, work| match work {
             Ok(before) => replicas.delete_records(id, index, before, timeout),
-            Err(code) => Soon::Now(Err(code)),
+            Err(code) => MaybeReady::Now(Err(code)),
         })
     });
     apis.answer_partitions(context, deleted.collect(), answer)

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_controller::ActiveController;
 use ottla_vocabulary::{Duration, Principal, Secret};
-use ottla_waiting::{Soon, before};
+use ottla_waiting::{MaybeReady, before};
 use ottla_wire::{
     ApiKey, DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse, ErrorCode, Message, Reader, RequestHeader,
     ResponseHeader, WireError,
@@ -18,7 +18,7 @@ use ottla_wire::{
 use crate::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, Late};
+use crate::context::{Context, OwnedContext};
 use crate::peer::{Peer, Proof};
 use crate::response::Head;
 
@@ -68,13 +68,13 @@ pub(crate) fn forward<F: Files>(
     context: &Context<'_>,
     frame: &[u8],
     begin: usize,
-) -> Soon<Answer<DescriptorOf<F>>> {
+) -> MaybeReady<Answer<DescriptorOf<F>>> {
     let Some(frame) = apis.node.controller.backlog.hold_request(frame) else {
-        return Soon::Now(Answer::Close(Close::Crowded));
+        return MaybeReady::Now(Answer::Close(Close::Crowded));
     };
-    let (this, late) = (Arc::clone(apis), Late::of(context));
+    let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
     let timeout = context.view.config.network.request_timeout;
-    Soon::Later(Box::pin(async move {
+    MaybeReady::Later(Box::pin(async move {
         let node = Arc::clone(&this.node);
         let deadline = node.runtime().now().instant + timeout;
         let asking = async {
@@ -195,7 +195,7 @@ pub(crate) fn handle<F: Files>(
     };
     let answered = apis.handle(context.now, &client, &request.request_data);
     let head = context.head;
-    Ok(Soon::Later(Box::pin(async move {
+    Ok(MaybeReady::Later(Box::pin(async move {
         let answer = answered.get().await;
         let (response_data, code) = match &answer {
             Answer::Reply(reply) if reply.splices.is_empty() => (Some(reply.bytes[4..].into()), ErrorCode::None),

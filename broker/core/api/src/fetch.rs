@@ -19,7 +19,7 @@ use ottla_replicas::fetch_sessions::{
 };
 use ottla_replicas::partition::{Follower, Isolation, PartitionRequest, Place, Read, Scope, TopicKey};
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, TopicId, Uuid};
-use ottla_waiting::{Soon, before};
+use ottla_waiting::{MaybeReady, before};
 use ottla_wire::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
     SnapshotId,
@@ -29,7 +29,7 @@ use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse, Records};
 use crate::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, Late, millis};
+use crate::context::{Context, OwnedContext, millis};
 use crate::quorum::{Sender, refusal};
 use crate::response::Encoded;
 use crate::{throttle, topics};
@@ -80,7 +80,11 @@ pub(crate) fn handle<F: Files>(
     };
     if context.inquiry.is_some() {
         let kept = apis.node.fetch_sessions.forget_rights(&owner, fields.id);
-        asked.iter().map(|asked| &asked.place.topic).chain(&kept).for_each(|topic| fetch.anticipate(context, topic));
+        asked
+            .iter()
+            .map(|asked| &asked.place.topic)
+            .chain(&kept)
+            .for_each(|topic| fetch.prefetch_ruling(context, topic));
         context.ensure_decided()?;
     }
     let begun = apis.node.fetch_sessions.begin(context.now.instant, &owner, fields, kind, asked, &forgotten);
@@ -92,10 +96,10 @@ pub(crate) fn handle<F: Files>(
     let waits = !fetch.wait_max.is_zero() || progress.is_reading;
     if session.is_empty() || fetch.has_enough(progress) || !waits {
         let reply = fetch.reply(apis, context, &mut session, progress)?;
-        return Ok(Soon::Now(Answer::Reply(reply)));
+        return Ok(MaybeReady::Now(Answer::Reply(reply)));
     }
-    let (apis, late, began) = (Arc::clone(apis), Late::of(context), context.now.instant);
-    Ok(Soon::Later(Box::pin(async move {
+    let (apis, late, began) = (Arc::clone(apis), OwnedContext::of(context), context.now.instant);
+    Ok(MaybeReady::Later(Box::pin(async move {
         let runtime = apis.node.runtime();
         // While a disk is reading records, the fetch may wait longer than the client asked.
         let (deadline, read_deadline) = (began + fetch.wait_max, began + fetch.wait_max.max(READ_MAX));
@@ -196,13 +200,13 @@ impl Fetch {
     }
 
     /// Checks in advance the right that [`Fetch::resolve`] needs after the session has moved to its next epoch.
-    fn anticipate(&self, context: &Context<'_>, topic: &TopicKey) {
+    fn prefetch_ruling(&self, context: &Context<'_>, topic: &TopicKey) {
         match topic {
-            _ if self.is_follower() => context.anticipate(Operation::ClusterAction, Resource::Cluster),
-            TopicKey::Name(name) => context.anticipate(Operation::Read, Resource::Topic(name)),
+            _ if self.is_follower() => context.prefetch_ruling(Operation::ClusterAction, Resource::Cluster),
+            TopicKey::Name(name) => context.prefetch_ruling(Operation::Read, Resource::Topic(name)),
             TopicKey::Id(id) => {
                 if let Some(topic) = context.view.image.topics.get(TopicId(*id)) {
-                    context.anticipate(Operation::Read, Resource::Topic(topic.name.as_str()));
+                    context.prefetch_ruling(Operation::Read, Resource::Topic(topic.name.as_str()));
                 }
             }
         }
@@ -255,8 +259,8 @@ pub(crate) fn handle_metadata<F: Files>(
     let asked = asked.clone();
     let replica = ReplicaKey::new(fetch.replica(), first.replica_directory_id);
     let known = Offset(first.high_watermark);
-    let (apis, late, deadline) = (Arc::clone(apis), Late::of(context), context.now.instant + fetch.wait_max);
-    Ok(Soon::Later(Box::pin(async move {
+    let (apis, late, deadline) = (Arc::clone(apis), OwnedContext::of(context), context.now.instant + fetch.wait_max);
+    Ok(MaybeReady::Later(Box::pin(async move {
         let (controller, runtime) = (&apis.node.controller, apis.node.runtime());
         loop {
             let (of, bytes_max) = (asked.clone(), fetch.limits.bytes_max);

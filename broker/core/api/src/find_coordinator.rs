@@ -60,7 +60,7 @@ pub(crate) fn handle<'a, F: Files>(
         }
     };
     let encoded = context.head.encode(&answer)?;
-    auto_create::create_soon(apis, missing);
+    auto_create::create_in_background(apis, missing);
     Ok(now::<F>(encoded))
 }
 

@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 use ottla_authorization::policy::{Action, Caller, Policy, Ruling};
 use ottla_commit_log::Files;
-use ottla_waiting::{Lock, Rank, Soon};
+use ottla_waiting::{Lock, MaybeReady, Rank};
 use ottla_wire::ApiKey;
 
 use crate::answer::{Answer, Close, DescriptorOf};
 use crate::apis::Apis;
-use crate::context::{Context, Late};
+use crate::context::{Context, OwnedContext};
 use crate::request::Body;
 
 /// The maximum number of times a request is handled. Each round reveals the checks behind a granted right; no API nests
@@ -96,21 +96,21 @@ impl<F: Files> Apis<F> {
         policy: &Arc<dyn Policy>,
         context: &Context<'_>,
         body: &Body<'_>,
-    ) -> Soon<Answer<DescriptorOf<F>>> {
+    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
         let inquiry =
             Arc::new(Inquiry { policy: Arc::clone(policy), questions: Lock::new(RANK, Questions::default()) });
         let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
         let mut answer = self.answer(&context, Body::new(body.frame, begin));
         // A produce checks no rights after it has waited, so its records need not be copied.
-        let may_ask_later = matches!(answer, Soon::Later(_)) && context.head.api != ApiKey::Produce;
+        let may_ask_later = matches!(answer, MaybeReady::Later(_)) && context.head.api != ApiKey::Produce;
         if !may_ask_later && !inquiry.has_open_questions() {
             return answer;
         }
         let Some(frame) = self.undecided.hold_request(body.frame) else {
-            return Soon::Now(Answer::Close(Close::Undecided));
+            return MaybeReady::Now(Answer::Close(Close::Undecided));
         };
-        let (this, late) = (Arc::clone(self), Late::of(&context));
-        Soon::Later(Box::pin(async move {
+        let (this, late) = (Arc::clone(self), OwnedContext::of(&context));
+        MaybeReady::Later(Box::pin(async move {
             for _ in 0..ROUNDS_MAX {
                 if !inquiry.has_open_questions() {
                     let answer = answer.get().await;

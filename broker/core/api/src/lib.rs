@@ -72,5 +72,5 @@ pub use audit::{Audit, NoAudit};
 pub use authorizer::{Authorizer, StandardAuthorizer};
 pub use configs::{FixedLoggers, Loggers, Preflight, Reports};
 pub use peer::{Listener, ListenerRole, Peer, Proof};
-pub use produce::{expects_no_answer, is_produce};
+pub use produce::{expects_no_response, is_produce};
 pub use sasl::{PendingLogin, Session, Step};

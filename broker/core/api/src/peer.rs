@@ -50,7 +50,7 @@ impl Peer {
         self.software.get().map_or(("unknown", "unknown"), |[name, version]| (name, version))
     }
 
-    pub(crate) fn on_introduced(&self, name: &str, version: &str) {
+    pub(crate) fn on_api_versions(&self, name: &str, version: &str) {
         self.software.get_or_init(|| [name, version].map(|text| text.chars().take(SOFTWARE_CHARS_MAX).collect()));
     }
 

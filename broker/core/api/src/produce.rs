@@ -13,7 +13,7 @@ use ottla_records::{BatchView, Codec};
 use ottla_replicas::partition::{Acks, Admission, NotWritten, Written};
 use ottla_replicas::produce::{Expansion, ProduceOptions};
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
-use ottla_waiting::{BoxFuture, Soon};
+use ottla_waiting::{BoxFuture, MaybeReady};
 use ottla_wire::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -51,7 +51,7 @@ pub fn is_produce(frame: &[u8]) -> bool {
 
 /// Returns whether a frame is a produce with acks 0. Its client may disconnect at once, which does not cancel the
 /// request.
-pub fn expects_no_answer(frame: &[u8]) -> bool {
+pub fn expects_no_response(frame: &[u8]) -> bool {
     let mut reader = Reader::new(frame);
     let Ok((ApiKey::Produce, header)) = RequestHeader::read_frame(&mut reader) else { return false };
     // This runs for every waiting produce, so it reads only the first two fields: the transactional id and acks.
@@ -99,10 +99,10 @@ pub(crate) fn handle<'a, F: Files>(
     };
     let throttle_ms = context.head.throttle_ms;
     match written {
-        Ok(written) if options.acks == Acks::None => Ok(Soon::Now(unanswered(&written, throttle_ms))),
+        Ok(written) if options.acks == Acks::None => Ok(MaybeReady::Now(unanswered(&written, throttle_ms))),
         Ok(written) => answer(context, written).map(now::<F>),
         Err(written) if options.acks == Acks::None => {
-            Ok(Soon::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) })))
+            Ok(MaybeReady::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) })))
         }
         Err(written) => {
             let waiting = apis.node.replicas.begin_waiting();
@@ -120,7 +120,7 @@ fn append<'a, F: Files>(
     context: &Context<'_>,
     topics: Vec<TopicWork<'a, Job<&[u8]>>>,
     options: &ProduceOptions,
-) -> Vec<TopicWork<'a, Soon<Outcome>>> {
+) -> Vec<TopicWork<'a, MaybeReady<Outcome>>> {
     let mut appended = 0;
     let mut produce = |id, index, batch: Job<&[u8]>| match batch {
         Ok(batch) => {
@@ -128,7 +128,7 @@ fn append<'a, F: Files>(
             appended += usize::from(produced.is_appended);
             produced.outcome
         }
-        Err(code) => Soon::Now(Err(code.into())),
+        Err(code) => MaybeReady::Now(Err(code.into())),
     };
     let outcomes: Vec<_> = topics.into_iter().map(|topic| topic.map(&mut produce)).collect();
     // A topic without partitions counts as a batch that was not appended, because nothing has checked its name's length.

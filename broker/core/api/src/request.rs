@@ -111,8 +111,8 @@ pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, m
         ApiKey::DescribeUserScramCredentials => scram_credentials::describe(context, &read(context, reader)?, budget),
         ApiKey::DescribeClientQuotas => quotas::describe(context, &read(context, reader)?),
         ApiKey::DescribeDelegationToken => delegation_tokens::describe(context, &read(context, reader)?, budget),
-        ApiKey::SaslHandshake => sasl::handshake_is_over(context, &read(context, reader)?),
-        ApiKey::SaslAuthenticate => sasl::login_is_over(context, &read(context, reader)?),
+        ApiKey::SaslHandshake => sasl::refuse_handshake(context, &read(context, reader)?),
+        ApiKey::SaslAuthenticate => sasl::refuse_authenticate(context, &read(context, reader)?),
         _ => return ask(apis, context, body),
     };
     encoded.map(now::<F>)

@@ -15,7 +15,7 @@ use ottla_metadata::image::{Account, Credentials};
 use ottla_sasl::scram::server::{Challenged, First};
 use ottla_sasl::{SaslError, plain, random_text};
 use ottla_vocabulary::{Duration, Instant, Now, Principal, SaslMechanism, ScramMechanism, Secret, Timestamp};
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use ottla_wire::{
     ApiKey, ErrorCode, Message, Reader, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse,
@@ -229,7 +229,7 @@ impl<F: Files> Apis<F> {
 
     fn introduce(self: &Arc<Self>, context: &Context<'_>, body: Body<'_>) -> Step<DescriptorOf<F>> {
         match request::answer(self, context, body) {
-            Ok(Soon::Now(Answer::Reply(reply))) => Step::Next(reply),
+            Ok(MaybeReady::Now(Answer::Reply(reply))) => Step::Next(reply),
             Ok(_) => Step::Refused(None, "ApiVersions has no answer".to_owned()),
             Err(failure) => Step::Refused(None, failure.close(context.head).to_string()),
         }
@@ -485,11 +485,11 @@ fn illegal_message(context: &Context<'_>, why: &'static str) -> Result<Encoded, 
 }
 
 /// Answers a SaslHandshake from a client that needs no login, or that is logged in and cannot renew its session now.
-pub(crate) fn handshake_is_over(context: &Context<'_>, _: &SaslHandshakeRequest<'_>) -> Result<Encoded, Failure> {
+pub(crate) fn refuse_handshake(context: &Context<'_>, _: &SaslHandshakeRequest<'_>) -> Result<Encoded, Failure> {
     illegal_handshake(context)
 }
 
 /// Answers a SaslAuthenticate from a client that needs no login or is already logged in.
-pub(crate) fn login_is_over(context: &Context<'_>, _: &SaslAuthenticateRequest<'_>) -> Result<Encoded, Failure> {
+pub(crate) fn refuse_authenticate(context: &Context<'_>, _: &SaslAuthenticateRequest<'_>) -> Result<Encoded, Failure> {
     illegal_message(context, "SaslAuthenticate request received after successful authentication")
 }

@@ -12,7 +12,7 @@ use ottla_metadata::decide::Refusal;
 use ottla_node::client_usage::Quota;
 use ottla_quotas::Kind;
 use ottla_vocabulary::Instant;
-use ottla_waiting::{Account, Soon};
+use ottla_waiting::{Account, MaybeReady};
 use ottla_wire::{ApiKey, ErrorCode, FetchRequest, Message, Reader};
 
 use crate::answer::{Answer, DescriptorOf};
@@ -28,7 +28,7 @@ impl<F: Files> Apis<F> {
         self: &Arc<Self>,
         mut context: Context<'a>,
         body: Body<'a>,
-    ) -> Soon<Answer<DescriptorOf<F>>> {
+    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
         let arrival = context.now.instant;
         if context.head.api == ApiKey::Produce
             && let Some(quota) = context.quota(Kind::Produce)
@@ -42,10 +42,10 @@ impl<F: Files> Apis<F> {
         let account = self.account(&context);
         let answer = Account::within(Some(&account), || self.dispatch(&context, body));
         account.charge(arrival);
-        let Soon::Later(mut answer) = answer else { return answer };
+        let MaybeReady::Later(mut answer) = answer else { return answer };
         let runtime = Arc::clone(self.node.runtime());
         // Only running time is charged, not waiting time.
-        Soon::Later(Box::pin(poll_fn(move |task| {
+        MaybeReady::Later(Box::pin(poll_fn(move |task| {
             let resumed = runtime.now().instant;
             let polled = Account::within(Some(&account), || answer.as_mut().poll(task));
             account.charge(resumed);
@@ -70,7 +70,7 @@ impl<F: Files> Apis<F> {
 /// requests. A default quota must not be able to stop replication.
 fn is_exempt(context: &Context<'_>, body: &Body<'_>) -> bool {
     match context.head.api {
-        ApiKey::Produce => produce::expects_no_answer(body.frame),
+        ApiKey::Produce => produce::expects_no_response(body.frame),
         _ if !context.is_between_nodes() => false,
         ApiKey::ApiVersions | ApiKey::WriteTxnMarkers => true,
         // From version 4 on, only brokers send it.

@@ -138,7 +138,7 @@ impl Asked {
         self,
         compare: impl Fn(usize, usize) -> Ordering,
         budget: &mut Budget,
-    ) -> Result<AskedOnce, WireError> {
+    ) -> Result<DistinctPartitions, WireError> {
         // Names can be 32 KiB long, so topics are ranked first instead of being compared for each partition.
         let mut places: Vec<usize> = self.all.chunk_by(|a, b| a.0 == b.0).map(|same| same[0].0 as usize).collect();
         places.sort_unstable_by(|a, b| compare(*a, *b));
@@ -147,17 +147,17 @@ impl Asked {
             same.iter().for_each(|place| ranks[*place] = rank);
         }
         let order = |a: &(u32, i32), b: &(u32, i32)| (ranks[a.0 as usize], a.1).cmp(&(ranks[b.0 as usize], b.1));
-        Ok(AskedOnce { left: once(self.all, order, budget)?.into_iter().peekable() })
+        Ok(DistinctPartitions { left: once(self.all, order, budget)?.into_iter().peekable() })
     }
 }
 
 /// The distinct partitions of a request, to be consumed topic by topic.
 #[derive(Debug)]
-pub(crate) struct AskedOnce {
+pub(crate) struct DistinctPartitions {
     left: Peekable<std::vec::IntoIter<(u32, i32)>>,
 }
 
-impl AskedOnce {
+impl DistinctPartitions {
     /// Takes the partitions of the topic at this position. Positions must be passed in ascending order.
     pub(crate) fn of_topic(&mut self, place: usize) -> impl Iterator<Item = PartitionIndex> {
         std::iter::from_fn(move || self.left.next_if(|(topic, _)| *topic as usize == place))

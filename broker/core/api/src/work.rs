@@ -9,7 +9,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{PartitionIndex, TopicId};
-use ottla_waiting::{BoxFuture, Soon, all};
+use ottla_waiting::{BoxFuture, MaybeReady, all};
 use ottla_wire::ErrorCode;
 
 use crate::answer::{Answered, Failure, now};
@@ -69,7 +69,7 @@ impl<F: Files> Apis<F> {
                     let act = act.clone();
                     self.node.replicas.with_partition(id, index, move |partition| act(partition, job))
                 }
-                Err(code) => Soon::Now(Err(code)),
+                Err(code) => MaybeReady::Now(Err(code)),
             })
         });
         self.answer_partitions(context, results.collect(), answer)
@@ -79,7 +79,7 @@ impl<F: Files> Apis<F> {
     pub(crate) fn answer_partitions<U: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,
-        results: Vec<TopicWork<'_, Soon<Job<U>>>>,
+        results: Vec<TopicWork<'_, MaybeReady<Job<U>>>>,
         answer: AnswerOf<Job<U>>,
     ) -> Answered<F> {
         match all_results(results) {
@@ -91,25 +91,25 @@ impl<F: Files> Apis<F> {
 
 /// Returns the results if all are available, and otherwise a future of them that does not borrow the request.
 pub(crate) fn all_results<'a, R: Send + 'static>(
-    results: Vec<TopicWork<'a, Soon<R>>>,
+    results: Vec<TopicWork<'a, MaybeReady<R>>>,
 ) -> Result<Vec<TopicWork<'a, R>>, BoxFuture<Vec<TopicWork<'static, R>>>> {
-    let is_there = |topic: &TopicWork<'_, Soon<R>>| {
-        topic.partitions.iter().all(|partition| matches!(partition.work, Soon::Now(_)))
+    let is_there = |topic: &TopicWork<'_, MaybeReady<R>>| {
+        topic.partitions.iter().all(|partition| matches!(partition.work, MaybeReady::Now(_)))
     };
     if !results.iter().all(is_there) {
         return Err(later(results));
     }
     let results = results.into_iter().map(|TopicWork { name, id, partitions }| {
         let partitions = partitions.into_iter().filter_map(|PartitionWork { index, work }| match work {
-            Soon::Now(work) => Some(PartitionWork { index, work }),
-            Soon::Later(_) => None,
+            MaybeReady::Now(work) => Some(PartitionWork { index, work }),
+            MaybeReady::Later(_) => None,
         });
         TopicWork { name, id, partitions: partitions.collect() }
     });
     Ok(results.collect())
 }
 
-fn later<R: Send + 'static>(results: Vec<TopicWork<'_, Soon<R>>>) -> BoxFuture<Vec<TopicWork<'static, R>>> {
+fn later<R: Send + 'static>(results: Vec<TopicWork<'_, MaybeReady<R>>>) -> BoxFuture<Vec<TopicWork<'static, R>>> {
     let (mut places, mut works) = (Vec::new(), Vec::new());
     for TopicWork { name, id, partitions } in results {
         let indexes: Vec<_> = partitions.iter().map(|partition| partition.index).collect();

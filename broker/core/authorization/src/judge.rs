@@ -153,7 +153,7 @@ impl Rules {
         let (mut is_covered, mut allowing) = (false, None);
         for rule in self.covering(principal, kind, name) {
             is_covered = true;
-            match rule.is_about(operation, address) {
+            match rule.applies_to(operation, address) {
                 true if rule.permission == Permission::Allow => allowing = allowing.or(Some(rule)),
                 true => return Verdict::Denied(rule),
                 false => {}

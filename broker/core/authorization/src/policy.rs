@@ -13,11 +13,11 @@ pub trait Policy: Send + Sync {
     fn cached(&self, caller: &Caller<'_>, action: &Action) -> Option<Ruling>;
 
     /// Asks the service. The future completes within the service's time limits.
-    fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> Asking<'a>;
+    fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> PendingRuling<'a>;
 }
 
 /// A pending ruling. The error is the ruling that applies when the service fails.
-pub type Asking<'a> = Pin<Box<dyn Future<Output = Result<Ruling, Ruling>> + Send + 'a>>;
+pub type PendingRuling<'a> = Pin<Box<dyn Future<Output = Result<Ruling, Ruling>> + Send + 'a>>;
 
 /// The sender of a request.
 #[derive(Clone, Copy, Debug)]

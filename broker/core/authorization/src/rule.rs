@@ -40,7 +40,7 @@ pub struct Rule {
 impl Rule {
     /// Returns whether the rule applies to this operation from this address. Allowing an operation may imply `Describe`
     /// or `DescribeConfigs`; denying it implies nothing.
-    pub(crate) fn is_about(&self, operation: Operation, address: IpAddr) -> bool {
+    pub(crate) fn applies_to(&self, operation: Operation, address: IpAddr) -> bool {
         let is_included = match operation {
             _ if self.operation == operation || self.operation == Operation::All => true,
             _ if self.permission != Permission::Allow => false,

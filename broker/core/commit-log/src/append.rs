@@ -14,7 +14,7 @@ use crate::epoch_history::EpochHistory;
 use crate::files::{FileError, FileFault, Files, LogFile};
 use crate::log::Log;
 use crate::producer_state::{Marker, Origin, ProducerRefusal, Verdict};
-use crate::segment::{AppendFault, BatchFacts};
+use crate::segment::{AppendFault, BatchSummary};
 use crate::transaction_index::{self, AbortedTransaction};
 use crate::walk::marker_of;
 
@@ -163,10 +163,10 @@ impl<F: Files> Log<F> {
         slices: &[IoSlice<'_>],
         now: Now,
     ) -> Result<bool, AppendError> {
-        let facts: Vec<BatchFacts> = found.iter().map(|(header, _)| BatchFacts::of(header)).collect();
+        let facts: Vec<BatchSummary> = found.iter().map(|(header, _)| BatchSummary::of(header)).collect();
         let bytes: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
         let (first, last) = (&found[0].0, &found[found.len() - 1].0);
-        let whole = BatchFacts {
+        let whole = BatchSummary {
             bytes: bytes as u32,
             last_offset: last.last_offset(),
             max_timestamp: facts.iter().map(|batch| batch.max_timestamp).max().unwrap_or(Timestamp::NONE),
@@ -197,7 +197,7 @@ impl<F: Files> Log<F> {
     fn write_batches(
         &mut self,
         slices: &[IoSlice<'_>],
-        facts: &[BatchFacts],
+        facts: &[BatchSummary],
         aborted: &[AbortedTransaction],
     ) -> Result<(), AppendFault> {
         let (place, active) = self.active();

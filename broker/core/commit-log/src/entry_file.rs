@@ -41,7 +41,7 @@ impl<const SIZE: usize> EntryFile<SIZE> {
 
     /// Returns whether the buffered entries should be written. Callers check this before adding an entry, so that
     /// adding never fails.
-    pub(crate) fn is_crowded(&self) -> bool {
+    pub(crate) fn is_buffer_full(&self) -> bool {
         self.waiting.len() >= WAITING_MAX
     }
 

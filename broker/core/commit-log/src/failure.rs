@@ -9,9 +9,9 @@ use std::sync::OnceLock;
 
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::files::{Act, FileError, Files};
+use crate::files::{FileError, FileOperation, Files};
 use crate::layout::SYNC_FAILED;
-use crate::past_lives;
+use crate::past_incarnations;
 
 /// The first unrecoverable failure of a log, and the lock that serializes its syncs.
 #[derive(Debug, Default)]
@@ -33,11 +33,11 @@ impl Failure {
     /// Rejects all further writes. After a failed sync, a marker file warns the next process, which would otherwise
     /// find data in the page cache that never reached the disk, and sync it successfully.
     pub(crate) fn set<F: Files>(&self, error: &FileError, files: &F, folder: &Path) {
-        if error.act == Act::Sync && self.get().is_none() {
+        if error.act == FileOperation::Sync && self.get().is_none() {
             // Best effort: the disk may be unable to create a file, too.
             let _ = files.create(&folder.join(SYNC_FAILED));
             // The page cache can no longer be trusted to hold every write if the broker is killed.
-            let _ = folder.parent().map(|directory| past_lives::forget(files, directory));
+            let _ = folder.parent().map(|directory| past_incarnations::forget(files, directory));
         }
         let _ = self.first.set(error.clone()); // a later failure changes nothing
     }
@@ -58,7 +58,7 @@ mod tests {
     #[test]
     fn a_waiting_sync_sees_an_earlier_failure() {
         let (failure, in_turn) = (Failure::default(), Barrier::new(2));
-        let error = FileError::new(Act::Sync, Path::new("/x"), FileFault::Io("lost".to_owned()));
+        let error = FileError::new(FileOperation::Sync, Path::new("/x"), FileFault::Io("lost".to_owned()));
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 let _turn = failure.turn();

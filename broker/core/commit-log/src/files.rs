@@ -36,7 +36,7 @@ pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
     ///
     /// # Errors
     /// On an I/O error.
-    fn facts(&self, path: &Path) -> Result<Option<Facts>, FileError>;
+    fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError>;
 
     /// Lists a folder, in no particular order.
     ///
@@ -71,7 +71,7 @@ pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
     /// Makes the creations, renames and removals in a folder durable.
     ///
     /// # Errors
-    /// On an I/O error, after which nothing is known about the durability of those changes. With [`Act::Open`], the
+    /// On an I/O error, after which nothing is known about the durability of those changes. With [`FileOperation::Open`], the
     /// folder could not be opened: nothing was lost, and the call may be retried.
     fn sync_folder(&self, folder: &Path) -> Result<(), FileError>;
 
@@ -108,7 +108,7 @@ pub trait LogFile: Clone + fmt::Debug + Send + Sync + 'static {
     ///
     /// # Errors
     /// On an I/O error. Earlier writes may then be lost even if a later sync succeeds, so the caller must not continue
-    /// as if they were durable. With [`Act::Open`], the file could not be opened and nothing was lost.
+    /// as if they were durable. With [`FileOperation::Open`], the file could not be opened and nothing was lost.
     fn sync(&self) -> Result<(), FileError>;
 
     /// Drops the file's clean pages from the page cache, so that later reads do not return data that a failed sync
@@ -164,7 +164,7 @@ pub trait Descriptor: Clone + fmt::Debug + Send + Sync + 'static {
 
 /// The metadata of a file or folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Facts {
+pub struct FileMetadata {
     /// Whether it is a folder.
     pub is_folder: bool,
     /// The length in bytes. Meaningless for a folder.
@@ -187,7 +187,7 @@ pub struct Entry {
 #[error("{act} {}: {fault}", path.display())]
 pub struct FileError {
     /// The operation.
-    pub act: Act,
+    pub act: FileOperation,
     /// The file or folder.
     pub path: PathBuf,
     /// The cause.
@@ -197,7 +197,7 @@ pub struct FileError {
 /// A file operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[expect(missing_docs, reason = "each is the call of that name")]
-pub enum Act {
+pub enum FileOperation {
     Open,
     Create,
     Read,
@@ -211,20 +211,20 @@ pub enum Act {
     Lock,
 }
 
-impl fmt::Display for Act {
+impl fmt::Display for FileOperation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Act::Open => "open",
-            Act::Create => "create",
-            Act::Read => "read",
-            Act::Write => "write",
-            Act::Sync => "sync",
-            Act::Truncate => "truncate",
-            Act::Measure => "measure",
-            Act::List => "list",
-            Act::Rename => "rename",
-            Act::Remove => "remove",
-            Act::Lock => "lock",
+            FileOperation::Open => "open",
+            FileOperation::Create => "create",
+            FileOperation::Read => "read",
+            FileOperation::Write => "write",
+            FileOperation::Sync => "sync",
+            FileOperation::Truncate => "truncate",
+            FileOperation::Measure => "measure",
+            FileOperation::List => "list",
+            FileOperation::Rename => "rename",
+            FileOperation::Remove => "remove",
+            FileOperation::Lock => "lock",
         })
     }
 }
@@ -251,7 +251,7 @@ pub enum FileFault {
 
 impl FileError {
     /// Creates an error.
-    pub fn new(act: Act, path: &Path, fault: FileFault) -> FileError {
+    pub fn new(act: FileOperation, path: &Path, fault: FileFault) -> FileError {
         FileError { act, path: path.to_owned(), fault }
     }
 
@@ -261,7 +261,7 @@ impl FileError {
     }
 
     /// Returns whether the cause may be temporary. The log may have failed permanently even so.
-    pub fn may_pass(&self) -> bool {
+    pub fn may_be_transient(&self) -> bool {
         matches!(self.fault, FileFault::Full | FileFault::Descriptors)
     }
 }
@@ -283,7 +283,7 @@ pub fn read_whole<F: Files>(files: &F, path: &Path, length_max: u64) -> Result<O
     let Some(facts) = files.facts(path)? else { return Ok(None) };
     if facts.length > length_max {
         let fault = FileFault::Io(format!("the file has {} bytes, more than the limit of {length_max}", facts.length));
-        return Err(FileError::new(Act::Read, path, fault));
+        return Err(FileError::new(FileOperation::Read, path, fault));
     }
     let mut bytes = vec![0; usize::try_from(facts.length).unwrap_or(usize::MAX)];
     match files.file(path).read_at(0, &mut bytes) {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use ottla_vocabulary::{Now, Offset};
 
 use crate::failure::Failure;
-use crate::files::{Act, Descriptor, FileError, Files, LogFile};
+use crate::files::{Descriptor, FileError, FileOperation, Files, LogFile};
 use crate::log::Log;
 use crate::segment::INDEXES;
 
@@ -74,7 +74,7 @@ impl<F: Files> FlushWork<F> {
     fn run_in_turn(self) -> FlushOutcome {
         let result = self.failure.check().and_then(|()| self.sync());
         if let Err(error) = &result
-            && error.act == Act::Sync
+            && error.act == FileOperation::Sync
         {
             self.failure.set(error, &self.files, &self.folder);
         }

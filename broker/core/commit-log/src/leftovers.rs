@@ -99,7 +99,7 @@ fn next_offset<F: Files>(files: &F, path: &Path, base: Offset) -> Result<Offset,
     let length = files.facts(path)?.map_or(0, |facts| facts.length);
     let mut walk = Walk::new(files.file(path), 0, length, SCAN_BYTES);
     let mut next = base;
-    while let Some(batch) = walk.next_sound()? {
+    while let Some(batch) = walk.next_valid()? {
         next = batch.header.next_offset();
     }
     Ok(next)

@@ -8,7 +8,7 @@
 //! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`compaction`], [`truncate`] and [`recover`]; then
 //! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
-//! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_lives`].
+//! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].
 
 pub mod append;
 pub mod checkpoint;
@@ -27,7 +27,7 @@ pub mod log_directory;
 pub mod meta_properties;
 pub mod offset_index;
 pub mod partition_metadata;
-pub mod past_lives;
+pub mod past_incarnations;
 pub mod positions;
 pub mod producer_snapshot;
 pub mod producer_state;
@@ -48,7 +48,7 @@ pub use append::{AppendError, Appended, NewBatch};
 pub use compaction::{Compaction, CompactionBacklog, CompactionError, CompactionLimits, CompactionProgress};
 pub use deletion::{FolderRemoval, FolderRemovalOutcome};
 pub use epoch_history::{EpochHistory, EpochStart};
-pub use files::{Act, Descriptor, Entry, Facts, FileError, FileFault, Files, LogFile};
+pub use files::{Descriptor, Entry, FileError, FileFault, FileMetadata, FileOperation, Files, LogFile};
 pub use flush::{FlushOutcome, FlushWork};
 pub use log::Log;
 pub use log_directory::{DirectoryError, LogDirectory};

@@ -17,7 +17,7 @@ use ottla_vocabulary::{Instant, LeaderEpoch, Offset, Timestamp};
 
 use crate::epoch_history::EpochHistory;
 use crate::failure::Failure;
-use crate::files::{Act, Durability, FileError, FileFault, Files};
+use crate::files::{Durability, FileError, FileFault, FileOperation, Files};
 use crate::layout::{LEADER_EPOCHS, PRODUCER_SNAPSHOT, segment_path};
 use crate::producer_state::ProducerState;
 use crate::segment::{Place, Segment};
@@ -60,7 +60,7 @@ pub struct Log<F: Files> {
     /// Whether the creation of the folder itself is not durable yet.
     pub(crate) is_parent_unsynced: bool,
     /// Removed files that readers may still be sending.
-    pub(crate) doomed: VecDeque<Doomed>,
+    pub(crate) doomed: VecDeque<DeletedFile>,
     /// Bytes appended since the last flush began.
     pub(crate) unflushed_bytes: u64,
     /// Counts truncations. A truncation invalidates any running flush.
@@ -82,7 +82,7 @@ pub struct Log<F: Files> {
 
 /// A file that was renamed to `.deleted` and awaits removal.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Doomed {
+pub(crate) struct DeletedFile {
     pub(crate) due: Instant,
     pub(crate) path: PathBuf,
 }
@@ -243,7 +243,9 @@ impl<F: Files> Log<F> {
     /// temporary, except in a sync.
     pub(crate) fn noted(&self, error: FileError) -> FileError {
         match (error.act, &error.fault) {
-            (Act::Sync, _) | (_, FileFault::NotFound | FileFault::Locked | FileFault::Io(_)) => self.fail(&error),
+            (FileOperation::Sync, _) | (_, FileFault::NotFound | FileFault::Locked | FileFault::Io(_)) => {
+                self.fail(&error)
+            }
             (_, FileFault::Full | FileFault::Descriptors) => {}
         }
         error

@@ -17,7 +17,7 @@ use crate::layout::{LOCK, LOG, PARTITION_METADATA, PartitionFolder};
 use crate::log::Log;
 use crate::meta_properties::{self, MetaProperties, MetaPropertiesError};
 use crate::partition_metadata;
-use crate::past_lives::{self, PastLives};
+use crate::past_incarnations::{self, PastIncarnations};
 use crate::positions::{Checkpoints, LogPositions};
 use crate::recover::{Checkpointed, Recovery};
 use crate::settings::LogSettings;
@@ -29,7 +29,7 @@ pub struct LogDirectory<F: Files> {
     path: PathBuf,
     meta: Option<MetaProperties>,
     clean_stop: Option<CleanShutdown>,
-    past_lives: PastLives,
+    past_incarnations: PastIncarnations,
     partitions: Vec<FoundPartition>,
     others: Vec<(String, PartitionFolder)>,
     pub(crate) checkpoints: Arc<Checkpoints<F>>,
@@ -72,8 +72,8 @@ impl<F: Files> LogDirectory<F> {
         let lock = files.lock(&path.join(LOCK))?;
         let meta = meta_properties::read(&files, path)?;
         let clean_stop = clean_shutdown::read(&files, path)?;
-        let mut past_lives = past_lives::read(&files, path)?;
-        past_lives.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_lives.stopped);
+        let mut past_incarnations = past_incarnations::read(&files, path)?;
+        past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
         let checkpoints = Checkpoints::read(files.clone(), path)?;
         let (partitions, others) = find_partitions(&files, path)?;
         if clean_stop.is_some() {
@@ -84,7 +84,7 @@ impl<F: Files> LogDirectory<F> {
             path: path.to_owned(),
             meta,
             clean_stop,
-            past_lives,
+            past_incarnations,
             partitions,
             others,
             checkpoints: Arc::new(checkpoints),
@@ -104,16 +104,16 @@ impl<F: Files> LogDirectory<F> {
     }
 
     /// Returns the earlier broker incarnations whose writes to this directory are all intact.
-    pub fn past_lives(&self) -> &PastLives {
-        &self.past_lives
+    pub fn past_incarnations(&self) -> &PastIncarnations {
+        &self.past_incarnations
     }
 
     /// Records the current broker incarnation, so that the next one knows about it if this one is killed.
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn begin_life(&self, life: Uuid) -> Result<(), FileError> {
-        past_lives::write(&self.files, &self.path, &self.past_lives, life)
+    pub fn begin_incarnation(&self, life: Uuid) -> Result<(), FileError> {
+        past_incarnations::write(&self.files, &self.path, &self.past_incarnations, life)
     }
 
     /// Returns the partitions found when the directory was opened.

@@ -48,8 +48,8 @@ impl OffsetIndex {
     }
 
     /// Returns whether the buffered entries should be written.
-    pub fn is_crowded(&self) -> bool {
-        self.entries.is_crowded()
+    pub fn is_buffer_full(&self) -> bool {
+        self.entries.is_buffer_full()
     }
 
     /// Adds an entry. Its offset must be within 2³¹ of the base; the log rolls a new segment otherwise.

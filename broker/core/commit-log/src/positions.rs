@@ -161,7 +161,7 @@ impl<F: Files> RecoveryPoints<F> {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn start_anew(
+    pub fn reset_to(
         &self,
         partition: &TopicPartition,
         log: &mut Log<F>,

@@ -9,7 +9,7 @@ use std::ops::Range;
 use ottla_records::{BatchError, RecordError};
 use ottla_vocabulary::Offset;
 
-use crate::files::{Act, Descriptor, FileError, FileFault, Files, LogFile};
+use crate::files::{Descriptor, FileError, FileFault, FileOperation, Files, LogFile};
 use crate::log::{Log, Reached};
 use crate::transaction_index::{AbortedTransaction, Walk};
 use crate::walk::WalkError;
@@ -190,7 +190,7 @@ impl<F: Files> Log<F> {
         } else if unreadable.start < end {
             let fault = FileFault::Io("an earlier read of this range failed".to_owned());
             let [path, ..] = segment.paths(place.folder);
-            Err(FileError::new(Act::Read, &path, fault))
+            Err(FileError::new(FileOperation::Read, &path, fault))
         } else {
             Ok(u32::try_from(unreadable.start).unwrap_or(u32::MAX))
         }

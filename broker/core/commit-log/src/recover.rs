@@ -14,7 +14,7 @@ use ottla_vocabulary::{LeaderEpoch, Now, Offset};
 
 use crate::checkpoint::CheckpointError;
 use crate::epoch_history::EpochHistory;
-use crate::files::{Act, FileError, FileFault, Files, LogFile, read_whole};
+use crate::files::{FileError, FileFault, FileOperation, Files, LogFile, read_whole};
 use crate::layout::{LEADER_EPOCHS, LOG, PARTITION_METADATA, SYNC_FAILED, TRANSACTION_INDEX, segment_path};
 use crate::leftovers::{self, Contents};
 use crate::log::{Log, Reached};
@@ -137,7 +137,7 @@ impl<F: Files> Log<F> {
         if self.log_end < self.log_start {
             // The segments that the checkpoint refers to are gone, and all remaining records precede the log start.
             let start = self.log_start;
-            self.try_start_anew(start, now)?;
+            self.try_reset_to(start, now)?;
         }
         self.log_start = self.log_start.max(self.segments[0].base());
         self.high_watermark = checkpointed.high_watermark.clamp(self.log_start, self.log_end);
@@ -178,7 +178,7 @@ impl<F: Files> Log<F> {
     fn suppose_nothing_synced(&mut self) {
         self.note_folder_unsynced();
         self.is_parent_unsynced = true;
-        self.active().1.suppose_unsynced_cut();
+        self.active().1.assume_unsynced_cut();
         self.note_unsynced(self.folder.join(PARTITION_METADATA));
         self.note_unsynced(self.folder.join(LEADER_EPOCHS));
         for offset in self.snapshots.clone() {
@@ -315,7 +315,7 @@ impl<F: Files> Log<F> {
             Err(WalkError::File(error)) => return Err(error),
         };
         let mut walk = segment.walk(place, position);
-        while let Some(batch) = walk.next_sound()? {
+        while let Some(batch) = walk.next_valid()? {
             if batch.header.base_offset >= end {
                 break;
             }
@@ -398,7 +398,7 @@ impl<F: Files> Log<F> {
                 break;
             }
             let mut walk = segment.walk(place, 0);
-            while let Some(batch) = walk.next_sound()? {
+            while let Some(batch) = walk.next_valid()? {
                 let header = batch.header;
                 let is_within = start < header.next_offset() && header.base_offset < end;
                 if is_within && header.partition_leader_epoch >= LeaderEpoch(0) {
@@ -438,7 +438,7 @@ fn find_segments<F: Files>(
         let length = facts.map_or(0, |facts| facts.length);
         let Some(size) = u32::try_from(length).ok().filter(|size| i32::try_from(*size).is_ok()) else {
             let fault = FileFault::Io(format!("a segment cannot have {length} bytes"));
-            return Err(FileError::new(Act::Open, &path, fault));
+            return Err(FileError::new(FileOperation::Open, &path, fault));
         };
         segments.push(Segment::found(*base, size, facts.map_or(now.wall, |facts| facts.modified)));
     }
@@ -447,5 +447,5 @@ fn find_segments<F: Files>(
 
 /// Converts corrupt content into a read error.
 pub(crate) fn unreadable(path: &Path, error: &WalkError) -> FileError {
-    FileError::new(Act::Read, path, FileFault::Io(error.to_string()))
+    FileError::new(FileOperation::Read, path, FileFault::Io(error.to_string()))
 }

@@ -63,7 +63,7 @@ impl<F: Files> LogCopy<F> {
     pub fn append(&mut self, batches: &[u8], now: Now) -> Result<(), AppendError> {
         let copy = &mut self.log;
         if let Some(start) = copy.start_for(batches) {
-            copy.start_anew_unchecked(start, now)?;
+            copy.reset_to_unchecked(start, now)?;
         }
         copy.append_replicated(batches, now)?;
         // A log keeps each transaction in memory until its high watermark passes the marker. Nobody reads the copy, and it gets

@@ -11,7 +11,7 @@ use ottla_vocabulary::{Now, Offset, Timestamp};
 
 use crate::files::{FileError, Files};
 use crate::layout::{DELETED, TRANSACTION_INDEX, segment_path};
-use crate::log::{Doomed, Log};
+use crate::log::{DeletedFile, Log};
 
 /// The segments that retention would remove.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,14 +53,14 @@ pub enum DeleteRecordsError {
 #[derive(Debug)]
 pub struct SegmentRemoval<F: Files> {
     files: F,
-    doomed: Vec<Doomed>,
+    doomed: Vec<DeletedFile>,
 }
 
 /// The outcome of a [`SegmentRemoval`].
 #[derive(Debug)]
 #[must_use = "pass it to `Log::finish_removal`"]
 pub struct SegmentRemovalOutcome {
-    removed: Vec<Doomed>,
+    removed: Vec<DeletedFile>,
     result: Result<(), FileError>,
 }
 
@@ -142,7 +142,8 @@ impl<F: Files> Log<F> {
     /// Prepares the removal of the `.deleted` files whose delay has passed, if there are any. If the removal is dropped
     /// without running, the next one includes the same files.
     pub fn begin_removal(&self, now: Now) -> Option<SegmentRemoval<F>> {
-        let doomed: Vec<Doomed> = self.doomed.iter().take_while(|doomed| doomed.due <= now.instant).cloned().collect();
+        let doomed: Vec<DeletedFile> =
+            self.doomed.iter().take_while(|doomed| doomed.due <= now.instant).cloned().collect();
         (!doomed.is_empty()).then(|| SegmentRemoval { files: self.files.clone(), doomed })
     }
 
@@ -162,7 +163,7 @@ impl<F: Files> Log<F> {
     ///
     /// # Errors
     /// As [`Log::finish_removal`].
-    pub fn remove_doomed(&mut self, now: Now) -> Result<(), FileError> {
+    pub fn remove_deleted_files(&mut self, now: Now) -> Result<(), FileError> {
         self.begin_removal(now).map_or(Ok(()), |work| self.finish_removal(work.run()))
     }
 
@@ -250,7 +251,7 @@ impl<F: Files> Log<F> {
         match self.files.rename(path, &doomed) {
             Ok(()) => {
                 self.note_folder_unsynced();
-                self.doomed.push_back(Doomed { due: now.instant + self.settings.file_delete_delay, path: doomed });
+                self.doomed.push_back(DeletedFile { due: now.instant + self.settings.file_delete_delay, path: doomed });
                 Ok(())
             }
             Err(error) if error.is_not_found() => Ok(()),

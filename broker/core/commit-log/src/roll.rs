@@ -12,7 +12,7 @@ use crate::files::{Descriptor, FileError, Files, LogFile};
 use crate::layout::TRANSACTION_INDEX;
 use crate::log::Log;
 use crate::producer_snapshot;
-use crate::segment::{BatchFacts, INDEXES, Segment};
+use crate::segment::{BatchSummary, INDEXES, Segment};
 
 /// Whether the old segment is kept after the roll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl<F: Files> Log<F> {
     /// Rolls a new segment if batches that start at `base` require one. The segment starts at the log end, because
     /// recovery treats a gap between segments as data loss. It starts at `base` only if the offsets jump further than
     /// an index can represent.
-    pub(crate) fn roll_before(&mut self, batch: &BatchFacts, base: Offset, now: Now) -> Result<bool, FileError> {
+    pub(crate) fn roll_before(&mut self, batch: &BatchSummary, base: Offset, now: Now) -> Result<bool, FileError> {
         let settings = self.settings.clone();
         let (place, active) = self.active();
         if !active.must_roll(place, batch, &settings, now.wall)? {

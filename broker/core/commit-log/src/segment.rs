@@ -73,15 +73,15 @@ pub(crate) struct Segment<F: Files> {
 
 /// The properties of a batch that the indexes need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct BatchFacts {
+pub(crate) struct BatchSummary {
     pub(crate) bytes: u32,
     pub(crate) last_offset: Offset,
     pub(crate) max_timestamp: Timestamp,
 }
 
-impl BatchFacts {
-    pub(crate) fn of(header: &BatchHeader) -> BatchFacts {
-        BatchFacts {
+impl BatchSummary {
+    pub(crate) fn of(header: &BatchHeader) -> BatchSummary {
+        BatchSummary {
             bytes: header.batch_bytes() as u32,
             last_offset: header.last_offset(),
             max_timestamp: header.max_timestamp,
@@ -143,7 +143,7 @@ impl<F: Files> Segment<F> {
         &mut self,
         place: Place<'_, F>,
         slices: &[IoSlice<'_>],
-        batches: &[BatchFacts],
+        batches: &[BatchSummary],
     ) -> Result<(), AppendFault> {
         // Do the fallible index work first: once the batches are written, they are in the log.
         self.load_indexes(place)?;
@@ -173,7 +173,7 @@ impl<F: Files> Segment<F> {
     pub(crate) fn must_roll(
         &mut self,
         place: Place<'_, F>,
-        batch: &BatchFacts,
+        batch: &BatchSummary,
         settings: &LogSettings,
         now: Timestamp,
     ) -> Result<bool, FileError> {
@@ -219,7 +219,7 @@ impl<F: Files> Segment<F> {
         if place.files.facts(&transactions)?.is_some() {
             transaction_index::truncate_to(&place.files.file(&transactions), offset)?;
         }
-        self.largest = Some(self.largest_by_walking(place)?);
+        self.largest = Some(self.largest_by_scanning(place)?);
         Ok(())
     }
 
@@ -266,7 +266,7 @@ impl<F: Files> Segment<F> {
     }
 
     /// Assumes that the previous process truncated the file without syncing it.
-    pub(crate) fn suppose_unsynced_cut(&mut self) {
+    pub(crate) fn assume_unsynced_cut(&mut self) {
         self.cuts += 1;
     }
 

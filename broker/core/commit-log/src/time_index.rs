@@ -56,8 +56,8 @@ impl TimeIndex {
     }
 
     /// Returns whether the buffered entries should be written.
-    pub fn is_crowded(&self) -> bool {
-        self.entries.is_crowded()
+    pub fn is_buffer_full(&self) -> bool {
+        self.entries.is_buffer_full()
     }
 
     /// Adds an entry if its timestamp is later than that of the last entry.

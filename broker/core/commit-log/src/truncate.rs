@@ -81,7 +81,7 @@ impl<F: Files> Log<F> {
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Now) -> Result<Offset, TruncateError> {
         self.check_writable()?;
         self.check_trusted(offset)?;
-        self.try_start_anew(offset, now).inspect_err(|error| self.fail(error))?;
+        self.try_reset_to(offset, now).inspect_err(|error| self.fail(error))?;
         Ok(self.log_end)
     }
 
@@ -119,7 +119,7 @@ impl<F: Files> Log<F> {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn start_anew_unchecked(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
+    pub fn reset_to_unchecked(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
         self.recovery_point = self.recovery_point.min(offset);
         self.on_recovery_point_lowered();
         self.truncate_fully_and_start_at(offset, now).map(drop).map_err(TruncateError::of_disk)
@@ -176,7 +176,7 @@ impl<F: Files> Log<F> {
         self.reload_producers(now)
     }
 
-    pub(crate) fn try_start_anew(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
+    pub(crate) fn try_reset_to(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
         self.lineage = Arc::default();
         self.drop_segments_after(0)?;
         for path in self.segments[0].paths(&self.folder) {

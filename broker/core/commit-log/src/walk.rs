@@ -85,7 +85,7 @@ impl<L: LogFile> Walk<L> {
     }
 
     /// Like [`Walk::next`], but returns `None` at an invalid batch.
-    pub(crate) fn next_sound(&mut self) -> Result<Option<FoundBatch>, FileError> {
+    pub(crate) fn next_valid(&mut self) -> Result<Option<FoundBatch>, FileError> {
         match self.next() {
             Ok(batch) => Ok(batch),
             Err(WalkError::File(error)) => Err(error),

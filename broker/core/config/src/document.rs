@@ -6,7 +6,7 @@ use core::fmt::Write;
 
 use crate::broker::authorization;
 use crate::catalogue;
-use crate::key::{Default, Honoured, Key};
+use crate::key::{Default, Key, Support};
 use crate::ottla;
 
 /// Returns the file name and text of every page.
@@ -43,7 +43,7 @@ fn overview() -> String {
         let tables = [catalogue::TOPIC, catalogue::GROUP, catalogue::CLIENT_METRICS];
         catalogue::broker_keys().chain(tables.into_iter().flatten())
     };
-    let count = |wanted: fn(&Honoured) -> bool| all().filter(|key| wanted(&key.honoured)).count();
+    let count = |wanted: fn(&Support) -> bool| all().filter(|key| wanted(&key.support)).count();
     format!(
         "{GENERATED}# Configuration
 
@@ -80,9 +80,9 @@ Kafka's authorizer reads these itself, so they are not in Kafka's table. Changin
         catalogue::TOPIC.len(),
         catalogue::GROUP.len(),
         catalogue::CLIENT_METRICS.len(),
-        count(|honoured| matches!(honoured, Honoured::By(_))),
-        count(|honoured| matches!(honoured, Honoured::NoEffect(_))),
-        count(|honoured| matches!(honoured, Honoured::NotYet(_))),
+        count(|honoured| matches!(honoured, Support::By(_))),
+        count(|honoured| matches!(honoured, Support::NoEffect(_))),
+        count(|honoured| matches!(honoured, Support::NotYet(_))),
         small_table(authorization::KEYS),
         small_table(ottla::KEYS),
     )
@@ -164,10 +164,10 @@ fn code_list(texts: &[&str]) -> String {
 }
 
 fn honoured(key: &Key) -> String {
-    match key.honoured {
-        Honoured::By(part) => part.to_owned(),
-        Honoured::NoEffect(why) => format!("*no effect:* {why}"),
-        Honoured::NotYet(what) => format!("*not yet:* {what}"),
+    match key.support {
+        Support::By(part) => part.to_owned(),
+        Support::NoEffect(why) => format!("*no effect:* {why}"),
+        Support::NotYet(what) => format!("*not yet:* {what}"),
     }
 }
 

@@ -3,7 +3,7 @@
 
 use crate::broker::authorization;
 use crate::catalogue;
-use crate::error::Complaint;
+use crate::error::ConfigError;
 use crate::key::Update;
 use crate::layers::{bare_key, listener_key};
 use crate::ottla;
@@ -22,7 +22,7 @@ pub enum Scope {
 ///
 /// # Errors
 /// The first violated rule, with the message that Kafka sends with INVALID_REQUEST.
-pub fn validate_dynamic_configs(properties: &Properties, scope: Scope) -> Result<(), Complaint> {
+pub fn validate_dynamic_configs(properties: &Properties, scope: Scope) -> Result<(), ConfigError> {
     let offenders = |breaks: fn(&str) -> bool| -> Vec<&str> {
         properties.iter().map(|(name, _)| name).filter(|name| breaks(name)).collect()
     };
@@ -51,13 +51,13 @@ pub(crate) fn check_one(name: &str, text: &str, scope: Scope) -> Result<(), Stri
     if scope == Scope::Cluster && needs_a_broker(name) {
         return Err("it can be set only for one broker".to_owned());
     }
-    check_value(name, text).map_err(|complaint| complaint.to_string())
+    check_value(name, text).map_err(|problem| problem.to_string())
 }
 
-fn none(offenders: &[&str], rule: &str) -> Result<(), Complaint> {
+fn none(offenders: &[&str], rule: &str) -> Result<(), ConfigError> {
     match offenders {
         [] => Ok(()),
-        [first, ..] => Err(Complaint::new(*first, format!("{rule}: [{}]", offenders.join(", ")))),
+        [first, ..] => Err(ConfigError::new(*first, format!("{rule}: [{}]", offenders.join(", ")))),
     }
 }
 
@@ -75,7 +75,7 @@ fn needs_a_broker(name: &str) -> bool {
 }
 
 /// Validates a value. Unknown keys are accepted unchanged, like those of plug-ins in Kafka.
-fn check_value(name: &str, text: &str) -> Result<(), Complaint> {
+fn check_value(name: &str, text: &str) -> Result<(), ConfigError> {
     catalogue::broker_key(bare_key(name)).map_or(Ok(()), |key| key.parse(text).map(drop))
 }
 

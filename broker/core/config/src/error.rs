@@ -6,7 +6,7 @@ use crate::key::{Key, Kind};
 
 /// One error in a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Complaint {
+pub struct ConfigError {
     /// The key, or the first of those that contradict each other.
     pub key: String,
     /// The message that clients receive, in Kafka's wording where Kafka has one.
@@ -17,9 +17,9 @@ pub struct Complaint {
     pub allowed: Option<String>,
 }
 
-impl Complaint {
+impl ConfigError {
     /// Creates a complaint about the value of a key.
-    pub(crate) fn about(key: &Key, text: &str, message: String) -> Complaint {
+    pub(crate) fn about(key: &Key, text: &str, message: String) -> ConfigError {
         let bounds = key.bounds.to_string();
         let allowed = match key.kind {
             // The message for a boolean already lists the allowed values.
@@ -34,16 +34,16 @@ impl Complaint {
         };
         debug_assert!(key.kind != Kind::Password, "every text is a password");
         let value = (!message.contains(text)).then(|| text.to_owned());
-        Complaint { key: key.name.to_owned(), message, value, allowed }
+        ConfigError { key: key.name.to_owned(), message, value, allowed }
     }
 
     /// Creates a complaint about contradictory keys, or about a rule that the table cannot express.
-    pub(crate) fn new(key: impl Into<String>, message: impl Into<String>) -> Complaint {
-        Complaint { key: key.into(), message: message.into(), value: None, allowed: None }
+    pub(crate) fn new(key: impl Into<String>, message: impl Into<String>) -> ConfigError {
+        ConfigError { key: key.into(), message: message.into(), value: None, allowed: None }
     }
 }
 
-impl fmt::Display for Complaint {
+impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)?;
         if let Some(value) = &self.value {
@@ -56,19 +56,19 @@ impl fmt::Display for Complaint {
     }
 }
 
-impl core::error::Error for Complaint {}
+impl core::error::Error for ConfigError {}
 
 /// All errors in a configuration, so that they can be fixed in one go.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConfigErrors(pub Vec<Complaint>);
+pub struct ConfigErrors(pub Vec<ConfigError>);
 
 impl fmt::Display for ConfigErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (i, complaint) in self.0.iter().enumerate() {
+        for (i, problem) in self.0.iter().enumerate() {
             if 0 < i {
                 f.write_str("\n")?;
             }
-            complaint.fmt(f)?;
+            problem.fmt(f)?;
         }
         Ok(())
     }

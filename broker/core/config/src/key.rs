@@ -25,7 +25,7 @@ pub struct Key {
     /// For a topic or group key: the broker keys that it falls back to, in order of precedence.
     pub broker_synonyms: &'static [&'static str],
     /// Whether the key has an effect here, and in which component.
-    pub honoured: Honoured,
+    pub support: Support,
     /// A description in a sentence or two.
     pub documentation: &'static str,
 }
@@ -99,7 +99,7 @@ pub enum Update {
 
 /// Whether a key has an effect here. The documentation shows this.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Honoured {
+pub enum Support {
     /// The key is honoured by the named component.
     By(&'static str),
     /// The key has no effect, for this permanent reason.
@@ -118,7 +118,7 @@ const fn key(name: &'static str, kind: Kind, default: Default) -> Key {
         update: Update::ReadOnly,
         internal: false,
         broker_synonyms: &[],
-        honoured: Honoured::NotYet("not looked at"),
+        support: Support::NotYet("not looked at"),
         documentation: "",
     }
 }
@@ -214,17 +214,17 @@ impl Key {
     }
 
     pub(crate) const fn by(mut self, part: &'static str) -> Key {
-        self.honoured = Honoured::By(part);
+        self.support = Support::By(part);
         self
     }
 
     pub(crate) const fn no_effect(mut self, reason: &'static str) -> Key {
-        self.honoured = Honoured::NoEffect(reason);
+        self.support = Support::NoEffect(reason);
         self
     }
 
     pub(crate) const fn not_yet(mut self, part: &'static str) -> Key {
-        self.honoured = Honoured::NotYet(part);
+        self.support = Support::NotYet(part);
         self
     }
 

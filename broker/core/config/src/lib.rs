@@ -55,7 +55,7 @@ pub mod values;
 
 pub use broker::{BrokerConfig, Roles};
 pub use endpoint::{Endpoint, HostPort, SecurityProtocol, Voter};
-pub use error::{Complaint, ConfigErrors, Warning, Warnings};
+pub use error::{ConfigError, ConfigErrors, Warning, Warnings};
 pub use layers::Layers;
 pub use principal_rules::PrincipalRules;
 pub use properties::Properties;

@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use ottla_vocabulary::Principal;
 
 use crate::endpoint::HostPort;
-use crate::error::Complaint;
+use crate::error::ConfigError;
 use crate::properties::Properties;
 
 /// The settings that Kafka has no key for.
@@ -87,12 +87,12 @@ pub(crate) fn is_fixed(name: &str) -> bool {
 }
 
 impl OttlaConfig {
-    pub(crate) fn read(properties: &Properties, file: &Properties, complaints: &mut Vec<Complaint>) -> OttlaConfig {
+    pub(crate) fn read(properties: &Properties, file: &Properties, problems: &mut Vec<ConfigError>) -> OttlaConfig {
         let mut config = OttlaConfig::default();
         let mut refuse = |key: &str, value: &str| {
             let allowed = KEYS.iter().find(|(name, ..)| *name == key).map(|(_, allowed, ..)| (*allowed).to_owned());
             let message = format!("Invalid value {value} for configuration {key}");
-            complaints.push(Complaint { allowed, ..Complaint::new(key, message) });
+            problems.push(ConfigError { allowed, ..ConfigError::new(key, message) });
         };
         if let Some(text) = properties.get("ottla.metrics.listener") {
             match HostPort::parse(text.trim()) {

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 
-use crate::error::{Complaint, ConfigErrors, Warning, Warnings};
+use crate::error::{ConfigError, ConfigErrors, Warning, Warnings};
 use crate::layers::Layers;
 use crate::properties::Properties;
 
@@ -56,7 +56,7 @@ impl Providers {
     ///
     /// # Errors
     /// If a placeholder needs a class that is not built in, or an allowlist is invalid.
-    pub fn read(file: &Properties) -> Result<Providers, Complaint> {
+    pub fn read(file: &Properties) -> Result<Providers, ConfigError> {
         let declared = names(file).filter_map(|name| {
             let class = class(file, name).filter(|class| BUILT_IN.contains(class) || is_used(file, name))?;
             Some(Provider::read(file, name, class).map(|provider| (name.to_owned(), provider)))
@@ -79,19 +79,19 @@ impl Providers {
         file: &Properties,
         read: impl Fn(Source<'_>) -> Result<String, String>,
     ) -> Result<Properties, ConfigErrors> {
-        let (mut resolved, mut complaints) = (file.clone(), Vec::new());
+        let (mut resolved, mut problems) = (file.clone(), Vec::new());
         for (key, value) in file.iter().filter(|(key, _)| !is_declaration(key)) {
             let value = PLACEHOLDER.replace_all(value, |found: &regex_lite::Captures<'_>| {
                 let Some(provider) = self.0.get(&found[1]) else { return found[0].to_owned() };
                 let path = found.get(2).map_or("", |path| path.as_str());
                 provider.source(path, &found[3]).and_then(&read).unwrap_or_else(|why| {
-                    complaints.push(Complaint::new(key, format!("{key}: cannot resolve {}: {why}", &found[0])));
+                    problems.push(ConfigError::new(key, format!("{key}: cannot resolve {}: {why}", &found[0])));
                     String::new()
                 })
             });
             resolved.set(key, value);
         }
-        if complaints.is_empty() { Ok(resolved) } else { Err(ConfigErrors(complaints)) }
+        if problems.is_empty() { Ok(resolved) } else { Err(ConfigErrors(problems)) }
     }
 }
 
@@ -123,8 +123,8 @@ fn is_used(file: &Properties, name: &str) -> bool {
 }
 
 impl Provider {
-    fn read(file: &Properties, name: &str, class: &str) -> Result<Provider, Complaint> {
-        let refuse = |key: &str, why: String| Complaint::new(key, format!("{key}: {why}"));
+    fn read(file: &Properties, name: &str, class: &str) -> Result<Provider, ConfigError> {
+        let refuse = |key: &str, why: String| ConfigError::new(key, format!("{key}: {why}"));
         let paths = || {
             let key = format!("{KEY}.{name}.param.allowed.paths");
             let list = file.get(&key).filter(|list| !list.is_empty());
@@ -183,7 +183,7 @@ mod tests {
              {KEY}.f.param.allowed.paths=/a,/b\n{KEY}.e.param.allowlist.pattern=A|B.*\n{more}\nkey={value}"
         );
         let file = Properties::parse(&text).unwrap();
-        let providers = Providers::read(&file).map_err(|complaint| ConfigErrors(vec![complaint]));
+        let providers = Providers::read(&file).map_err(|problem| ConfigErrors(vec![problem]));
         let resolved = providers.and_then(|providers| providers.resolve(&file, |source| Ok(format!("{source:?}"))));
         resolved.map_or_else(|errors| errors.to_string(), |resolved| resolved.get("key").unwrap().to_owned())
     }

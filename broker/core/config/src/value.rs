@@ -7,7 +7,7 @@ pub use ottla_vocabulary::Secret;
 
 use crate::bounds::{Bounds, invalid};
 use crate::broker::oauth;
-use crate::error::Complaint;
+use crate::error::ConfigError;
 use crate::key::{Default, Key, Kind};
 
 /// A parsed value.
@@ -34,9 +34,9 @@ impl Key {
     ///
     /// # Errors
     /// If the text is not of the key's type, or is out of bounds.
-    pub fn parse(&self, text: &str) -> Result<Value, Complaint> {
-        let parsed = parse_kind(self, text).map_err(|message| Complaint::about(self, text, message))?;
-        self.bounds.check(self.name, &parsed).map_err(|message| Complaint::about(self, text, message))?;
+    pub fn parse(&self, text: &str) -> Result<Value, ConfigError> {
+        let parsed = parse_kind(self, text).map_err(|message| ConfigError::about(self, text, message))?;
+        self.bounds.check(self.name, &parsed).map_err(|message| ConfigError::about(self, text, message))?;
         Ok(parsed)
     }
 

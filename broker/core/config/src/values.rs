@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ottla_vocabulary::Duration;
 
 use crate::catalogue;
-use crate::error::Complaint;
+use crate::error::ConfigError;
 use crate::key::{Default, Kind};
 use crate::properties::Properties;
 use crate::value::Value;
@@ -17,23 +17,23 @@ pub struct Values(BTreeMap<&'static str, Value>);
 impl Values {
     /// Parses the keys that are set. An invalid value is reported and omitted, so that its default applies while the
     /// rest is checked.
-    pub fn parse(properties: &Properties) -> (Values, Vec<Complaint>) {
+    pub fn parse(properties: &Properties) -> (Values, Vec<ConfigError>) {
         let mut values = BTreeMap::new();
-        let mut complaints = Vec::new();
+        let mut problems = Vec::new();
         for (name, text) in properties.iter() {
             let Some(key) = catalogue::broker_key(name) else { continue };
             match key.parse(text) {
                 Ok(value) => drop(values.insert(key.name, value)),
-                Err(complaint) => complaints.push(complaint),
+                Err(problem) => problems.push(problem),
             }
         }
         for key in catalogue::broker_keys() {
             if key.default == Default::Required && !properties.contains(key.name) {
                 let message = format!("Missing required configuration \"{}\" which has no default value.", key.name);
-                complaints.push(Complaint::new(key.name, message));
+                problems.push(ConfigError::new(key.name, message));
             }
         }
-        (Values(values), complaints)
+        (Values(values), problems)
     }
 
     /// Returns the value of a broker key, or its default.

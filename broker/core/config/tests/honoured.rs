@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use ottla_config::catalogue::broker_key;
-use ottla_config::key::Honoured;
+use ottla_config::key::Support;
 
 #[test]
 fn every_honoured_key_with_a_field_is_read() {
@@ -31,14 +31,14 @@ fn every_honoured_key_with_a_field_is_read() {
     let fields = fields();
     assert!(80 <= fields.len(), "the sections are read");
     for (key, path) in &fields {
-        let honoured = broker_key(key).is_some_and(|key| matches!(key.honoured, Honoured::By(_)));
+        let honoured = broker_key(key).is_some_and(|key| matches!(key.support, Support::By(_)));
         if honoured && !contains_word(&sources, path) {
             unread.push(key.as_str());
         }
     }
     assert!(unread.is_empty(), "called honoured and read by nobody: {unread:#?}");
     let is_read = |(key, path): &&(String, String)| {
-        let awaited = broker_key(key).is_some_and(|key| matches!(key.honoured, Honoured::NotYet(_)));
+        let awaited = broker_key(key).is_some_and(|key| matches!(key.support, Support::NotYet(_)));
         awaited && contains_word(&sources, path)
     };
     let modest: Vec<_> = fields.iter().filter(is_read).map(|(key, _)| key).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_config::catalogue::{self, broker_key};
 use ottla_config::describe::{describe_broker, describe_topic};
 use ottla_config::dynamic::{Scope, validate_dynamic_configs};
-use ottla_config::key::{Default, Honoured, Key, Kind};
+use ottla_config::key::{Default, Key, Kind, Support};
 use ottla_config::{BrokerConfig, ConfigErrors, Properties, Warnings};
 
 const NODE: &str = "process.roles=broker,controller
@@ -49,7 +49,7 @@ fn every_default_is_an_allowed_value() {
 fn every_row_says_what_it_does_and_who_honours_it() {
     for key in tables().into_iter().flatten() {
         assert!(key.documentation.ends_with('.') && !key.documentation.contains(['|', '\n']), "{}", key.name);
-        let (Honoured::By(part) | Honoured::NoEffect(part) | Honoured::NotYet(part)) = key.honoured;
+        let (Support::By(part) | Support::NoEffect(part) | Support::NotYet(part)) = key.support;
         assert!(!part.is_empty() && !part.ends_with('.') && part != "not looked at", "{}", key.name);
     }
 }
@@ -57,7 +57,7 @@ fn every_row_says_what_it_does_and_who_honours_it() {
 #[test]
 fn a_key_that_only_takes_a_plug_in_is_not_promised_for_later() {
     for key in catalogue::broker_keys().filter(|key| key.kind == Kind::Class && key.default == Default::Null) {
-        assert!(!matches!(key.honoured, Honoured::NotYet(_)), "{}", key.name);
+        assert!(!matches!(key.support, Support::NotYet(_)), "{}", key.name);
     }
 }
 
@@ -77,8 +77,8 @@ fn every_synonym_is_a_broker_key_of_the_same_kind() {
 fn a_wrong_value_names_key_and_value_and_what_is_allowed() {
     for key in tables().into_iter().flatten() {
         for text in ["no value of this", "-5", "nothing,", ""] {
-            let Err(complaint) = key.parse(text) else { continue };
-            let said = complaint.to_string();
+            let Err(problem) = key.parse(text) else { continue };
+            let said = problem.to_string();
             assert!(said.contains(key.name), "{said}");
             let names_value = said.contains(text.trim_end_matches(','))
                 || said.contains("must not be empty")
@@ -234,7 +234,7 @@ fn a_topic_takes_its_own_value_then_the_brokers_then_the_default() {
 #[test]
 fn every_honoured_topic_key_changes_the_typed_configuration() {
     let (config, _) = load("").expect("a good file");
-    for key in catalogue::TOPIC.iter().filter(|key| matches!(key.honoured, Honoured::By(_))) {
+    for key in catalogue::TOPIC.iter().filter(|key| matches!(key.support, Support::By(_))) {
         let candidates = ["compact", "LogAppendTime", "gzip", "true", "5", "2000000", "0.25", "7:1", "17"];
         let other = candidates.iter().find(|text| key.parse(text).is_ok_and(|value| value != key.default_value()));
         let other = other.unwrap_or_else(|| panic!("no candidate for {}", key.name));

@@ -112,7 +112,7 @@ impl<F: Files> Controller<F> {
         match self.log.append(batch, epoch, now) {
             Ok(()) => {}
             // The log counts as failed if a partial batch could not be truncated.
-            Err(MetadataLogError::File(error)) if error.may_pass() && !self.log.has_failed() => {
+            Err(MetadataLogError::File(error)) if error.may_be_transient() && !self.log.has_failed() => {
                 tracing::error!("cannot append to the metadata log for now: {error}");
                 self.refusal = Some(ErrorCode::KafkaStorageError);
                 return false;
@@ -162,7 +162,7 @@ impl<F: Files> Controller<F> {
     /// Handles a failed flush. Running out of space or file descriptors is transient unless the log has failed: nothing
     /// is lost, and the next flush covers the same records.
     fn on_flush_failed(&mut self, error: &FileError, now: Instant) {
-        if !error.may_pass() || self.log.has_failed() {
+        if !error.may_be_transient() || self.log.has_failed() {
             return self.fail(&error.to_string());
         }
         tracing::error!("cannot sync the metadata log, will retry: {error}");

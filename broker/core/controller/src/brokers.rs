@@ -67,10 +67,10 @@ impl<F: Files> Controller<F> {
     ) -> Replied<BrokerEpoch> {
         let broker = NodeId(request.broker_id);
         if let Some(leading) = &mut self.leading
-            && !leading.sessions.was_heard(broker)
+            && !leading.sessions.has_heartbeat(broker)
         {
             // Live brokers contact a new controller immediately, so the previous process is probably gone.
-            leading.sessions.hasten(broker, GRACE, now.instant);
+            leading.sessions.expire_early(broker, GRACE, now.instant);
         }
         let decided = self.register_broker(config, request, says_previous_epoch, now);
         (decided, self.commit_point())
@@ -100,7 +100,7 @@ impl<F: Files> Controller<F> {
         if let Some(broker) = self.connections.remove(&connection)
             && let Some(leading) = &mut self.leading
         {
-            leading.sessions.hasten(broker, GRACE, now.instant);
+            leading.sessions.expire_early(broker, GRACE, now.instant);
         }
     }
 

@@ -60,7 +60,7 @@ impl<F: Files> ControllerThread<F> {
         // Number of consecutive failures.
         let mut failures = 0;
         loop {
-            let seen = self.tail.look(|tail| tail.standing);
+            let seen = self.tail.read(|tail| tail.standing);
             let wanted = self.submit(move |controller, config, _| controller.next_fetch(config, failures)).await;
             let changed = self.tail.until(TURNS_ONLY, |tail, _| (tail.standing != seen).then_some(()));
             let fetch = match wanted {
@@ -244,8 +244,8 @@ impl<F: Files> Controller<F> {
             voters.note(offset, &control);
         });
         if let Err(error) = &appended {
-            let may_pass = !matches!(error, MetadataLogError::File(error) if !error.may_pass());
-            if !may_pass || self.log.has_failed() {
+            let may_be_transient = !matches!(error, MetadataLogError::File(error) if !error.may_be_transient());
+            if !may_be_transient || self.log.has_failed() {
                 self.fail(&error.to_string());
                 return appended;
             }

@@ -193,7 +193,7 @@ impl<F: Files> Controller<F> {
         let mut sessions = Sessions::begin(state.image(), config.session.session_timeout, now.instant);
         if let Some(former) = self.last_leader {
             // The previous leader's process may have hosted a broker, which is then gone too.
-            sessions.hasten(former, GRACE, now.instant);
+            sessions.expire_early(former, GRACE, now.instant);
         }
         let replication = &config.replication;
         let balance_at = replication.leader_rebalance.then(|| now.instant + replication.leader_rebalance_interval);

@@ -97,7 +97,7 @@ impl<F: Files> MetadataLog<F> {
         if let Some(latest) = snapshots.last()
             && (log.log_end() < latest.end || last_epoch.is_some_and(|epoch| epoch < latest.epoch))
         {
-            log.start_anew_unchecked(latest.end, now)?;
+            log.reset_to_unchecked(latest.end, now)?;
         }
         for entry in names.iter().filter(|entry| is_unfinished(&entry.name)) {
             if let Err(error) = files.remove(&folder.join(&entry.name)) {
@@ -252,7 +252,7 @@ impl<F: Files> MetadataLog<F> {
         if self.snapshots.len() == SNAPSHOTS_KEPT {
             self.log.advance_log_start(self.snapshots[0].end)?;
             self.log.retain(false, now)?;
-            self.log.remove_doomed(now)?;
+            self.log.remove_deleted_files(now)?;
         }
         Ok(())
     }
@@ -262,7 +262,7 @@ impl<F: Files> MetadataLog<F> {
         let older = self.snapshots.extract_if(.., |known| known.end < id.end).collect::<Vec<_>>();
         self.snapshots.push(id);
         self.bytes_since_snapshot = 0;
-        self.log.start_anew_unchecked(id.end, now)?;
+        self.log.reset_to_unchecked(id.end, now)?;
         older.iter().try_for_each(|known| self.files.remove(&self.folder.join(known.file_name())))
     }
 

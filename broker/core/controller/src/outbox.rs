@@ -61,7 +61,7 @@ impl<F: Files> Controller<F> {
 impl<F: Files> ControllerThread<F> {
     /// Sends a request until it is answered or obsolete.
     pub(crate) async fn send(self: Arc<Self>, request: VoterRequest) {
-        while self.term.look(|term| term.round == request.round) {
+        while self.term.read(|term| term.round == request.round) {
             let (patience, backoff) = {
                 let quorum = &self.view.config().quorum;
                 (quorum.request_timeout, quorum.retry_backoff)

@@ -126,7 +126,7 @@ impl<F: Files> Controller<F> {
 
     /// Returns the high watermark to report to others, which is −1 until a new leader's first commit.
     pub(crate) fn known_commit(&self) -> Offset {
-        self.quorum.told_high_watermark().unwrap_or(Offset::NONE)
+        self.quorum.reported_high_watermark().unwrap_or(Offset::NONE)
     }
 
     /// Reads a chunk of a snapshot for a replica whose leader epoch is `known`.

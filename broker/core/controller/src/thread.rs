@@ -27,7 +27,7 @@ pub const METADATA_DISK: Disk = Disk(0);
 /// succeed soon.
 const SUCCESSION_MAX: Duration = Duration::from_secs(1);
 
-/// The mark for waiters that are woken only by [`Watched::turn`], never by a rising mark.
+/// The mark for waiters that are woken only by [`Watched::update_and_wake`], never by a rising mark.
 pub(crate) const TURNS_ONLY: Offset = Offset(i64::MAX);
 
 /// The location of the active controller.
@@ -103,22 +103,22 @@ impl<F: Files> ControllerThread<F> {
 
     /// Returns the active controller, as far as this node knows.
     pub fn active(&self) -> ActiveController {
-        self.term.look(|term| term.active.clone())
+        self.term.read(|term| term.active.clone())
     }
 
     /// Returns the leader of the metadata log, as far as this node knows.
     pub fn leader(&self) -> Option<NodeId> {
-        self.term.look(|term| term.metrics.leader)
+        self.term.read(|term| term.metrics.leader)
     }
 
     /// Returns the state of the metadata quorum as this node knows it.
     pub fn metrics(&self) -> QuorumMetrics {
-        self.term.look(|term| term.metrics)
+        self.term.read(|term| term.metrics)
     }
 
     /// Returns why the metadata log can no longer be written, if it cannot.
     pub fn failure(&self) -> Option<String> {
-        self.term.look(|term| term.failure.clone())
+        self.term.read(|term| term.failure.clone())
     }
 
     /// Waits until the metadata log can no longer be written, and returns the reason.
@@ -161,7 +161,7 @@ impl<F: Files> ControllerThread<F> {
 
     /// Waits until the log end exceeds `end`, the high watermark exceeds `committed`, or the leader changes.
     pub async fn log_changed(&self, end: Offset, committed: Offset) {
-        let standing = self.tail.look(|tail| tail.standing);
+        let standing = self.tail.read(|tail| tail.standing);
         let is_news = |tail: &mut Tail, _| {
             let is_news = end < tail.end || committed < tail.high_watermark || tail.standing != standing;
             is_news.then_some(())
@@ -202,21 +202,21 @@ impl<F: Files> ControllerThread<F> {
     fn show(&self, controller: &Controller<F>) -> [Woken; 3] {
         let due = self.due.set(controller.next_deadline());
         let tail = controller.tail();
-        let tail = match self.tail.look(|known| *known == tail) {
+        let tail = match self.tail.read(|known| *known == tail) {
             true => Woken::default(),
-            false => self.tail.turn(|known| *known = tail).1,
+            false => self.tail.update_and_wake(|known| *known = tail).1,
         };
         let (term, mark) = (controller.term(), controller.high_watermark());
-        let is_news = self.term.look(|known| {
+        let is_news = self.term.read(|known| {
             let is_same = known.number == term.number && known.failure == term.failure && known.active == term.active;
             !is_same || known.has_caught_up != term.has_caught_up
         });
         let term = if is_news {
-            let turned = self.term.turn(|known| *known = term).1;
-            drop(self.term.rise(mark, |_| ()));
+            let turned = self.term.update_and_wake(|known| *known = term).1;
+            drop(self.term.advance(mark, |_| ()));
             turned
         } else {
-            self.term.rise(mark, |known| *known = term)
+            self.term.advance(mark, |known| *known = term)
         };
         [due, tail, term]
     }

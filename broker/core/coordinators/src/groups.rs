@@ -109,7 +109,7 @@ impl<F: Files> GroupCoordinators<F> {
     /// Returns the topics that match the regular expression of a subscription. Matching may take a few tenths of a
     /// second, so it runs on a single thread that serves no connections.
     pub fn match_topics(&self, image: Arc<Image>, pattern: String) -> BoxFuture<Result<Vec<String>, PatternError>> {
-        self.disks.if_wanted(METADATA_DISK, Work::Compute, move || {
+        self.disks.run_cancellable(METADATA_DISK, Work::Compute, move || {
             let names = image.topics.iter().map(|topic| topic.name.as_str());
             let matching = Pattern::compile(&pattern)?.select(names)?;
             Ok(matching.into_iter().map(str::to_owned).collect())

@@ -11,7 +11,7 @@ use futures_channel::oneshot;
 use ottla_commit_log::Files;
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset, TopicName};
-use ottla_waiting::{Disks, Due, Lock, Soon, Watched, Woken, Work, before, ranks};
+use ottla_waiting::{Disks, Due, Lock, MaybeReady, Watched, Woken, Work, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::journal::{Answered, Journal, To, coordinator_code};
@@ -135,7 +135,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
     }
 
     fn load_state(&self) -> LoadState {
-        self.load_state.look(|load_state| *load_state)
+        self.load_state.read(|load_state| *load_state)
     }
 
     pub(crate) fn has_resigned(&self) -> bool {
@@ -162,7 +162,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
                 LoadState::Failed
             }
         };
-        let ((), woken) = self.load_state.turn(|known| {
+        let ((), woken) = self.load_state.update_and_wake(|known| {
             if *known != LoadState::Resigned {
                 *known = load_state;
             }
@@ -237,7 +237,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
 
     /// Drops the shard, and with it the requests that wait in it.
     pub(crate) fn resign(self: &Arc<Self>) {
-        let ((), woken) = self.load_state.turn(|load_state| *load_state = LoadState::Resigned);
+        let ((), woken) = self.load_state.update_and_wake(|load_state| *load_state = LoadState::Resigned);
         drop(woken);
         drop(self.due.set(None));
         let this = Arc::clone(self);
@@ -251,7 +251,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
     pub(crate) fn step_soon<T: Send + 'static>(
         self: &Arc<Self>,
         act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T + Send + 'static,
-    ) -> Soon<Option<T>> {
+    ) -> MaybeReady<Option<T>> {
         let this = Arc::clone(self);
         self.disks.soon(self.partition.disk(), move || this.step(act))
     }

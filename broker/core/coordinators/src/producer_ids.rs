@@ -7,7 +7,7 @@ use ottla_controller::{Controller, ControllerThread};
 use ottla_metadata::decide::producer_ids::ProducerIdBlock;
 use ottla_peers::{ClusterView, PeerAnswer, accepted};
 use ottla_vocabulary::{Offset, ProducerId};
-use ottla_waiting::{Disks, Soon, Watched, ranks};
+use ottla_waiting::{Disks, MaybeReady, Watched, ranks};
 use ottla_wire::{AllocateProducerIdsRequest, AllocateProducerIdsResponse, ErrorCode};
 
 /// The remaining ids of the current block.
@@ -46,12 +46,12 @@ impl<F: Files> ProducerIds<F> {
     }
 
     /// Returns an unused producer id, immediately unless the block is exhausted.
-    pub fn next(self: &Arc<Self>) -> Soon<Result<ProducerId, ErrorCode>> {
+    pub fn next(self: &Arc<Self>) -> MaybeReady<Result<ProducerId, ErrorCode>> {
         if let Some(id) = self.take() {
-            return Soon::Now(Ok(id));
+            return MaybeReady::Now(Ok(id));
         }
         let this = Arc::clone(self);
-        Soon::Later(Box::pin(async move {
+        MaybeReady::Later(Box::pin(async move {
             loop {
                 this.wait_for_producer_ids().await?;
                 if let Some(id) = this.take() {
@@ -73,7 +73,7 @@ impl<F: Files> ProducerIds<F> {
     /// Waits for a new block, which other callers may exhaust immediately. If the allocation fails, the client is told
     /// to retry, as while a coordinator loads.
     pub(crate) async fn wait_for_producer_ids(self: &Arc<Self>) -> Result<(), ErrorCode> {
-        let failures = self.block.look(|block| block.failures);
+        let failures = self.block.read(|block| block.failures);
         self.ask_for_producer_ids();
         let is_decided = |block: &mut Block, _| match block.left {
             0 if block.failures != failures => Some(Err(ErrorCode::CoordinatorLoadInProgress)),
@@ -118,7 +118,7 @@ impl<F: Files> ProducerIds<F> {
 
     /// Installs a block, given as its first id and length, or records a failure.
     fn on_block(&self, came: Option<(i64, i32)>) {
-        let ((), woken) = self.block.turn(|block| {
+        let ((), woken) = self.block.update_and_wake(|block| {
             block.is_asked = false;
             match came {
                 Some((first, length)) => (block.next, block.left) = (first, i64::from(length)),

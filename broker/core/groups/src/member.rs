@@ -101,7 +101,7 @@ impl<To> Member<To> {
     }
 
     /// Like [`Member::update`], for a static member that may have restarted on another host.
-    pub(crate) fn come_back(&mut self, join: &Join) {
+    pub(crate) fn update_on_rejoin(&mut self, join: &Join) {
         self.update(join);
         self.client_id.clone_from(&join.client_id);
         self.client_host.clone_from(&join.client_host);

@@ -41,13 +41,13 @@ pub enum Action<To> {
         /// The records, in order.
         records: Vec<Record>,
         /// The continuation to pass back.
-        then: Then<To>,
+        then: Continuation<To>,
     },
 }
 
 /// The continuation of an append.
 #[derive(Debug)]
-pub struct Then<To>(pub(crate) Purpose<To>);
+pub struct Continuation<To>(pub(crate) Purpose<To>);
 
 #[derive(Debug)]
 pub(crate) enum Purpose<To> {
@@ -83,7 +83,7 @@ impl<To> Out<'_, To> {
     }
 
     pub(crate) fn append(&mut self, records: Vec<Record>, purpose: Purpose<To>) {
-        self.actions.push(Action::Append { records, then: Then(purpose) });
+        self.actions.push(Action::Append { records, then: Continuation(purpose) });
     }
 }
 
@@ -190,7 +190,13 @@ impl<To> Shard<To> {
     }
 
     /// Replays the records of an [`Action::Append`], which were appended at `offset`, and runs the continuation.
-    pub fn on_appended(&mut self, now: Now, offset: Offset, records: &[Record], then: Then<To>) -> Vec<Action<To>> {
+    pub fn on_appended(
+        &mut self,
+        now: Now,
+        offset: Offset,
+        records: &[Record],
+        then: Continuation<To>,
+    ) -> Vec<Action<To>> {
         let mut finish = None;
         let purpose = match then.0 {
             Purpose::Rejoin(rejoin) => {
@@ -227,12 +233,12 @@ impl<To> Shard<To> {
     }
 
     /// Handles an [`Action::Append`] whose records are not in the log and never will be.
-    pub fn on_append_failed(&mut self, now: Now, error: ErrorCode, then: Then<To>) -> Vec<Action<To>> {
+    pub fn on_append_failed(&mut self, now: Now, error: ErrorCode, then: Continuation<To>) -> Vec<Action<To>> {
         match then.0 {
             Purpose::Keep | Purpose::Expiry => {}
             Purpose::Consumer { finish, then } => {
                 self.abandon(now, &finish);
-                return self.on_append_failed(now, error, Then(*then));
+                return self.on_append_failed(now, error, Continuation(*then));
             }
             Purpose::Join { join, to } => self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error))),
             Purpose::Deletion { to, .. } => self.out(now).reply(to, Reply::Delete(error)),
@@ -256,7 +262,7 @@ impl<To> Shard<To> {
         if self.reporter.due.is_some_and(|due| due <= now.instant) {
             self.count_groups();
         }
-        let set = self.timers.set_so_far();
+        let set = self.timers.cutoff();
         while let Some(timer) = self.timers.pop(now.instant, set) {
             self.reporter.touch(now.instant);
             match timer {

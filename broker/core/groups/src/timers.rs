@@ -74,13 +74,13 @@ impl Timers {
     }
 
     /// Returns the cutoff for a round of [`Timers::pop`] calls that begins now.
-    pub(crate) fn set_so_far(&self) -> SetSoFar {
-        SetSoFar(self.count)
+    pub(crate) fn cutoff(&self) -> TimerCutoff {
+        TimerCutoff(self.count)
     }
 
     /// Removes and returns the first timer, if it is due and was set before the cutoff. Timers set during a round wait
     /// for the next one, so that a timer that is always due cannot starve everything else.
-    pub(crate) fn pop(&mut self, now: Instant, set: SetSoFar) -> Option<Timer> {
+    pub(crate) fn pop(&mut self, now: Instant, set: TimerCutoff) -> Option<Timer> {
         let first = self.by_time.first_entry().filter(|entry| entry.key().due <= now && entry.key().order < set.0)?;
         let timer = first.remove();
         self.pending_bytes -= timer.pending_bytes();
@@ -95,7 +95,7 @@ impl Timers {
 
 /// A point in the order in which timers were set.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct SetSoFar(u64);
+pub(crate) struct TimerCutoff(u64);
 
 #[cfg(test)]
 mod tests {
@@ -108,7 +108,7 @@ mod tests {
         timers.at(now, Timer::ExpireOffsets);
         timers.at(Instant::from_millis(3), Timer::Join(GroupId::new("g")));
         for _ in 0..3 {
-            let set = timers.set_so_far();
+            let set = timers.cutoff();
             let mut fired = 0;
             while let Some(timer) = timers.pop(now, set) {
                 timers.at(now, timer);
@@ -127,8 +127,8 @@ mod tests {
         assert_eq!(timers.pending_bytes(), 8);
         timers.cancel(first);
         timers.cancel(first);
-        assert!(timers.pop(now, timers.set_so_far()).is_some());
+        assert!(timers.pop(now, timers.cutoff()).is_some());
         timers.cancel(second);
-        assert_eq!((timers.pop(now, timers.set_so_far()), timers.pending_bytes()), (None, 0));
+        assert_eq!((timers.pop(now, timers.cutoff()), timers.pending_bytes()), (None, 0));
     }
 }

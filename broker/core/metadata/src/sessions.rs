@@ -47,14 +47,14 @@ impl Sessions {
     }
 
     /// Makes the session of a broker that seems to have died expire after at most `grace`, unless a heartbeat arrives.
-    pub fn hasten(&mut self, broker: NodeId, grace: Duration, now: Instant) {
+    pub fn expire_early(&mut self, broker: NodeId, grace: Duration, now: Instant) {
         if let Some(session) = self.brokers.get_mut(&broker) {
             session.expiry = session.expiry.min(now + grace);
         }
     }
 
     /// Returns whether a broker has sent a heartbeat during this leadership.
-    pub fn was_heard(&self, broker: NodeId) -> bool {
+    pub fn has_heartbeat(&self, broker: NodeId) -> bool {
         self.brokers.get(&broker).is_some_and(|session| session.metadata_offset != Offset::NONE)
     }
 

@@ -246,14 +246,14 @@ fn assemble<F: Files>(
     // If a directory could not be opened, it is unknown how the previous process ended.
     let entropy = Arc::new(Entropy::new(seed));
     let incarnation = entropy.uuid();
-    let begin_life = |directory: &FoundDirectory<F>| {
+    let begin_incarnation = |directory: &FoundDirectory<F>| {
         let opened = directory.opened.as_ref().ok()?;
-        if let Err(error) = opened.begin_life(incarnation) {
+        if let Err(error) = opened.begin_incarnation(incarnation) {
             tracing::warn!("cannot record this process; a kill will be treated as a power failure: {error}");
         }
-        Some(opened.past_lives().clone())
+        Some(opened.past_incarnations().clone())
     };
-    let past_lives = directories.iter().map(begin_life).collect();
+    let past_incarnations = directories.iter().map(begin_incarnation).collect();
     let metadata_path = metadata_directory(&config);
     let directory = directories.iter_mut().find(|directory| directory.path == metadata_path);
     let directory = directory.and_then(|directory| directory.opened.as_mut().ok());
@@ -291,7 +291,7 @@ fn assemble<F: Files>(
         view,
         replayed: Lock::new(ranks::REPLAYED, Metadata::default()),
         life: Life::starting(),
-        past_lives,
+        past_incarnations,
         controller,
         replicas,
         coordinators,

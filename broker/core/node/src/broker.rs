@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_commit_log::past_lives::PastLives;
+use ottla_commit_log::past_incarnations::PastIncarnations;
 use ottla_controller::ControllerThread;
 use ottla_coordinators::Coordinators;
 use ottla_metadata::Metadata;
@@ -79,7 +79,7 @@ pub(crate) struct Broker<F: Files> {
     pub(crate) life: Watched<Life>,
 
     /// One entry per log directory; `None` if any directory could not be opened.
-    pub(crate) past_lives: Option<Vec<PastLives>>,
+    pub(crate) past_incarnations: Option<Vec<PastIncarnations>>,
     pub(crate) controller: Arc<ControllerThread<F>>,
     pub(crate) replicas: Arc<Replicas<F>>,
     pub(crate) coordinators: Coordinators<F>,
@@ -93,11 +93,11 @@ pub(crate) struct Broker<F: Files> {
 
 impl<F: Files> Broker<F> {
     pub(crate) fn stage(&self) -> Stage {
-        self.life.look(|life| life.stage)
+        self.life.read(|life| life.stage)
     }
 
     pub(crate) fn change(&self, act: impl FnOnce(&mut Life)) {
-        let ((), woken) = self.life.turn(act);
+        let ((), woken) = self.life.update_and_wake(act);
         drop(woken);
     }
 }

@@ -29,7 +29,7 @@ impl<F: Files> Broker<F> {
                 Err(error @ MetadataLogError::Damaged(..)) => Some(error.to_string()),
                 _ => None,
             };
-            if self.life.look(|life| life.failure != failure) {
+            if self.life.read(|life| life.failure != failure) {
                 self.change(|life| life.failure = failure);
             }
             match followed {
@@ -98,7 +98,7 @@ impl<F: Files> Broker<F> {
         }
         let end = image.end;
         self.view.publish(image);
-        drop(self.life.rise(end, |_| ()));
+        drop(self.life.advance(end, |_| ()));
         let deleted: Vec<TopicName> = delta.deleted.iter().map(|topic| topic.name.clone()).collect();
         if !deleted.is_empty() {
             self.coordinators.groups.on_topics_deleted(&deleted);

@@ -105,7 +105,7 @@ impl<F: Files> Node<F> {
         let ending = self.broker.life.until(Offset::ZERO, |life: &mut Life, _| life.ending.clone());
         match before(log, ending).await {
             Some(why) => why,
-            None => self.broker.life.look(|life| life.ending.clone()).unwrap_or_default(),
+            None => self.broker.life.read(|life| life.ending.clone()).unwrap_or_default(),
         }
     }
 }

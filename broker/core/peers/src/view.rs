@@ -46,7 +46,7 @@ impl ClusterView {
 
     /// Returns the broker epoch, or `None` while the broker is not registered.
     pub fn broker_epoch(&self) -> Option<BrokerEpoch> {
-        self.epoch.look(|epoch| *epoch)
+        self.epoch.read(|epoch| *epoch)
     }
 
     /// Waits until the broker is registered, and returns its epoch.
@@ -96,11 +96,11 @@ impl ClusterView {
     pub fn publish(&self, image: Arc<Image>) {
         let end = image.end;
         self.image.store(image);
-        drop(self.epoch.rise(end, |_| ()));
+        drop(self.epoch.advance(end, |_| ()));
     }
 
     /// Records that the broker has registered, or has lost its registration.
     pub fn set_broker_epoch(&self, epoch: Option<BrokerEpoch>) {
-        drop(self.epoch.turn(|known| *known = epoch).1);
+        drop(self.epoch.update_and_wake(|known| *known = epoch).1);
     }
 }

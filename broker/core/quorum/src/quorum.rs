@@ -110,7 +110,7 @@ impl Quorum {
         if quorum.voters.is_only(&key) && !matches!(quorum.role, Role::Candidate(_)) {
             quorum.become_prospective(&mut step);
         } else if matches!(quorum.role, Role::Candidate(_)) {
-            quorum.canvass_or_win(&mut step);
+            quorum.request_votes_or_win(&mut step);
         }
         (quorum, step.actions)
     }
@@ -157,7 +157,7 @@ impl Quorum {
 
     /// Returns the high watermark to report to others. A new leader has none until its first commit, because others may
     /// have seen a higher one than it has.
-    pub fn told_high_watermark(&self) -> Option<Offset> {
+    pub fn reported_high_watermark(&self) -> Option<Offset> {
         match &self.role {
             Role::Leader(leader) => leader.high_watermark(),
             _ => self.high_watermark,

@@ -37,7 +37,7 @@ impl Assignments {
     }
 
     fn change(&self, act: impl FnOnce(&mut Places)) {
-        drop(self.0.turn(act).1);
+        drop(self.0.update_and_wake(act).1);
     }
 }
 

@@ -63,7 +63,7 @@ impl<F: Files> Replicas<F> {
         let time = match error {
             CompactionError::Storage(error) => {
                 partition.directory().health.on_refusal(error);
-                if error.may_pass() { PARKED_BRIEFLY } else { PARKED }
+                if error.may_be_transient() { PARKED_BRIEFLY } else { PARKED }
             }
             CompactionError::NoRoom { .. } => PARKED_BRIEFLY,
             CompactionError::Interrupted | CompactionError::Batch { .. } => PARKED,

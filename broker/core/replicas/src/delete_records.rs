@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::{Checkpoint, Files};
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId};
-use ottla_waiting::{Soon, Work, before};
+use ottla_waiting::{MaybeReady, Work, before};
 use ottla_wire::ErrorCode;
 
 use crate::partition::Partition;
@@ -23,21 +23,23 @@ impl<F: Files> Replicas<F> {
         index: PartitionIndex,
         up_to: Offset,
         timeout: Duration,
-    ) -> Soon<Result<Offset, ErrorCode>> {
+    ) -> MaybeReady<Result<Offset, ErrorCode>> {
         let partition = match self.get(topic, index) {
             Ok(partition) => partition,
-            Err(code) => return Soon::Now(Err(code)),
+            Err(code) => return MaybeReady::Now(Err(code)),
         };
         let deleted = partition.soon(&self.disks, move |partition| partition.delete_records(up_to));
-        if let Soon::Now(Err(code)) = deleted {
-            return Soon::Now(Err(code));
+        if let MaybeReady::Now(Err(code)) = deleted {
+            return MaybeReady::Now(Err(code));
         }
         let (this, deadline) = (Arc::clone(self), self.disks.sleep(timeout));
-        Soon::Later(Box::pin(async move {
+        MaybeReady::Later(Box::pin(async move {
             let start = deleted.get().await?;
             let lasts = async {
                 let (disks, of) = (this.disks.clone(), Arc::clone(&partition));
-                disks.if_wanted(partition.disk(), Work::Upkeep, move || this.checkpoint_start(&of, start)).await?;
+                disks
+                    .run_cancellable(partition.disk(), Work::Upkeep, move || this.checkpoint_start(&of, start))
+                    .await?;
                 partition.is_deleted(start).await
             };
             before(deadline, lasts).await.unwrap_or(Err(ErrorCode::RequestTimedOut)).map(|()| start)

@@ -8,7 +8,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use ottla_commit_log::{Act, FileError};
+use ottla_commit_log::{FileError, FileOperation};
 use ottla_vocabulary::Offset;
 use ottla_waiting::backlog::Backlog;
 use ottla_waiting::{Watched, ranks};
@@ -58,7 +58,7 @@ impl DirectoryHealth {
             if is_news {
                 let directory = self.path.display();
                 tracing::error!(%directory, "the log directory is offline until the next start, with all its partitions: {error}");
-                drop(self.failed.turn(|()| ()).1);
+                drop(self.failed.update_and_wake(|()| ()).1);
             }
         }
     }
@@ -68,9 +68,17 @@ impl DirectoryHealth {
 /// endanger other writes. A failed sync is always permanent, because the data that it lost does not come back.
 fn is_permanent(error: &FileError) -> bool {
     match error.act {
-        Act::Sync => true,
-        Act::Create | Act::Write | Act::Truncate | Act::Rename | Act::Remove => !error.may_pass(),
-        Act::Open | Act::Read | Act::Measure | Act::List | Act::Lock => false,
+        FileOperation::Sync => true,
+        FileOperation::Create
+        | FileOperation::Write
+        | FileOperation::Truncate
+        | FileOperation::Rename
+        | FileOperation::Remove => !error.may_be_transient(),
+        FileOperation::Open
+        | FileOperation::Read
+        | FileOperation::Measure
+        | FileOperation::List
+        | FileOperation::Lock => false,
     }
 }
 
@@ -84,12 +92,12 @@ mod tests {
     fn a_full_disk_is_transient_and_a_failed_sync_is_permanent() {
         let health = DirectoryHealth::new(Path::new("/data"));
         let error = |act, fault| FileError { act, path: PathBuf::from("/data/a-0/0.log"), fault };
-        health.on_refusal(&error(Act::Write, FileFault::Full));
-        health.on_refusal(&error(Act::Read, FileFault::Io("broken".to_owned())));
+        health.on_refusal(&error(FileOperation::Write, FileFault::Full));
+        health.on_refusal(&error(FileOperation::Read, FileFault::Io("broken".to_owned())));
         assert_eq!(health.failure(), None);
-        health.on_refusal(&error(Act::Sync, FileFault::Full));
+        health.on_refusal(&error(FileOperation::Sync, FileFault::Full));
         let first = health.failure().unwrap().to_owned();
-        health.on_refusal(&error(Act::Write, FileFault::NotFound));
+        health.on_refusal(&error(FileOperation::Write, FileFault::NotFound));
         assert_eq!(health.failure(), Some(first.as_str()), "the first refusal is told");
     }
 }

@@ -10,7 +10,7 @@ use ottla_commit_log::Files;
 use ottla_peers::PeerError;
 use ottla_peers::network::Address;
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
-use ottla_waiting::{Lock, Soon, before, ranks};
+use ottla_waiting::{Lock, MaybeReady, before, ranks};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
 use ottla_wire::fetch_response::PartitionData;
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
@@ -153,8 +153,8 @@ impl<F: Files> Replicas<F> {
                     session.on_records(key);
                 }
                 match self.take(partition, *asked, &told) {
-                    Soon::Now(is_sound) => self.rest_unless(is_sound, session, key),
-                    Soon::Later(taking) => later.push((key, taking)),
+                    MaybeReady::Now(is_sound) => self.rest_unless(is_sound, session, key),
+                    MaybeReady::Later(taking) => later.push((key, taking)),
                 }
             }
         }
@@ -181,12 +181,12 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Passes the leader's response to a partition. Returns false if its replication must pause.
-    fn take(&self, partition: &Arc<Partition<F>>, asked: Wanted, told: &PartitionData<'_>) -> Soon<bool> {
+    fn take(&self, partition: &Arc<Partition<F>>, asked: Wanted, told: &PartitionData<'_>) -> MaybeReady<bool> {
         let is_out_of_range = told.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= told.log_start_offset;
         if told.error_code != 0 && !is_out_of_range {
             let code = ErrorCode::from_code(told.error_code);
             tracing::debug!(partition = %partition.name, "the leader returned an error: {}", code.name());
-            return Soon::Now(false);
+            return MaybeReady::Now(false);
         }
         let records: &[u8] = match &told.records {
             Some(Records::Bytes(records)) => records,
@@ -205,8 +205,8 @@ impl<F: Files> Replicas<F> {
         };
         let now = self.disks.runtime().now();
         match partition.now(&self.disks, |one| one.take_copies(&asked, copied, now)) {
-            Some(is_sound) => Soon::Now(is_sound),
-            None => Soon::Later(partition.take_copies_later(&self.disks, asked, copied, now)),
+            Some(is_sound) => MaybeReady::Now(is_sound),
+            None => MaybeReady::Later(partition.take_copies_later(&self.disks, asked, copied, now)),
         }
     }
 }

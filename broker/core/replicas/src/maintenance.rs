@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{Act, Checkpoint, Files, FolderRemoval, Log, SegmentRemoval};
+use ottla_commit_log::{Checkpoint, FileOperation, Files, FolderRemoval, Log, SegmentRemoval};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, Instant, Now};
 use ottla_waiting::Work;
@@ -152,7 +152,7 @@ impl<F: Files> Replicas<F> {
         let refused = directory.files.with(|files| files.as_mut().map(|files| files.finish_removal(outcome)));
         for (_, error) in refused.unwrap_or_default() {
             tracing::error!("remove a deleted partition: {error}");
-            if error.act == Act::Sync {
+            if error.act == FileOperation::Sync {
                 directory.health.on_refusal(&error); // a failed removal is harmless, a failed sync is not
             }
         }

@@ -172,7 +172,7 @@ impl<F: Files> Replicas<F> {
 }
 
 fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMetrics> {
-    let (standing, seen) = partition.look_closely();
+    let (standing, seen) = partition.read_and_mark();
     let role = standing.role;
     (standing.phase != Phase::Closed).then(|| PartitionMetrics {
         topic: partition.name.topic.clone(),

@@ -21,7 +21,7 @@ use std::sync::atomic::AtomicBool;
 use arc_swap::{ArcSwap, Guard};
 use ottla_commit_log::{Files, Log};
 use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
-use ottla_waiting::{Disk, Disks, Lock, Seen, Soon, Watched, Woken, Work, ranks};
+use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Woken, Work, ranks};
 use ottla_wire::ErrorCode;
 
 pub use self::followers::Follower;
@@ -174,15 +174,15 @@ impl<F: Files> Partition<F> {
         self: &Arc<Self>,
         disks: &Disks,
         act: impl FnOnce(&Partition<F>) -> T + Send + 'static,
-    ) -> Soon<T> {
+    ) -> MaybeReady<T> {
         let this = Arc::clone(self);
         if self.standing().phase != Phase::Opening {
             return disks.soon(self.disk(), move || act(&this));
         }
         let disks = disks.clone();
-        Soon::Later(Box::pin(async move {
+        MaybeReady::Later(Box::pin(async move {
             this.opened().await;
-            disks.if_wanted(this.disk(), Work::Serve, move || act(&this)).await
+            disks.run_cancellable(this.disk(), Work::Serve, move || act(&this)).await
         }))
     }
 
@@ -278,12 +278,12 @@ impl<F: Files> Partition<F> {
     }
 
     pub(crate) fn standing(&self) -> Standing {
-        self.standing.look(|standing| *standing)
+        self.standing.read(|standing| *standing)
     }
 
     /// Returns the standing together with its mark, the high watermark.
-    pub(crate) fn look_closely(&self) -> (Standing, Seen) {
-        self.standing.look_closely(|standing, _| *standing)
+    pub(crate) fn read_and_mark(&self) -> (Standing, Seen) {
+        self.standing.read_and_mark(|standing, _| *standing)
     }
 
     /// Installs the opened log. If records must be synced before they are read, those found after an unclean stop are
@@ -322,8 +322,8 @@ impl<F: Files> Partition<F> {
 
     /// Changes the phase and wakes all waiters.
     pub(crate) fn enter(&self, phase: Phase) {
-        let ((), woken) = self.standing.turn(|standing| standing.phase = phase);
-        drop(woken.and(self.appended.turn(|()| ()).1));
+        let ((), woken) = self.standing.update_and_wake(|standing| standing.phase = phase);
+        drop(woken.and(self.appended.update_and_wake(|()| ()).1));
     }
 
     /// Closes the partition and returns its log, for a deletion or a shutdown.
@@ -344,9 +344,9 @@ impl<F: Files> Partition<F> {
         let (role, woken) = self.followers.with(|followers| {
             change(followers);
             let role = followers.role();
-            (role, self.standing.turn(|standing| standing.role = role).1)
+            (role, self.standing.update_and_wake(|standing| standing.role = role).1)
         });
-        drop(woken.and(self.appended.turn(|()| ()).1));
+        drop(woken.and(self.appended.update_and_wake(|()| ()).1));
         if role.is_leader {
             let this = Arc::clone(self);
             // A smaller ISR may raise the high watermark.
@@ -431,16 +431,16 @@ impl<F: Files> Partition<F> {
             standing.has_failed = log.failure().is_some();
         };
         let fails = log.failure().is_some() && !before.has_failed;
-        let mut woken = self.standing.rise(log.high_watermark(), take);
+        let mut woken = self.standing.advance(log.high_watermark(), take);
         if fails || before.start_in_sync != start_in_sync {
-            woken = woken.and(self.standing.turn(|_| ()).1);
+            woken = woken.and(self.standing.update_and_wake(|_| ()).1);
         }
         // Followers and producers waiting for a sync are woken after the standing is updated, because they read it.
         let grows = (before.log_end, before.accepted) != (log.log_end(), accepted);
         // A reassignment may have added the first follower since `before`.
         let may_wait = 1 < replicas || before.accepted < before.log_end;
         if fails || (grows && may_wait) {
-            return (is_due, woken.and(self.appended.turn(|()| ()).1));
+            return (is_due, woken.and(self.appended.update_and_wake(|()| ()).1));
         }
         (is_due, woken)
     }

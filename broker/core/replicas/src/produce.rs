@@ -7,7 +7,7 @@ use ottla_commit_log::Files;
 use ottla_records::Decompressor;
 use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId};
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{Soon, Work, before};
+use ottla_waiting::{MaybeReady, Work, before};
 use ottla_wire::ErrorCode;
 
 use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
@@ -67,12 +67,12 @@ pub struct Produced {
     /// Whether the batch is in the log. If it is not, it was refused, or `outcome` still has to append it.
     pub is_appended: bool,
     /// The result, once the batch can be acknowledged.
-    pub outcome: Soon<Result<Written, NotWritten>>,
+    pub outcome: MaybeReady<Result<Written, NotWritten>>,
 }
 
 impl Produced {
     fn now(outcome: Result<Written, NotWritten>) -> Produced {
-        Produced { is_appended: outcome.is_ok(), outcome: Soon::Now(outcome) }
+        Produced { is_appended: outcome.is_ok(), outcome: MaybeReady::Now(outcome) }
     }
 }
 
@@ -129,7 +129,7 @@ impl<F: Files> Replicas<F> {
         let is_appended = appended.is_ok();
         let (this, options) = (Arc::clone(self), options.clone());
         let deadline = self.disks.runtime().sleep_until(now.instant + options.timeout);
-        let outcome = Soon::Later(Box::pin(async move {
+        let outcome = MaybeReady::Later(Box::pin(async move {
             let written = async {
                 let appended = match appended {
                     Ok(appended) => appended?,
@@ -162,7 +162,7 @@ impl<F: Files> Replicas<F> {
             // With acks=0 the producer may disconnect before the batch is written.
             Acks::None => self.disks.later(partition.disk(), Work::Serve, append).await,
             // A batch must not be written after its producer has received a timeout.
-            Acks::Leader | Acks::All => self.disks.if_wanted(partition.disk(), Work::Serve, append).await,
+            Acks::Leader | Acks::All => self.disks.run_cancellable(partition.disk(), Work::Serve, append).await,
         }
     }
 

@@ -68,31 +68,31 @@ impl Relocations {
 
     /// Returns all moves in progress.
     pub(crate) fn all(&self) -> Vec<(Key, Relocation)> {
-        self.0.look(|moving| moving.wanted.iter().map(|(key, relocation)| (*key, *relocation)).collect())
+        self.0.read(|moving| moving.wanted.iter().map(|(key, relocation)| (*key, *relocation)).collect())
     }
 
     /// Returns the replicas that may have a copy, including those whose move was just cancelled and could be requested
     /// again.
     pub(crate) fn copying(&self) -> Vec<Key> {
-        self.0.look(|moving| moving.tasks.iter().copied().collect())
+        self.0.read(|moving| moving.tasks.iter().copied().collect())
     }
 
     /// Stops all moves, and waits until they no longer touch any file.
     pub(crate) async fn stop(&self) {
-        drop(self.0.turn(|moving| moving.is_closing = true).1);
+        drop(self.0.update_and_wake(|moving| moving.is_closing = true).1);
         self.0.until(Offset::ZERO, |moving, _| moving.tasks.is_empty().then_some(())).await;
     }
 
     /// Cancels the move of a replica, if there is one.
     pub(crate) fn give_up(&self, key: Key) {
-        if self.0.look(|moving| moving.wanted.contains_key(&key)) {
-            drop(self.0.turn(|moving| moving.wanted.remove(&key)).1);
+        if self.0.read(|moving| moving.wanted.contains_key(&key)) {
+            drop(self.0.update_and_wake(|moving| moving.wanted.remove(&key)).1);
         }
     }
 
     /// Sets the target directory of a replica. Returns whether a task must be started.
     fn want(&self, key: Key, from: usize, to: usize) -> bool {
-        let (begins, woken) = self.0.turn(|moving| {
+        let (begins, woken) = self.0.update_and_wake(|moving| {
             if from == to {
                 moving.wanted.remove(&key);
                 return false;
@@ -108,7 +108,7 @@ impl Relocations {
 
     /// Returns the next step for a replica. Any step other than copying ends its task.
     fn next(&self, key: Key) -> Next {
-        let (next, woken) = self.0.turn(|moving| {
+        let (next, woken) = self.0.update_and_wake(|moving| {
             let next = match moving.wanted.get(&key) {
                 _ if moving.is_closing => Next::Stop,
                 Some(relocation) => return Next::Copy { to: relocation.to },

@@ -20,7 +20,7 @@ use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
 use ottla_vocabulary::{Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, Soon, Work, all, before, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::{Mutex, RwLock};
 
@@ -182,10 +182,10 @@ impl<F: Files> Replicas<F> {
         topic: TopicId,
         index: PartitionIndex,
         act: impl FnOnce(&Partition<F>) -> Result<T, ErrorCode> + Send + 'static,
-    ) -> Soon<Result<T, ErrorCode>> {
+    ) -> MaybeReady<Result<T, ErrorCode>> {
         match self.get(topic, index) {
             Ok(partition) => partition.soon(&self.disks, act),
-            Err(code) => Soon::Now(Err(code)),
+            Err(code) => MaybeReady::Now(Err(code)),
         }
     }
 

@@ -32,7 +32,7 @@ pub(crate) fn stretched(mechanism: ScramMechanism, password: &[u8], salt: &[u8],
 }
 
 /// XORs two byte strings. Returns `None` if their lengths differ.
-pub(crate) fn exclusive_or(one: &[u8], other: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn xor(one: &[u8], other: &[u8]) -> Option<Vec<u8>> {
     (one.len() == other.len()).then(|| one.iter().zip(other).map(|(one, other)| one ^ other).collect())
 }
 

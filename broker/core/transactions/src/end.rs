@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use ottla_vocabulary::{ProducerEpoch, Timestamp};
 use ottla_wire::ErrorCode;
 
-use crate::request::{Circumstances, Decision};
+use crate::request::{Decision, Inputs};
 use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersion};
 
 /// Decides an EndTxn of the original protocol.
@@ -33,7 +33,7 @@ pub(crate) fn decide_end_with_bump(
     current: &Transaction,
     producer: Producer,
     outcome: Outcome,
-    circumstances: &mut Circumstances<'_>,
+    inputs: &mut Inputs<'_>,
 ) -> Result<Decision, ErrorCode> {
     match current.state {
         State::Prepare(_) => return Err(ErrorCode::ConcurrentTransactions),
@@ -52,20 +52,17 @@ pub(crate) fn decide_end_with_bump(
     if current.state != State::Ongoing && outcome == Outcome::Commit {
         return Err(ErrorCode::InvalidTxnState);
     }
-    let prepared = prepare_with_bump(current, outcome, circumstances)?;
+    let prepared = prepare_with_bump(current, outcome, inputs)?;
     let successor = prepared.successor();
     Ok(Decision::new(vec![prepared], Ok(successor)))
 }
 
 /// Aborts an open transaction with a bumped epoch, which fences its producer.
-pub(crate) fn decide_fence(
-    current: &Transaction,
-    circumstances: &mut Circumstances<'_>,
-) -> Result<Transaction, ErrorCode> {
-    if circumstances.version.bumps_epoch() {
-        return prepare_with_bump(current, Outcome::Abort, circumstances);
+pub(crate) fn decide_fence(current: &Transaction, inputs: &mut Inputs<'_>) -> Result<Transaction, ErrorCode> {
+    if inputs.version.bumps_epoch() {
+        return prepare_with_bump(current, Outcome::Abort, inputs);
     }
-    let prepared = prepare(current, Outcome::Abort, circumstances.now);
+    let prepared = prepare(current, Outcome::Abort, inputs.now);
     Ok(Transaction { producer: current.producer.bumped(), last_epoch: None, ..prepared })
 }
 
@@ -90,14 +87,14 @@ fn prepare(current: &Transaction, outcome: Outcome, now: Timestamp) -> Transacti
 fn prepare_with_bump(
     current: &Transaction,
     outcome: Outcome,
-    circumstances: &mut Circumstances<'_>,
+    inputs: &mut Inputs<'_>,
 ) -> Result<Transaction, ErrorCode> {
     Ok(Transaction {
         producer: current.producer.bumped(),
-        next_id: current.producer.is_exhausted().then(|| circumstances.new_producer_id()).transpose()?,
+        next_id: current.producer.is_exhausted().then(|| inputs.new_producer_id()).transpose()?,
         last_epoch: Some(current.producer.epoch),
-        started: if current.state == State::Ongoing { current.started } else { circumstances.now },
+        started: if current.state == State::Ongoing { current.started } else { inputs.now },
         version: TransactionVersion::EPOCH_BUMP,
-        ..current.advance(State::Prepare(outcome), circumstances.now)
+        ..current.advance(State::Prepare(outcome), inputs.now)
     })
 }

@@ -6,17 +6,17 @@ use ottla_vocabulary::{ProducerEpoch, Timestamp};
 use ottla_wire::ErrorCode;
 
 use crate::end::decide_fence;
-use crate::request::{Circumstances, Decision};
+use crate::request::{Decision, Inputs};
 use crate::transaction::{Producer, State, Transaction, TransactionVersion};
 
 pub(crate) fn decide_init(
     current: Option<&Transaction>,
     timeout_ms: i32,
     resumes: Option<Producer>,
-    circumstances: &mut Circumstances<'_>,
+    inputs: &mut Inputs<'_>,
 ) -> Result<Decision, ErrorCode> {
     let next = match current {
-        None => first(circumstances)?,
+        None => first(inputs)?,
         Some(current) => match current.state {
             State::Prepare(_) => return Err(ErrorCode::ConcurrentTransactions),
             // Kafka aborts the open transaction before it checks the epoch, so a delayed request can abort a later
@@ -26,18 +26,18 @@ pub(crate) fn decide_init(
             }
             // The request is decided again when the abort is complete.
             State::Ongoing => {
-                let fenced = decide_fence(current, circumstances)?;
+                let fenced = decide_fence(current, inputs)?;
                 return Ok(Decision::new(vec![fenced], Err(ErrorCode::ConcurrentTransactions)));
             }
-            State::Empty | State::Complete(_) => next_epoch(current, resumes, circumstances)?,
+            State::Empty | State::Complete(_) => next_epoch(current, resumes, inputs)?,
         },
     };
     let producer = next.producer;
     Ok(Decision::new(vec![Transaction { timeout_ms, started: Timestamp::NONE, ..next }], Ok(producer)))
 }
 
-fn first(circumstances: &mut Circumstances<'_>) -> Result<Transaction, ErrorCode> {
-    let id = circumstances.new_producer_id()?;
+fn first(inputs: &mut Inputs<'_>) -> Result<Transaction, ErrorCode> {
+    let id = inputs.new_producer_id()?;
     Ok(Transaction {
         producer: Producer { id, epoch: ProducerEpoch(0) },
         previous_id: id,
@@ -47,7 +47,7 @@ fn first(circumstances: &mut Circumstances<'_>) -> Result<Transaction, ErrorCode
         state: State::Empty,
         partitions: BTreeSet::new(),
         started: Timestamp::NONE,
-        updated: circumstances.now,
+        updated: inputs.now,
         version: TransactionVersion::ORIGINAL,
     })
 }
@@ -55,9 +55,9 @@ fn first(circumstances: &mut Circumstances<'_>) -> Result<Transaction, ErrorCode
 fn next_epoch(
     current: &Transaction,
     resumes: Option<Producer>,
-    circumstances: &mut Circumstances<'_>,
+    inputs: &mut Inputs<'_>,
 ) -> Result<Transaction, ErrorCode> {
-    let next = current.advance(State::Empty, circumstances.now);
+    let next = current.advance(State::Empty, inputs.now);
     if let Some(resumes) = resumes.filter(|resumes| *resumes != current.producer) {
         // The producer has missed its last bump: the response was lost, or its transaction timed out.
         let had_id = resumes.id == current.producer.id || (resumes.id == current.previous_id && resumes.is_exhausted());
@@ -67,7 +67,7 @@ fn next_epoch(
         return Ok(Transaction { previous_id: current.previous_id, ..next });
     }
     let producer = match current.producer.is_exhausted() {
-        true => Producer { id: circumstances.new_producer_id()?, epoch: ProducerEpoch(0) },
+        true => Producer { id: inputs.new_producer_id()?, epoch: ProducerEpoch(0) },
         false => current.producer.bumped(),
     };
     Ok(Transaction { producer, last_epoch: resumes.map(|resumes| resumes.epoch), ..next })

@@ -42,14 +42,14 @@ pub type Reply = Result<Producer, ErrorCode>;
 pub(crate) type Decision = ottla_replicated::Decision<Transaction, Reply>;
 
 /// The inputs of a decision other than the request and the state.
-pub(crate) struct Circumstances<'a> {
+pub(crate) struct Inputs<'a> {
     pub(crate) now: Timestamp,
     /// The cluster's `transaction.version`.
     pub(crate) version: TransactionVersion,
     pub(crate) producer_ids: &'a mut dyn FnMut() -> Option<ProducerId>,
 }
 
-impl Circumstances<'_> {
+impl Inputs<'_> {
     /// Takes an unused producer id. While the broker has none, the client is told to retry.
     pub(crate) fn new_producer_id(&mut self) -> Result<ProducerId, ErrorCode> {
         (self.producer_ids)().ok_or(ErrorCode::CoordinatorLoadInProgress)

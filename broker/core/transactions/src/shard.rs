@@ -15,7 +15,7 @@ use crate::add::decide_add;
 use crate::end::{decide_complete, decide_end, decide_end_with_bump, decide_fence};
 use crate::init::decide_init;
 use crate::record::Record;
-use crate::request::{Circumstances, Decision, Reply, Request};
+use crate::request::{Decision, Inputs, Reply, Request};
 use crate::settings::Settings;
 use crate::table::{Table, bytes_of_id, bytes_of_partitions};
 use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersion, TransactionalId};
@@ -198,7 +198,7 @@ impl<To> Shard<To> {
         request: &Request,
         client: Option<&Principal>,
     ) -> Reply {
-        let Decision { records, reply } = with_circumstances(host, |known| self.decide(id, request, known))?;
+        let Decision { records, reply } = with_inputs(host, |known| self.decide(id, request, known))?;
         for next in records {
             self.make_room(host, id, &next, client)?;
             self.write(host, id, next, client)?;
@@ -206,21 +206,16 @@ impl<To> Shard<To> {
         reply
     }
 
-    fn decide(
-        &self,
-        id: &TransactionalId,
-        request: &Request,
-        circumstances: &mut Circumstances<'_>,
-    ) -> Result<Decision, ErrorCode> {
-        let (current, now) = (self.table.get(id), circumstances.now);
+    fn decide(&self, id: &TransactionalId, request: &Request, inputs: &mut Inputs<'_>) -> Result<Decision, ErrorCode> {
+        let (current, now) = (self.table.get(id), inputs.now);
         let known = current.ok_or(ErrorCode::InvalidProducerIdMapping);
         match *request {
-            Request::Init { timeout_ms, resumes } => decide_init(current, timeout_ms, resumes, circumstances),
+            Request::Init { timeout_ms, resumes } => decide_init(current, timeout_ms, resumes, inputs),
             Request::Add { producer, ref partitions, version } => {
                 decide_add(known?, producer, partitions, version, now)
             }
             Request::End { producer, outcome, version } if version.bumps_epoch() => {
-                decide_end_with_bump(known?, producer, outcome, circumstances)
+                decide_end_with_bump(known?, producer, outcome, inputs)
             }
             Request::End { producer, outcome, .. } => decide_end(known?, producer, outcome, now),
         }
@@ -279,7 +274,7 @@ impl<To> Shard<To> {
         let timed_out: Vec<TransactionalId> = self.table.timed_out(host.now().wall).cloned().collect();
         for id in timed_out {
             let Some(current) = self.table.get(&id) else { continue };
-            let fenced = with_circumstances(host, |known| decide_fence(current, known));
+            let fenced = with_inputs(host, |known| decide_fence(current, known));
             match fenced.and_then(|fenced| self.write(host, &id, fenced, None)) {
                 Ok(()) => tracing::info!(transactional_id = ?id.as_str(), "aborting a transaction that timed out"),
                 Err(code) => tracing::debug!(transactional_id = ?id.as_str(), "cannot abort yet: {}", code.name()),
@@ -326,9 +321,9 @@ impl<To> Shard<To> {
     }
 }
 
-fn with_circumstances<To, T>(host: &mut impl Host<To>, decide: impl FnOnce(&mut Circumstances<'_>) -> T) -> T {
+fn with_inputs<To, T>(host: &mut impl Host<To>, decide: impl FnOnce(&mut Inputs<'_>) -> T) -> T {
     let (now, version) = (host.now().wall, host.version());
-    decide(&mut Circumstances { now, version, producer_ids: &mut || host.producer_id() })
+    decide(&mut Inputs { now, version, producer_ids: &mut || host.producer_id() })
 }
 
 /// Returns the markers that a prepared transaction needs.

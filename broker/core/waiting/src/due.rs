@@ -16,12 +16,12 @@ impl Due {
 
     /// Sets or clears the deadline. The waiting task is woken when the result is dropped.
     pub fn set(&self, at: Option<Instant>) -> Woken {
-        if self.0.look(|known| *known == at) { Woken::default() } else { self.0.turn(|known| *known = at).1 }
+        if self.0.read(|known| *known == at) { Woken::default() } else { self.0.update_and_wake(|known| *known = at).1 }
     }
 
     /// Waits until the deadline passes or is changed. Returns whether it has passed.
     pub async fn has_come(&self, disks: &Disks) -> bool {
-        let due = self.0.look(|due| *due);
+        let due = self.0.read(|due| *due);
         let changed = self.0.until(Offset::ZERO, |now, _| (*now != due).then_some(()));
         match due {
             Some(due) => before(disks.runtime().sleep_until(due), changed).await.is_none(),

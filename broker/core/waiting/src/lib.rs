@@ -16,7 +16,7 @@
 //! let log = Watched::new(Rank(1), "a partition", Offset(0));
 //! let runtime = Simulated::new(7);
 //! let committed = runtime.start(async move {
-//!     log.rise(Offset(5), |_| ());
+//!     log.advance(Offset(5), |_| ());
 //!     log.until(Offset(4), |name, mark| (Offset(4) < mark).then_some(*name)).await
 //! });
 //! runtime.run();
@@ -40,6 +40,6 @@ pub use due::Due;
 pub use entropy::Entropy;
 pub use join::all;
 pub use lock::{Lock, Rank};
-pub use runtime::{BoxFuture, Disk, Disks, Job, Runtime, Soon, Work, before};
+pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before};
 pub use wanted::{Claim, Wanted};
 pub use watched::{Inbox, Seen, Ticket, Watched, Woken};

@@ -83,19 +83,19 @@ pub struct Disks {
 const COUNTERS: usize = 64;
 
 /// A result that is available now or later.
-pub enum Soon<T> {
+pub enum MaybeReady<T> {
     /// The result is available.
     Now(T),
     /// The result is pending.
     Later(BoxFuture<T>),
 }
 
-impl<T: Send + 'static> Soon<T> {
+impl<T: Send + 'static> MaybeReady<T> {
     /// Waits for the result.
     pub async fn get(self) -> T {
         match self {
-            Soon::Now(result) => result,
-            Soon::Later(later) => later.await,
+            MaybeReady::Now(result) => result,
+            MaybeReady::Later(later) => later.await,
         }
     }
 }
@@ -159,7 +159,7 @@ impl Disks {
     }
 
     /// Runs `act` on one of the disk's threads, unless the returned future is dropped before it starts.
-    pub fn if_wanted<T: Send + 'static>(
+    pub fn run_cancellable<T: Send + 'static>(
         &self,
         disk: Disk,
         work: Work,
@@ -177,10 +177,12 @@ impl Disks {
         })
     }
 
-    /// Runs `act` inline if this thread may block on the disk, and otherwise like [`Disks::if_wanted`].
-    pub fn soon<T: Send + 'static>(&self, disk: Disk, act: impl FnOnce() -> T + Send + 'static) -> Soon<T> {
-        let Some(_waiting) = self.enter(disk) else { return Soon::Later(self.if_wanted(disk, Work::Serve, act)) };
-        Soon::Now(act())
+    /// Runs `act` inline if this thread may block on the disk, and otherwise like [`Disks::run_cancellable`].
+    pub fn soon<T: Send + 'static>(&self, disk: Disk, act: impl FnOnce() -> T + Send + 'static) -> MaybeReady<T> {
+        let Some(_waiting) = self.enter(disk) else {
+            return MaybeReady::Later(self.run_cancellable(disk, Work::Serve, act));
+        };
+        MaybeReady::Now(act())
     }
 
     /// Queues `act` on one of the disk's threads, without waiting for it.

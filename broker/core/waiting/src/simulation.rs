@@ -220,14 +220,14 @@ impl Simulated {
     }
 
     /// Runs one job of a hanging lane, which simulates a disk that is merely slow.
-    pub fn do_one(&self, disk: Disk, work: Work) {
+    pub fn run_one_job(&self, disk: Disk, work: Work) {
         let job = self.state.lock().jobs.get_mut(&(disk, work)).and_then(VecDeque::pop_front);
         let _current = Running::begin(self);
         job.into_iter().for_each(|job| job());
     }
 
     /// Resumes all work on all disks.
-    pub fn hang_nothing(&self) {
+    pub fn resume_all(&self) {
         self.state.lock().hanging.clear();
     }
 

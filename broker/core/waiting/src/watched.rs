@@ -126,7 +126,7 @@ impl<T> Watched<T> {
     }
 
     /// Reads the value.
-    pub fn look<R>(&self, look: impl FnOnce(&T) -> R) -> R {
+    pub fn read<R>(&self, look: impl FnOnce(&T) -> R) -> R {
         self.state.with(|state| look(&state.value))
     }
 
@@ -141,12 +141,12 @@ impl<T> Watched<T> {
     }
 
     /// Reads the value, and returns the mark and turn of the same moment.
-    pub fn look_closely<R>(&self, look: impl FnOnce(&T, Offset) -> R) -> (R, Seen) {
+    pub fn read_and_mark<R>(&self, look: impl FnOnce(&T, Offset) -> R) -> (R, Seen) {
         self.state.with(|state| (look(&state.value, state.seen.mark), state.seen))
     }
 
     /// Changes the value and raises the mark, which never falls. Returns the waiters whose offset has been passed.
-    pub fn rise(&self, mark: Offset, act: impl FnOnce(&mut T)) -> Woken {
+    pub fn advance(&self, mark: Offset, act: impl FnOnce(&mut T)) -> Woken {
         self.state.with(|state| {
             act(&mut state.value);
             if mark <= state.seen.mark {
@@ -162,7 +162,7 @@ impl<T> Watched<T> {
     }
 
     /// Changes the value, and returns all waiters.
-    pub fn turn<R>(&self, act: impl FnOnce(&mut T) -> R) -> (R, Woken) {
+    pub fn update_and_wake<R>(&self, act: impl FnOnce(&mut T) -> R) -> (R, Woken) {
         self.state.with(|state| {
             let done = act(&mut state.value);
             state.seen.turn += 1;
@@ -170,8 +170,8 @@ impl<T> Watched<T> {
         })
     }
 
-    /// Like [`Watched::turn`], but also resets the mark, whose old value is no longer valid.
-    pub fn begin_anew<R>(&self, mark: Offset, act: impl FnOnce(&mut T) -> R) -> (R, Woken) {
+    /// Like [`Watched::update_and_wake`], but also resets the mark, whose old value is no longer valid.
+    pub fn reset_and_wake<R>(&self, mark: Offset, act: impl FnOnce(&mut T) -> R) -> (R, Woken) {
         self.state.with(|state| {
             let done = act(&mut state.value);
             state.seen = Seen { mark, turn: state.seen.turn + 1 };

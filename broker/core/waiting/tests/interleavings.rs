@@ -31,7 +31,7 @@ fn all_are_woken(seed: u64, wait: Wait) -> bool {
     let _producer = runtime.start(async move {
         for offset in 1..=WAITERS {
             runtime_of.sleep_until(runtime_of.now().instant + Duration::from_millis(3)).await;
-            drop(marked.rise(Offset(offset), |()| ()));
+            drop(marked.advance(Offset(offset), |()| ()));
         }
     });
     runtime.pass(ottla_vocabulary::Instant::from_millis(1000));
@@ -70,8 +70,8 @@ fn one_inbox_watches_many_and_learns_which_changed() {
     let marks: Vec<Watched<u32>> = (0..100).map(|value| Watched::new(Rank(1), value, Offset(0))).collect();
     let inbox = Arc::new(Inbox::default());
     let tickets: Vec<_> = (0..).zip(&marks).map(|(key, mark)| mark.watch(mark.seen(), &inbox, key)).collect();
-    drop(marks[17].rise(Offset(1), |_| ()));
-    drop(marks[3].turn(|value| *value = 0).1);
+    drop(marks[17].advance(Offset(1), |_| ()));
+    drop(marks[3].update_and_wake(|value| *value = 0).1);
     assert_eq!(inbox.take(), [17, 3]);
     let _ticket = marks[17].watch(Seen::default(), &inbox, 17);
     assert_eq!(inbox.take(), [17], "a change since the look is told at once");

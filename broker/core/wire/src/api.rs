@@ -6,7 +6,7 @@ use crate::generated::api_key::ApiKey;
 
 /// The schema's facts about an API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ApiFacts {
+pub struct ApiInfo {
     /// Kafka's name.
     pub name: &'static str,
     /// The oldest version that is served.

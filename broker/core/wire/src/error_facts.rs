@@ -6,7 +6,7 @@ use crate::generated::error_code::ErrorCode;
 
 /// The properties of one of Kafka's errors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ErrorFacts {
+pub struct ErrorInfo {
     /// The name in upper case, as tools print it.
     pub name: &'static str,
     /// Kafka's default message, used when a response has none.

@@ -41,12 +41,12 @@ pub mod records;
 pub mod union;
 pub mod writer;
 
-pub use api::ApiFacts;
+pub use api::ApiInfo;
 pub use array::Array;
 pub use budget::Budget;
 pub use element::Element;
 pub use error::WireError;
-pub use error_facts::ErrorFacts;
+pub use error_facts::ErrorInfo;
 pub use form::Form;
 pub use generated::api_key::ApiKey;
 pub use generated::error_code::ErrorCode;

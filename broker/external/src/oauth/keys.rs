@@ -42,7 +42,7 @@ impl SigningKeys {
         let state = watch::Sender::default();
         let keys = Arc::new(SigningKeys { config: config.clone(), http, state, is_wanted: Notify::new() });
         let mut downloads = keys.state.subscribe();
-        tasks.spawn(Arc::clone(&keys).keep_fresh());
+        tasks.spawn(Arc::clone(&keys).keep_refreshing());
         if config.fails_fast
             && let Some(error) = &downloads.wait_for(|state| state.attempted.is_some()).await?.error
         {
@@ -77,7 +77,7 @@ impl SigningKeys {
         (downloaded.elapsed() < self.config.expiry).then_some(keys)
     }
 
-    async fn keep_fresh(self: Arc<Self>) {
+    async fn keep_refreshing(self: Arc<Self>) {
         let (first_backoff, backoff_max) = self.config.backoff;
         let (mut backoff, pause) = (first_backoff, self.config.pause_min.max(PAUSE_MIN));
         loop {

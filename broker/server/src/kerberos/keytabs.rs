@@ -45,7 +45,7 @@ struct PendingLogin {
 }
 
 impl Keytabs {
-    pub(super) async fn keep_fresh(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
+    pub(super) async fn keep_refreshing(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
         loop {
             tokio::select! {
                 () = tokio::time::sleep(REFRESH_INTERVAL) => {}

@@ -31,14 +31,14 @@ use crate::host;
 #[derive(Debug)]
 pub(crate) struct Tls {
     listener: String,
-    in_force: Mutex<Arc<InForce>>,
+    in_force: Mutex<Arc<ActiveTls>>,
     /// Why the last change was rejected, to log each reason once.
     refusal: Mutex<Option<String>>,
 }
 
 /// An immutable snapshot of everything that a handshake needs.
-pub(crate) struct InForce {
-    made_of: MadeOf,
+pub(crate) struct ActiveTls {
+    made_of: TlsInputs,
     /// For accepted connections; `None` without a key store.
     pub(crate) server: Option<Arc<ServerConfig>>,
     /// For connections to other nodes; `None` if this listener is not used for them.
@@ -55,15 +55,15 @@ pub(crate) struct InForce {
 
 /// The input of a snapshot. As long as it is unchanged, so is the snapshot.
 #[derive(PartialEq)]
-struct MadeOf {
+struct TlsInputs {
     tls: TlsConfig,
     keystore: Option<Vec<u8>>,
     truststore: Option<Vec<u8>>,
 }
 
-impl std::fmt::Debug for InForce {
+impl std::fmt::Debug for ActiveTls {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("InForce").field("tls", &self.made_of.tls).finish_non_exhaustive()
+        f.debug_struct("ActiveTls").field("tls", &self.made_of.tls).finish_non_exhaustive()
     }
 }
 
@@ -73,14 +73,14 @@ impl Tls {
     /// # Errors
     /// If a store cannot be read, or the stores do not match.
     pub(crate) fn load(listener: &str, tls: &TlsConfig) -> Result<Tls> {
-        let in_force = InForce::new(MadeOf::read(tls)?)?;
+        let in_force = ActiveTls::new(TlsInputs::read(tls)?)?;
         in_force.announce(listener, "the listener uses");
         let in_force = Mutex::new(Arc::new(in_force));
         Ok(Tls { listener: listener.to_owned(), in_force, refusal: Mutex::new(None) })
     }
 
     /// Returns the snapshot for the next handshake.
-    pub(crate) fn in_force(&self) -> Arc<InForce> {
+    pub(crate) fn in_force(&self) -> Arc<ActiveTls> {
         Arc::clone(&self.in_force.lock())
     }
 
@@ -116,16 +116,16 @@ impl Tls {
     /// # Errors
     /// As [`Tls::load`], and when the key fits none of the cipher suites.
     pub(crate) fn check_new(tls: &TlsConfig) -> Result<()> {
-        InForce::new(MadeOf::read(tls)?)?.check_suites(host::is_pod())
+        ActiveTls::new(TlsInputs::read(tls)?)?.check_suites(host::is_pod())
     }
 
-    fn changed(&self, tls: &TlsConfig) -> Result<Option<InForce>> {
-        let made_of = MadeOf::read(tls)?;
+    fn changed(&self, tls: &TlsConfig) -> Result<Option<ActiveTls>> {
+        let made_of = TlsInputs::read(tls)?;
         let before = self.in_force();
         if before.made_of == made_of {
             return Ok(None);
         }
-        let after = InForce::new(made_of)?;
+        let after = ActiveTls::new(made_of)?;
         if let (Some(old), Some(new)) = (&before.certificate, &after.certificate) {
             check_succession(old, new, tls)?;
         }
@@ -137,20 +137,20 @@ impl Tls {
 
     /// Combines the changed trust store and settings with the current key store. Returns `None` if that changes
     /// nothing.
-    fn with_present_identity(&self, tls: &TlsConfig) -> Result<Option<InForce>> {
+    fn with_present_identity(&self, tls: &TlsConfig) -> Result<Option<ActiveTls>> {
         let before = self.in_force();
         let truststore = tls.truststore.as_ref().map(store::bytes).transpose()?;
         let TlsConfig { keystore, key_password, .. } = before.made_of.tls.clone();
         let tls = TlsConfig { keystore, key_password, ..tls.clone() };
-        let made_of = MadeOf { tls, truststore, keystore: before.made_of.keystore.clone() };
-        if before.made_of == made_of { Ok(None) } else { InForce::new(made_of).map(Some) }
+        let made_of = TlsInputs { tls, truststore, keystore: before.made_of.keystore.clone() };
+        if before.made_of == made_of { Ok(None) } else { ActiveTls::new(made_of).map(Some) }
     }
 }
 
-impl MadeOf {
-    fn read(tls: &TlsConfig) -> Result<MadeOf> {
+impl TlsInputs {
+    fn read(tls: &TlsConfig) -> Result<TlsInputs> {
         let read = |store: &Option<Store>| store.as_ref().map(store::bytes).transpose();
-        Ok(MadeOf {
+        Ok(TlsInputs {
             tls: tls.clone(),
             keystore: read(&tls.keystore).with_context(|| keystore(tls))?,
             truststore: read(&tls.truststore).with_context(|| truststore(tls))?,
@@ -158,8 +158,8 @@ impl MadeOf {
     }
 }
 
-impl InForce {
-    fn new(made_of: MadeOf) -> Result<InForce> {
+impl ActiveTls {
+    fn new(made_of: TlsInputs) -> Result<ActiveTls> {
         let tls = &made_of.tls;
         let identity = tls.keystore.as_ref().zip(made_of.keystore.as_deref());
         let identity = identity.map(|(store, bytes)| Identity::read(store, bytes, tls.key_password.as_ref()));
@@ -192,7 +192,7 @@ impl InForce {
             Some(identity) => Some(server(tls, &provider, identity, authorities)?),
             None => None,
         };
-        Ok(InForce {
+        Ok(ActiveTls {
             server,
             client,
             principals: tls.principal_rules.clone(),

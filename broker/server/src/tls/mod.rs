@@ -34,7 +34,7 @@ use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
 pub(crate) use explain::{explain, is_departure};
-pub(crate) use listener::{InForce, Tls};
+pub(crate) use listener::{ActiveTls, Tls};
 pub use name::distinguished_name;
 pub(crate) use node_ids::node_ids;
 pub(crate) use services::for_service;
@@ -97,7 +97,7 @@ impl Stores {
 
     /// Applies changes of files and of the configuration until the task is dropped. Open connections are not affected. If
     /// changed stores cannot be used, the previous ones stay in force.
-    pub async fn keep_fresh(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
+    pub async fn keep_refreshing(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
         let mut ticks = tokio::time::interval(LOOK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {

@@ -298,7 +298,7 @@ async fn a_secret_that_kubernetes_changes_is_noticed() {
     std::os::unix::fs::symlink("..1", server.file("..data")).unwrap();
     std::fs::remove_file(server.file("keystore.pem")).unwrap();
     std::os::unix::fs::symlink("..data/keystore.pem", server.file("keystore.pem")).unwrap();
-    tokio::spawn(server.stores.clone().keep_fresh(server.fixed_config()));
+    tokio::spawn(server.stores.clone().keep_refreshing(server.fixed_config()));
     tokio::time::sleep(LOOK_INTERVAL * 2).await;
 
     std::os::unix::fs::symlink("..2", server.file("..next")).unwrap();
@@ -326,7 +326,7 @@ async fn a_dynamic_key_store_is_checked_first_and_used_at_once() {
         assert!(refusal.contains(why), "{refusal}");
     }
     let (before, (configs, in_force)) = (node.stores.fingerprints(), watch::channel(Arc::new(node.config.clone())));
-    tokio::spawn(node.stores.clone().keep_fresh(in_force));
+    tokio::spawn(node.stores.clone().keep_refreshing(in_force));
     node.stores.check(&node.config, &with("new.pem")).unwrap();
     tokio::time::sleep(LOOK_INTERVAL / 10).await;
     assert_eq!(node.stores.fingerprints(), before);

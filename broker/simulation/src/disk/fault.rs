@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use ottla_commit_log::{Act, FileError};
+use ottla_commit_log::{FileError, FileOperation};
 use ottla_records::{BatchView, HEADER_BYTES};
 use ottla_vocabulary::{Instant, ProducerId};
 
@@ -55,7 +55,7 @@ impl Refusal {
     /// Returns whether a log that gets this error on a write fails permanently. A lack of space or descriptors is
     /// transient, except in a sync, which loses its data, and in a truncation, which leaves a partial batch behind.
     pub fn is_for_good(&self) -> bool {
-        !self.error.may_pass() || matches!(self.error.act, Act::Sync | Act::Truncate)
+        !self.error.may_be_transient() || matches!(self.error.act, FileOperation::Sync | FileOperation::Truncate)
     }
 }
 

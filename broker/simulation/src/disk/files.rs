@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_commit_log::{Act, FileError, FileFault};
+use ottla_commit_log::{FileError, FileFault, FileOperation};
 use ottla_vocabulary::Now;
 use parking_lot::Mutex;
 
@@ -232,7 +232,7 @@ impl SimulatedDisk {
     /// Runs an operation that changes or syncs something. `change` gets the fault that interrupts it, if any.
     fn change<T>(
         &self,
-        act: Act,
+        act: FileOperation,
         path: &Path,
         change: impl FnOnce(&mut State, Option<Fault>) -> Result<T, FileFault>,
     ) -> Result<T, FileError> {
@@ -244,7 +244,7 @@ impl SimulatedDisk {
 
     fn change_in<T>(
         state: &mut State,
-        act: Act,
+        act: FileOperation,
         path: &Path,
         change: impl FnOnce(&mut State, Option<Fault>) -> Result<T, FileFault>,
     ) -> Result<T, FileError> {
@@ -252,16 +252,21 @@ impl SimulatedDisk {
         if state.is_without_power {
             return Err(refuse(without_power()));
         }
-        if state.faults.is_unopenable(path) && matches!(act, Act::Create | Act::Write | Act::Truncate | Act::Sync) {
+        if state.faults.is_unopenable(path)
+            && matches!(
+                act,
+                FileOperation::Create | FileOperation::Write | FileOperation::Truncate | FileOperation::Sync
+            )
+        {
             // As on a real disk, failing to open a file for a sync is not a failed sync.
-            let act = if act == Act::Sync { Act::Open } else { act };
+            let act = if act == FileOperation::Sync { FileOperation::Open } else { act };
             return Err(FileError::new(act, path, FileFault::Descriptors));
         }
         let operation = state.operations;
         state.operations += 1;
         let mut fault = state.faults.planned.get(&operation).copied();
         let is_broken = state.faults.broken.as_ref().is_some_and(|folder| path.starts_with(folder));
-        if is_broken || (act == Act::Sync && state.faults.syncs_fail) {
+        if is_broken || (act == FileOperation::Sync && state.faults.syncs_fail) {
             fault = fault.or(Some(Fault::Io));
         }
         state.faults_met += u64::from(fault.is_some());
@@ -269,7 +274,7 @@ impl SimulatedDisk {
             let fault = fault.map_or(String::new(), |fault| format!(": {fault:?}"));
             story.push(format!("disk {operation}: {act:?} {}{fault}", path.display()));
         }
-        if fault.is_some() && act == Act::Sync {
+        if fault.is_some() && act == FileOperation::Sync {
             state.syncs_failed.push(path.to_owned());
         }
         let is_folder = state.image.name(path) == Some(Name::Folder);
@@ -278,8 +283,11 @@ impl SimulatedDisk {
             DishonestSyncs::OfFoldersSkipped => is_folder,
             DishonestSyncs::FailuresHidden => true,
         };
-        let dishonest =
-            state.faults.dishonest.filter(|_| act == Act::Sync && fault != Some(Fault::PowerLoss)).filter(is_affected);
+        let dishonest = state
+            .faults
+            .dishonest
+            .filter(|_| act == FileOperation::Sync && fault != Some(Fault::PowerLoss))
+            .filter(is_affected);
         if dishonest.is_some_and(|dishonest| dishonest != DishonestSyncs::FailuresHidden) {
             fault = Some(Fault::PowerLoss); // with this fault, a sync changes nothing
         }
@@ -299,7 +307,7 @@ impl SimulatedDisk {
     }
 
     /// Changes directory entries atomically. With a power loss, the change may or may not happen.
-    fn change_names(&self, act: Act, path: &Path, change: impl FnOnce(&mut State)) -> Result<(), FileError> {
+    fn change_names(&self, act: FileOperation, path: &Path, change: impl FnOnce(&mut State)) -> Result<(), FileError> {
         self.change(act, path, |state, fault| {
             if fault.is_none() || (fault == Some(Fault::PowerLoss) && state.random.percent(50)) {
                 change(state);
@@ -310,16 +318,16 @@ impl SimulatedDisk {
 
     fn look<T>(
         &self,
-        act: Act,
+        act: FileOperation,
         path: &Path,
         look: impl FnOnce(&State) -> Result<T, FileFault>,
     ) -> Result<T, FileError> {
         let state = &mut *self.state.lock();
         let looked = if state.is_without_power {
             Err(without_power())
-        } else if matches!(act, Act::Open | Act::Read) && state.faults.is_unopenable(path) {
+        } else if matches!(act, FileOperation::Open | FileOperation::Read) && state.faults.is_unopenable(path) {
             Err(FileFault::Descriptors)
-        } else if act == Act::Read && state.faults.reads_fail {
+        } else if act == FileOperation::Read && state.faults.reads_fail {
             Err(FileFault::Io("input/output error".to_owned()))
         } else {
             look(state)
@@ -330,7 +338,7 @@ impl SimulatedDisk {
     }
 
     fn sync_inode(&self, path: &Path, find: impl FnOnce(&Image) -> Option<Inode>) -> Result<(), FileError> {
-        self.change(Act::Sync, path, |state, fault| {
+        self.change(FileOperation::Sync, path, |state, fault| {
             let inode = find(&state.image).ok_or(FileFault::NotFound)?;
             match fault {
                 None => state.image.sync(inode),

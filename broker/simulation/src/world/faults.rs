@@ -89,7 +89,7 @@ impl World {
         self.disk.set_capacity(None);
         self.disk.set_reads_fail(false);
         self.hangs_until = None;
-        self.runtime.hang_nothing();
+        self.runtime.resume_all();
         // Let the node process earlier failures before `needs_restart` inspects it.
         self.runtime.run();
         self.is_healed = true;

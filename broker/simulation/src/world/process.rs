@@ -119,7 +119,7 @@ impl World {
         let Some(node) = self.apis.take().map(|apis| Arc::clone(apis.node())) else { return Ok(()) };
         self.last_image = node.image();
         self.hangs_until = None;
-        self.runtime.hang_nothing();
+        self.runtime.resume_all();
         let (began, refusals) = (self.now.instant, self.disk.refusal_count());
         let stopping = self.runtime.start(async move { node.stop(LEAVE_MAX).await });
         let stopped = loop {

@@ -122,13 +122,13 @@ impl World {
                 }
             }
             81..86 => self.truncate(&mut machine, model),
-            86..87 => self.start_anew(&mut machine, model),
+            86..87 => self.reset_to(&mut machine, model),
             87..90 => self.delete_records(&mut machine.log, model),
             90..94 => {
                 let end = machine.log.log_end();
                 machine.log.advance_high_watermark(Offset(end.0 - self.random.below(3) as i64));
                 let _ = machine.log.retain(true, now(self.millis));
-                let _ = machine.log.remove_doomed(now(self.millis));
+                let _ = machine.log.remove_deleted_files(now(self.millis));
                 model.log_start = machine.log.log_start();
             }
             94..97 => {
@@ -232,7 +232,7 @@ impl World {
         self.forget_producers();
     }
 
-    fn start_anew(&mut self, machine: &mut Machine, model: &mut Model) {
+    fn reset_to(&mut self, machine: &mut Machine, model: &mut Model) {
         let offset = Offset(machine.log.log_end().0 + 10);
         if machine.log.lower_recovery_point(Offset(0)).is_err() {
             return;

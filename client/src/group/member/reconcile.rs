@@ -67,7 +67,7 @@ impl Member {
 
     /// Sends a heartbeat and moves towards the assignment. Returns the time until the next heartbeat.
     async fn step(&mut self, state: &mut Reconciliation) -> Result<Duration, ClientError> {
-        let (assigned, interval) = self.coordinator.consumer_beat(&self.topics, &state.owned).await?;
+        let (assigned, interval) = self.coordinator.send_consumer_heartbeat(&self.topics, &state.owned).await?;
         state.target = assigned.or(state.target.take());
         let Some(target) = &state.target else { return Ok(interval) };
         if state.is_reading {

@@ -63,7 +63,7 @@ fn observed(topic: &Topic, config: BTreeMap<String, ConfigEntry>) -> ObservedTop
 ///
 /// # Errors
 /// When the brokers do not respond.
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     admin: &mut Admin,
     commands: &BTreeMap<String, Vec<TopicCommand>>,
 ) -> Result<BTreeMap<String, ClientError>, ClientError> {

@@ -35,7 +35,7 @@ impl Supervisor {
                 });
             }
         }
-        self.processes.retain(|_, process| !process.is_over());
+        self.processes.retain(|_, process| !process.has_stopped());
         for (home, namespace) in &mut self.state.namespaces {
             for pod in namespace.objects.of_kind(ObjectKind::Pod) {
                 let is_running = self.processes.contains_key(&(home.clone(), pod.key.name.clone()));

@@ -42,7 +42,7 @@ fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     };
     let renew = |authority: Authority, now| {
         let renewal = authority.decide_renewal(&upkeep, now);
-        let authority = authority.carry_out(&renewal, term, now, || PrivateKey::generate(KeySize::Authority));
+        let authority = authority.execute(&renewal, term, now, || PrivateKey::generate(KeySize::Authority));
         (renewal, authority.expect("it can be renewed").without_outdated(now))
     };
     let judge = |client: &Node, server: &Node, now| {

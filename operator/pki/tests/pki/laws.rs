@@ -139,6 +139,6 @@ proptest! {
         if let Ok(signer) = authority.signer(START) {
             signer.issue(&wanted(&["node"]), quick_key()?, cluster.upkeep.term, START)?;
         }
-        authority.carry_out(&renewal, cluster.upkeep.term, START, quick_key)?;
+        authority.execute(&renewal, cluster.upkeep.term, START, quick_key)?;
     }
 }

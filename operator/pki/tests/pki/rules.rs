@@ -29,7 +29,7 @@ fn a_key_is_not_replaced_by_itself() {
     let cluster = running();
     let same = || Ok(PrivateKey::read(&cluster.key.data["ca.key"]).expect("it was just written"));
     let replace = Renewal::ReplaceKey(Cause::Requested);
-    let error = cluster.authority().carry_out(&replace, cluster.upkeep.term, cluster.now, same).err();
+    let error = cluster.authority().execute(&replace, cluster.upkeep.term, cluster.now, same).err();
     assert_eq!(error.expect("it is refused").to_string(), "cannot replace the CA key: the new key is the one in use");
 }
 
@@ -82,10 +82,10 @@ fn old_certificates_of_the_clients_authority_stay_until_they_expire() {
     let term = Term::new(365, 30).expect("Strimzi's defaults");
     let empty = (Secret::named("clients-ca-cert"), Secret::named("clients-ca"));
     let authority = Authority::read(Role::Clients, &empty.0, &empty.1, Vec::new()).expect("nothing is in order");
-    let authority = authority.carry_out(&Renewal::Create, term, START, quick_key).expect("a key");
+    let authority = authority.execute(&Renewal::Create, term, START, quick_key).expect("a key");
     let replace = Renewal::ReplaceKey(Cause::Requested);
     let now = Timestamp(START.0 + DAY_MS);
-    let authority = authority.carry_out(&replace, term, now, quick_key).expect("a key");
+    let authority = authority.execute(&replace, term, now, quick_key).expect("a key");
     let read = |authority: &Authority, trusts| {
         let (certificates, key) = (authority.certificate_secret(), authority.key_secret());
         assert_eq!(certificates.annotations["strimzi.io/ca-cert-generation"], "1");

@@ -13,7 +13,7 @@ const NOW: Timestamp = Timestamp(1_800_000_000_000);
 fn issued(name: &str) -> (Authority, Identity) {
     let nothing = Authority::read(Role::Clients, &Secret::named("a"), &Secret::named("b"), Vec::new());
     let term = Term::new(365, 30).expect("Strimzi's defaults");
-    let authority = nothing.expect("no Secret is wrong").carry_out(&Renewal::Create, term, NOW, PrivateKey::sample);
+    let authority = nothing.expect("no Secret is wrong").execute(&Renewal::Create, term, NOW, PrivateKey::sample);
     let authority = authority.expect("it is made");
     let key = PrivateKey::elliptic().expect("the system has random numbers");
     let identity = authority.signer(NOW).expect("a usable authority").issue_to_user(name, key, term, NOW);
@@ -60,7 +60,7 @@ fn keytool_and_openssl_find_the_old_and_the_new_certificate_in_an_authority_s_tr
     let first = Secret { data: authority.pkcs12_entries(&Secret::default()).into(), ..Secret::default() };
     let term = Term::new(365, 30).expect("Strimzi's defaults");
     let authority =
-        authority.carry_out(&Renewal::ReplaceKey(Cause::Requested), term, NOW, PrivateKey::sample).expect("a key");
+        authority.execute(&Renewal::ReplaceKey(Cause::Requested), term, NOW, PrivateKey::sample).expect("a key");
     let [(_, store), (_, password)] = authority.pkcs12_entries(&first);
     assert_eq!(password, first.data["ca.password"], "clients are configured with it");
     let password = String::from_utf8(password).expect("letters");

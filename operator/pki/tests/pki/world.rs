@@ -77,7 +77,7 @@ impl Cluster {
             self.tell(&renewal.to_string());
         }
         let authority =
-            authority.carry_out(&renewal, self.upkeep.term, self.now, quick_key).expect("keys can be generated");
+            authority.execute(&renewal, self.upkeep.term, self.now, quick_key).expect("keys can be generated");
         let authority = authority.without_outdated(self.now);
         self.key = authority.key_secret();
         if std::mem::take(&mut self.crashes) {

@@ -20,7 +20,7 @@ pub(super) fn fits(cluster: &Cluster, key: &PrivateKey, secret: &Secret) -> bool
     if let Some(algorithm) = cluster.key_algorithm {
         return of_key(key) == algorithm;
     }
-    let needs_rsa = match cluster.ground.machine() {
+    let needs_rsa = match cluster.platform.machine() {
         Some(_) => cluster.listeners.iter().any(|listener| needed_by(listener) == Some(KeyAlgorithm::Rsa)),
         None => secret.annotations.contains_key(names::KEY_ALGORITHM),
     };

@@ -9,7 +9,7 @@ use ottla_pki::{Authority, Carried, Identity, Phase, Role, Secret, Term, Wanted}
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use super::{Certificates, Known, field, stored};
+use super::{CaState, Certificates, field, stored};
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
 use crate::model::{CertManager, Cluster, Node};
@@ -47,7 +47,7 @@ pub(super) fn check(cluster: &Cluster, role: Role, manager: &CertManager, findin
              users; give KafkaUsers the type tls-external, and a Certificate each"
         );
         findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
-    } else if cluster.ground.machine().is_some() {
+    } else if cluster.platform.machine().is_some() {
         let message =
             format!("{field}.type: cert-manager needs Kubernetes; remove {field} to run the cluster on this machine");
         findings.refuse_as(&Subject::Kafka, Reason::NotSupported, message);
@@ -63,21 +63,21 @@ pub(super) fn copy_authority(
     inquiry: &Inquiry<'_>,
     now: Timestamp,
     certificates: &mut Certificates,
-) -> Known {
+) -> CaState {
     let [_, name] = names::authority(&cluster.name, role);
     let (copy, bundle) = match (stored(inquiry, &name), stored(inquiry, &manager.secret)) {
         (Some(Ok(copy)), Some(Ok(bundle))) => (copy, bundle),
-        (Some(Err(why)), _) | (_, Some(Err(why))) => return Known::Broken(why),
-        _ => return Known::Nothing,
+        (Some(Err(why)), _) | (_, Some(Err(why))) => return CaState::Broken(why),
+        _ => return CaState::Nothing,
     };
     match Authority::external(role, &copy, (&bundle, &manager.entry), pods, now) {
         Ok(authority) => {
             let mut secret = authority.certificate_secret();
             secret.data.extend(authority.pkcs12_entries(&copy));
             certificates.secrets.push(render::authority(cluster, role, secret));
-            Known::Whole(Box::new(authority))
+            CaState::Whole(Box::new(authority))
         }
-        Err(fault) => Known::Broken(fault.to_string()),
+        Err(fault) => CaState::Broken(fault.to_string()),
     }
 }
 

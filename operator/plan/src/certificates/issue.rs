@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_pki::{Authority, Carried, Certificate, Due, Fault, Identity, KeySize, Role, Secret, Signer, Upkeep, Wanted};
 use ottla_vocabulary::Timestamp;
 
-use super::{Certificates, Known, algorithm, cert_manager, complaint, remembered, stored, upkeep};
+use super::{CaState, Certificates, algorithm, cert_manager, complaint, remembered, stored, upkeep};
 use crate::accepted;
 use crate::addresses;
 use crate::finding::{Findings, Reason, Subject};
-use crate::ground;
 use crate::hosts;
 use crate::model::{Authentication, Cluster, KeyAlgorithm, Listener, ListenerType, Node, Pool};
 use crate::names::{self, Keys};
+use crate::platform;
 use crate::question::Inquiry;
 use crate::render;
 
@@ -42,23 +42,25 @@ struct Issuer<'a> {
 /// Issues all certificates that are due, and plans the Secrets that hold them.
 pub(super) fn to_all(
     cluster: &Cluster,
-    known: &Known,
-    clients_ca: &Known,
+    known: &CaState,
+    clients_ca: &CaState,
     inquiry: &Inquiry<'_>,
     now: Timestamp,
     findings: &mut Findings,
     certificates: &mut Certificates,
 ) {
     let (authority, signer) = match known {
-        Known::Nothing => (None, None),
-        Known::Broken(fault) => (None, Some(Err(fault.clone()))),
-        Known::Whole(authority) if cluster.cluster_ca.cert_manager.is_some() => (Some(&**authority), None),
-        Known::Whole(authority) => (Some(&**authority), Some(authority.signer(now).map_err(|fault| fault.to_string()))),
+        CaState::Nothing => (None, None),
+        CaState::Broken(fault) => (None, Some(Err(fault.clone()))),
+        CaState::Whole(authority) if cluster.cluster_ca.cert_manager.is_some() => (Some(&**authority), None),
+        CaState::Whole(authority) => {
+            (Some(&**authority), Some(authority.signer(now).map_err(|fault| fault.to_string())))
+        }
     };
     let upkeep = upkeep(cluster, Role::Cluster, now);
     let clients = match clients_ca {
-        Known::Whole(authority) => Some(&**authority),
-        Known::Nothing | Known::Broken(_) => None,
+        CaState::Whole(authority) => Some(&**authority),
+        CaState::Nothing | CaState::Broken(_) => None,
     };
     let mut issuer = Issuer {
         cluster,
@@ -297,8 +299,8 @@ fn names_of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> Wanted {
     let id = ottla_config::node_name::of(node.id, &format!("{brokers}.{namespace}.svc"));
     let mut all = vec![format!("{own}.{domain}"), own, id];
     all.extend([bootstrap, brokers].iter().flat_map(|service| addresses::service_names(cluster, service)));
-    if let Some(machine) = cluster.ground.machine() {
-        all.extend([ground::LOOPBACK.to_string(), "localhost".to_owned(), machine.host.to_string()]);
+    if let Some(machine) = cluster.platform.machine() {
+        all.extend([platform::LOOPBACK.to_string(), "localhost".to_owned(), machine.host.to_string()]);
     }
     let shows = |listener: &&Listener| pool.is_broker && listener.has_tls && listener.own_certificate.is_none();
     for listener in cluster.listeners.iter().filter(shows) {

@@ -7,13 +7,13 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use super::{mark, metadata, pod, properties};
+use crate::add_volume;
 use crate::model::{Cluster, Metadata, Node, Pool};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 use crate::reconfigure;
 use crate::upgrade::Origin;
 use crate::validate::METADATA_VERSION;
-use crate::widen;
 use crate::world::{self, World};
 
 /// Renders the ConfigMap of a pool.
@@ -92,7 +92,8 @@ fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeM
     let running = world.named(ObjectKind::Pod, &node.pod);
     let outdated = outdated(cluster, pool, node, world);
     let running = running.filter(|_| outdated.is_none());
-    let running = running.and_then(|pod| Some((pod::config_of(pod, &node.pod)?, widen::storage_of_pod(pool, pod))));
+    let running =
+        running.and_then(|pod| Some((pod::config_of(pod, &node.pod)?, add_volume::storage_of_pod(pool, pod))));
     let named =
         [&pool.storage, &pool.storage_now].map(|storage| (names::pod_config(&node.pod, &storage.ids()), storage));
     let running = running.iter().map(|(file, storage)| (file.clone(), storage));

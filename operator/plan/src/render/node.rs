@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::pod::config_of;
-use crate::ground;
 use crate::model::{Cluster, Node, Pool, Rack, VolumeSource};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
+use crate::platform;
 use crate::status;
 use crate::world::{self, World};
 
@@ -130,12 +130,12 @@ fn wanted(cluster: &Cluster, pool: &Pool, node: &Node, objects: &[Object], world
         stateful_set: names::pool(&cluster.name, &pool.name),
         configuration: config[&file].as_str()?.to_owned(),
         certificates,
-        certificates_folder: cluster.ground.certificates(&node.pod),
+        certificates_folder: cluster.platform.certificates(&node.pod),
         format: format.into(),
         options,
         environment,
         volumes: volumes(cluster, pool, node, &set["volumeClaimTemplates"]),
-        health: format!("{}:{}", ground::LOOPBACK, cluster.ground.port(&node.pod, names::METRICS_PORT)),
+        health: format!("{}:{}", platform::LOOPBACK, cluster.platform.port(&node.pod, names::METRICS_PORT)),
         liveness: Liveness {
             period_s: number(laid.period_seconds, 10),
             timeout_s: number(laid.timeout_seconds, 5),
@@ -157,7 +157,7 @@ fn volumes(cluster: &Cluster, pool: &Pool, node: &Node, templates: &Value) -> Ve
             claim["spec"]["volumeName"] = json!(name);
             (name, claim)
         });
-        WantedVolume { folder: cluster.ground.volume(&node.pod, volume.id), claim }
+        WantedVolume { folder: cluster.platform.volume(&node.pod, volume.id), claim }
     });
     volumes.collect()
 }

@@ -18,9 +18,9 @@ use serde_json::Value;
 
 use super::{host, properties, rack};
 use crate::fingerprint;
-use crate::ground::{CERTIFICATES_PATH, DATA_PATH};
 use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeSource};
 use crate::names;
+use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
 use crate::relabel;
 use crate::settings::Settings;
 

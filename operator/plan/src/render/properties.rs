@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use super::security;
 use crate::addresses;
-use crate::ground;
 use crate::hosts;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::names;
+use crate::platform;
 use crate::reconfigure;
 
 /// The controllers that a node contacts at startup.
@@ -94,18 +94,18 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     let foreign = foreign.map(|name| format!("{name}:{AMONG_NODES}"));
     let served = sockets.iter().map(|socket| format!("{}:{}", socket.name, socket.protocol));
     set("listener.security.protocol.map", foreign.chain(served).collect::<Vec<_>>().join(","));
-    let among_nodes = inner.iter().flat_map(|name| security::among_nodes(&cluster.ground, name, pod));
+    let among_nodes = inner.iter().flat_map(|name| security::among_nodes(&cluster.platform, name, pod));
     let for_clients = cluster.listeners.iter().filter(|_| pool.is_broker);
-    let for_clients = for_clients.flat_map(|listener| security::for_clients(&cluster.ground, listener, pod));
+    let for_clients = for_clients.flat_map(|listener| security::for_clients(&cluster.platform, listener, pod));
     among_nodes.chain(for_clients).chain(cluster.listener_settings()).for_each(|(key, value)| set(&key, value));
     let authorization = cluster
         .authorization
         .iter()
-        .flat_map(|rules| security::authorization(&cluster.ground, &cluster.name, rules, pod));
+        .flat_map(|rules| security::authorization(&cluster.platform, &cluster.name, rules, pod));
     authorization.for_each(|(key, value)| set(&key, value));
     set(RESERVED_PRINCIPALS, security::own_principals(&cluster.name).join(";"));
     set(UNBOUND_NODES, security::unbound_nodes(&cluster.name));
-    let directory = |place: usize| cluster.ground.log_directory(pod, pool.storage.volumes[place].id, id);
+    let directory = |place: usize| cluster.platform.log_directory(pod, pool.storage.volumes[place].id, id);
     let directories: Vec<String> = (0..pool.storage.volumes.len()).map(directory).collect();
     set("log.dirs", directories.join(","));
     set("metadata.log.dir", directory(pool.storage.metadata));
@@ -122,11 +122,11 @@ struct Socket {
 }
 
 fn sockets(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<Socket> {
-    let [among_nodes, for_clients] = cluster.ground.bind();
+    let [among_nodes, for_clients] = cluster.platform.bind();
     let inner = |name: &str, port: u16| Socket {
         name: names::listener(name, port),
         bind: among_nodes.clone(),
-        port: cluster.ground.port(pod, port),
+        port: cluster.platform.port(pod, port),
         advertised: address(cluster, pod, port),
         protocol: AMONG_NODES,
     };
@@ -141,7 +141,7 @@ fn sockets(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<Socket> {
             Some(Socket {
                 name: listener.identifier(),
                 bind: for_clients.clone(),
-                port: cluster.ground.port(pod, listener.port),
+                port: cluster.platform.port(pod, listener.port),
                 advertised: advertised(cluster, listener, id, pod)?,
                 protocol: listener.protocol(),
             })
@@ -152,9 +152,9 @@ fn sockets(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<Socket> {
 
 /// Returns the address that a node advertises for a listener.
 fn advertised(cluster: &Cluster, listener: &Listener, id: &str, pod: &str) -> Option<String> {
-    let port = cluster.ground.port(pod, listener.port);
-    if let Some(machine) = cluster.ground.machine() {
-        return Some(format!("{}:{port}", ground::as_host(machine.host)));
+    let port = cluster.platform.port(pod, listener.port);
+    if let Some(machine) = cluster.platform.machine() {
+        return Some(format!("{}:{port}", platform::as_host(machine.host)));
     }
     if listener.kind != ListenerType::Internal {
         // The address is specific to each node, so the shared text has a placeholder.
@@ -172,7 +172,7 @@ pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running
         let Socket { name, mut advertised, .. } = socket;
         if advertised.starts_with(':') {
             let listener = cluster.listeners.iter().find(|listener| listener.identifier() == name)?;
-            advertised.insert_str(0, &ground::host_text(hosts::of_pod(listener, running)?));
+            advertised.insert_str(0, &platform::host_text(hosts::of_pod(listener, running)?));
         }
         Some(format!("{name}://{advertised}"))
     });
@@ -192,8 +192,8 @@ fn control_plane(cluster: &Cluster, pod: &str) -> String {
 
 /// Returns the address by which other nodes reach a node.
 fn address(cluster: &Cluster, pod: &str, port: u16) -> String {
-    let host = cluster.ground.host(&cluster.name, &cluster.namespace, pod);
-    format!("{host}:{}", cluster.ground.port(pod, port))
+    let host = cluster.platform.host(&cluster.name, &cluster.namespace, pod);
+    format!("{host}:{}", cluster.platform.port(pod, port))
 }
 
 /// Writes the format that Java's `Properties` reads.

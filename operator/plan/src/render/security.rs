@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 
 use ottla_config::broker::authorization::{CLASS, STANDARD};
 
-use crate::ground::Ground;
 use crate::model::{Authentication, Authorization, CopiedFile, Listener};
 use crate::names;
+use crate::platform::Platform;
 
 /// Returns the mutual TLS settings of an inter-node listener. Outgoing connections to that listener use the same files.
-pub(super) fn among_nodes(ground: &Ground, listener: &str, pod: &str) -> BTreeMap<String, String> {
-    let mut entries = shown(ground, pod, &names::keystore(pod));
-    entries.extend(demanded(ground, pod, names::TRUSTSTORE));
+pub(super) fn among_nodes(platform: &Platform, listener: &str, pod: &str) -> BTreeMap<String, String> {
+    let mut entries = shown(platform, pod, &names::keystore(pod));
+    entries.extend(demanded(platform, pod, names::TRUSTSTORE));
     prefixed(&names::listener_prefix(listener), entries)
 }
 
@@ -25,14 +25,14 @@ pub(super) fn unbound_nodes(cluster: &str) -> String {
 }
 
 /// Returns the security settings of a client listener.
-pub(super) fn for_clients(ground: &Ground, listener: &Listener, pod: &str) -> BTreeMap<String, String> {
+pub(super) fn for_clients(platform: &Platform, listener: &Listener, pod: &str) -> BTreeMap<String, String> {
     let mut entries = BTreeMap::new();
     if listener.has_tls {
         let keystore = match listener.own_certificate {
             None => names::keystore(pod),
             Some(_) => names::listener_keystore(&listener.name, listener.port),
         };
-        entries.extend(shown(ground, pod, &keystore));
+        entries.extend(shown(platform, pod, &keystore));
         if listener.own_certificate.is_some() {
             // The next certificate may have another subject or issuer.
             entries.insert("ssl.allow.dn.changes".to_owned(), "true".to_owned());
@@ -40,7 +40,7 @@ pub(super) fn for_clients(ground: &Ground, listener: &Listener, pod: &str) -> BT
     }
     match &listener.authentication {
         Authentication::None => {}
-        Authentication::Tls => entries.extend(demanded(ground, pod, names::CLIENTS_TRUSTSTORE)),
+        Authentication::Tls => entries.extend(demanded(platform, pod, names::CLIENTS_TRUSTSTORE)),
         Authentication::ScramSha512 => entries.extend(
             [
                 ("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
@@ -48,7 +48,7 @@ pub(super) fn for_clients(ground: &Ground, listener: &Listener, pod: &str) -> BT
             ]
             .map(|(key, value)| (key.to_owned(), value.to_owned())),
         ),
-        Authentication::OAuth { settings, .. } => entries.extend(with_folder(ground, pod, settings)),
+        Authentication::OAuth { settings, .. } => entries.extend(with_folder(platform, pod, settings)),
         Authentication::Custom { settings, .. } => entries.extend(settings.clone()),
     }
     prefixed(&listener.prefix(), entries)
@@ -56,14 +56,14 @@ pub(super) fn for_clients(ground: &Ground, listener: &Listener, pod: &str) -> BT
 
 /// Returns the authorizer settings. Nodes and the operator are super users, identified by their certificate subjects.
 pub(super) fn authorization(
-    ground: &Ground,
+    platform: &Platform,
     cluster: &str,
     authorization: &Authorization,
     pod: &str,
 ) -> BTreeMap<String, String> {
     let users = authorization.super_users.iter().map(|name| format!("User:{name}"));
     let users = own_principals(cluster).into_iter().chain(users);
-    let mut entries = with_folder(ground, pod, &authorization.settings);
+    let mut entries = with_folder(platform, pod, &authorization.settings);
     entries.entry(CLASS.to_owned()).or_insert_with(|| STANDARD.to_owned());
     entries.insert("super.users".to_owned(), users.collect::<Vec<_>>().join(";"));
     entries
@@ -76,16 +76,16 @@ pub(super) fn own_principals(cluster: &str) -> [String; 2] {
 }
 
 /// Fills in the directory of the files that the settings refer to.
-fn with_folder(ground: &Ground, pod: &str, settings: &BTreeMap<String, String>) -> BTreeMap<String, String> {
-    let folder = ground.certificates(pod);
+fn with_folder(platform: &Platform, pod: &str, settings: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+    let folder = platform.certificates(pod);
     settings.iter().map(|(key, value)| (key.clone(), value.replace(CopiedFile::FOLDER, &folder))).collect()
 }
 
 /// Returns the keystore settings of a listener.
-fn shown(ground: &Ground, pod: &str, keystore: &str) -> BTreeMap<String, String> {
+fn shown(platform: &Platform, pod: &str, keystore: &str) -> BTreeMap<String, String> {
     let entries = [
         ("ssl.keystore.type", "PEM".to_owned()),
-        ("ssl.keystore.location", format!("{}/{keystore}", ground.certificates(pod))),
+        ("ssl.keystore.location", format!("{}/{keystore}", platform.certificates(pod))),
         // The operator decides which names a node has.
         ("ssl.allow.san.changes", "true".to_owned()),
     ];
@@ -93,10 +93,10 @@ fn shown(ground: &Ground, pod: &str, keystore: &str) -> BTreeMap<String, String>
 }
 
 /// Returns the settings that require a client certificate signed by a CA in `truststore`.
-fn demanded(ground: &Ground, pod: &str, truststore: &str) -> [(String, String); 3] {
+fn demanded(platform: &Platform, pod: &str, truststore: &str) -> [(String, String); 3] {
     [
         ("ssl.truststore.type", "PEM".to_owned()),
-        ("ssl.truststore.location", format!("{}/{truststore}", ground.certificates(pod))),
+        ("ssl.truststore.location", format!("{}/{truststore}", platform.certificates(pod))),
         ("ssl.client.auth", "required".to_owned()),
     ]
     .map(|(key, value)| (key.to_owned(), value))

@@ -9,7 +9,7 @@ use ottla_crds::{KafkaUser, Kind};
 use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, Role, Secret, Term, Upkeep};
 use ottla_vocabulary::Timestamp;
 
-use super::Circumstances;
+use super::Inputs;
 use crate::certificates::without_request;
 use crate::model::Metadata;
 use crate::names;
@@ -53,7 +53,7 @@ pub(super) fn with_certificate(
     name: &str,
     term: Term,
     stored: &Secret,
-    around: &Circumstances<'_>,
+    around: &Inputs<'_>,
     now: Timestamp,
 ) -> Result<Contents, String> {
     let is_held = stored.data.contains_key(&format!("{IDENTITY}.crt"));
@@ -97,7 +97,7 @@ fn keystore(
     identity: &Identity,
     stored: &Secret,
     is_unchanged: bool,
-    around: &Circumstances<'_>,
+    around: &Inputs<'_>,
 ) -> Result<[(String, Vec<u8>); 2], String> {
     let entry = |name: &str| stored.data.get(name).filter(|value| is_unchanged && !value.is_empty()).cloned();
     let (store, password) = match (entry(KEYSTORE), entry(KEYSTORE_PASSWORD)) {
@@ -118,7 +118,7 @@ pub(super) fn with_password(
     name: &str,
     own: Option<OwnPassword>,
     stored: &Secret,
-    around: &Circumstances<'_>,
+    around: &Inputs<'_>,
 ) -> Result<Contents, String> {
     let held = || {
         let text = stored.data.get(PASSWORD).filter(|_| !is_renewal_requested(stored))?;
@@ -162,7 +162,7 @@ pub(super) fn render(
     template: &Metadata,
     contents: &Contents,
     stored: &Secret,
-    around: &Circumstances<'_>,
+    around: &Inputs<'_>,
 ) -> Object {
     let mut request = Secret::default();
     if contents.complaint.is_some() {

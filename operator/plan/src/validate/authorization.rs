@@ -6,7 +6,7 @@ use ottla_config::broker::policy::{KEYCLOAK, OPA};
 use serde_json::Value;
 
 use super::configured;
-use super::services::{Fields, HTTP, Service, try_out};
+use super::services::{Fields, HTTP, Service, trial_load};
 use crate::document::Place;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authorization, Listener};
@@ -86,7 +86,7 @@ fn keycloak<'a>(cluster: &str, place: &Place<'a>) -> Service<'a> {
 /// its authorization.
 fn by_service(class: &str, mut service: Service<'_>, findings: &mut Findings) -> Authorization {
     service.settings.insert(CLASS.to_owned(), class.to_owned());
-    match try_out(service.settings.clone()) {
+    match trial_load(service.settings.clone()) {
         Ok(warnings) => {
             for message in warnings.iter().filter_map(|one| service.translate(&format!("{} {}", one.key, one.message)))
             {

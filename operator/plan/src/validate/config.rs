@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_config::key::Honoured;
+use ottla_config::key::Support;
 use ottla_config::providers::Providers;
-use ottla_config::{Complaint, Properties, catalogue, layers};
+use ottla_config::{ConfigError, Properties, catalogue, layers};
 use serde_json::Value;
 
 use crate::document::{Place, setting_text};
@@ -146,7 +146,7 @@ const TLS: [&str; 4] =
 
 /// Moves the user's TLS settings to the client listeners. Inter-node listeners keep all versions and cipher suites, so
 /// that these settings cannot disconnect the nodes.
-pub(super) fn hand_to_listeners(
+pub(super) fn move_to_listeners(
     place: &Place<'_>,
     config: &mut BTreeMap<String, String>,
     listeners: &mut [Listener],
@@ -192,7 +192,7 @@ pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
         }
         Err(errors) => {
             for complaint in errors.0 {
-                let Complaint { key, .. } = &complaint;
+                let ConfigError { key, .. } = &complaint;
                 findings.refuse(&Subject::Kafka, &path(key), format!("is refused by brokers: {complaint}"));
             }
         }
@@ -217,7 +217,7 @@ fn take_placeholders(properties: &mut Properties) -> Vec<String> {
 /// Returns whether a key configures something that our brokers do not have, such as network threads.
 fn is_needless(key: &str) -> bool {
     let base = layers::listener_key(key).map_or(key, |(_, base)| base);
-    catalogue::broker_key(base).is_some_and(|row| matches!(row.honoured, Honoured::NoEffect(_)))
+    catalogue::broker_key(base).is_some_and(|row| matches!(row.support, Support::NoEffect(_)))
 }
 
 fn is_forbidden(key: &str, listeners: &[Listener]) -> bool {

@@ -32,7 +32,7 @@ pub(super) struct Ids {
 impl Ids {
     /// Collects the recorded ids of a cluster's nodes.
     pub(super) fn of_cluster(kafka: &Kafka, world: &World) -> Ids {
-        let ours = |kind| world.of_kind(kind).filter(|(_, body)| world::is_marked_ours(body, kafka.name()));
+        let ours = |kind| world.of_kind(kind).filter(|(_, body)| world::has_our_labels(body, kafka.name()));
         // The ConfigMaps have the ids that the pods were started with.
         let mut known: BTreeMap<String, i32> =
             ours(ObjectKind::ConfigMap).flat_map(|(_, config)| configured(config)).collect();
@@ -75,7 +75,7 @@ impl Ids {
 /// was scaled by hand: they have no configuration, never run and hold no data.
 pub(crate) fn started(cluster: &str, pool: &str, world: &World) -> Vec<Node> {
     let set = names::pool(cluster, pool);
-    let ours = |kind, name: &str| world.named(kind, name).filter(|body| world::is_marked_ours(body, cluster));
+    let ours = |kind, name: &str| world.named(kind, name).filter(|body| world::has_our_labels(body, cluster));
     let config = ours(ObjectKind::ConfigMap, &names::pool_config(cluster, pool));
     let mut pods = config.map(configured).unwrap_or_default();
     if pods.is_empty() {
@@ -127,7 +127,7 @@ pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: 
         return;
     }
     let claims = world.of_kind(ObjectKind::PersistentVolumeClaim).filter(|(_, claim)| {
-        ownership::is_claim_of(kafka.name(), true, claim) && !world::is_marked_ours(claim, kafka.name())
+        ownership::is_claim_of(kafka.name(), true, claim) && !world::has_our_labels(claim, kafka.name())
     });
     let of_pool = |(name, claim)| {
         let (pod, id) = claimed(kafka.name(), (name, claim))?;

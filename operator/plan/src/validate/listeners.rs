@@ -19,9 +19,9 @@ use ottla_vocabulary::NodeId;
 use crate::document::Place;
 use crate::effect;
 use crate::finding::{Findings, Reason, Subject};
-use crate::ground::Machine;
 use crate::model::{Advertised, Listener, ListenerType, Node, OwnCertificate, Pool};
 use crate::names::RESERVED_PORTS;
+use crate::platform::Machine;
 use crate::world::World;
 
 /// The listener fields that map to broker settings, with their keys.
@@ -151,7 +151,7 @@ fn read_one(
     let peers = asked.place.field("networkPolicyPeers");
     // A machine has no internal and external networks, only an address that others can or cannot reach.
     let (is_machine, is_exposed) =
-        (world.ground.machine().is_some(), world.ground.machine().is_some_and(Machine::is_exposed));
+        (world.platform.machine().is_some(), world.platform.machine().is_some_and(Machine::is_exposed));
     if is_exposed && peers.is_present() {
         let why = format!(
             "{} asks for a network that keeps others out, which one machine does not have; remove it, or give clients \
@@ -349,7 +349,7 @@ fn read_limits(configuration: &Place<'_>, findings: &mut Findings) -> BTreeMap<S
         let (Some(number), Some(row)) = (place.whole(), catalogue::broker_key(key)) else { continue };
         match row.parse(&number.to_string()) {
             Ok(value) => {
-                if let Some(why) = effect::why_none(row, &value) {
+                if let Some(why) = effect::why_no_effect(row, &value) {
                     findings.warn(&Subject::Kafka, Reason::Configuration, format!("{} {why}", place.path()));
                 }
                 limits.insert(key.to_owned(), number.to_string());

@@ -9,13 +9,13 @@ use serde_json::Value;
 
 use super::ids::{self, Ids};
 use super::{inherited, storage, template, unread};
+use crate::add_volume;
 use crate::document::{Document, Place};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::Pool;
 use crate::names;
 use crate::object::ObjectKind;
 use crate::settings::Settings;
-use crate::widen;
 use crate::world::{self, World};
 
 /// Enough for any known cluster, and small enough to keep planning fast.
@@ -251,7 +251,7 @@ fn complete(pool: &mut Pool, cluster: &str, world: &World) {
     let last = pool.nodes.last().map(|node| node.ordinal);
     pool.nodes.extend(ids::started(cluster, &pool.name, world).into_iter().filter(|node| last < Some(node.ordinal)));
     pool.started = pool.nodes.len();
-    pool.storage_now = widen::storage_of_new_pods(pool, world);
+    pool.storage_now = add_volume::storage_of_new_pods(pool, world);
 }
 
 /// Keeps the roles of existing nodes. Only a node that leaves hands over its replicas and its vote.
@@ -278,7 +278,7 @@ fn keep_roles(pool: &mut Pool, cluster: &str, subject: &Subject, world: &World, 
 /// Returns whether a pool's existing nodes are brokers and whether they are controllers. Reads the StatefulSet, or the
 /// ConfigMap while the StatefulSet is being recreated.
 pub(crate) fn present_roles(cluster: &str, pool: &str, world: &World) -> Option<[bool; 2]> {
-    let is_ours = |body: &&Value| world::is_marked_ours(body, cluster);
+    let is_ours = |body: &&Value| world::has_our_labels(body, cluster);
     if let Some(set) = world.named(ObjectKind::StatefulSet, &names::pool(cluster, pool)).filter(is_ours) {
         let template = &set["spec"]["template"];
         return Some(

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_config::{BrokerConfig, Complaint, Properties, Warnings};
+use ottla_config::{BrokerConfig, ConfigError, Properties, Warnings};
 
 use crate::document::{Place, plain_text};
 use crate::model::{CopiedFile, FileKind};
@@ -106,7 +106,7 @@ fn source(place: &Place<'_>, entry: &str) -> (String, String) {
 }
 
 /// Loads settings as a minimal broker would, and returns its first complaint or its warnings.
-pub(super) fn try_out(settings: impl IntoIterator<Item = (String, String)>) -> Result<Warnings, Complaint> {
+pub(super) fn trial_load(settings: impl IntoIterator<Item = (String, String)>) -> Result<Warnings, ConfigError> {
     let mut properties: Properties = [
         ("node.id", "0"),
         ("process.roles", "broker"),

@@ -10,9 +10,9 @@ use crate::document::Place;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Pool, Storage, Volume, VolumeSource};
 use crate::names;
-use crate::narrow;
 use crate::object::ObjectKind;
 use crate::quantity;
+use crate::remove_volume;
 use crate::world::{self, World};
 
 /// Returns the storage of a pool and the volumes that are being removed, or `None` if the storage is refused.
@@ -31,7 +31,7 @@ pub(super) fn read(
         return Some((wanted, BTreeSet::new()));
     };
     Some(match why_refused(&as_claimed(&present, world, cluster, pool), &wanted) {
-        None => merge(&present, wanted, &narrow::volumes_in_use(cluster, pool, world)),
+        None => merge(&present, wanted, &remove_volume::volumes_in_use(cluster, pool, world)),
         Some(why) => {
             let message = format!(
                 "{} {why}, which cannot be done to nodes that exist: their storage stays as it is",
@@ -50,7 +50,7 @@ fn remembered(world: &World, cluster: &str, pool: &str) -> Option<Storage> {
     let config = world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, pool));
     let read =
         |body: &Value| Storage::from_value(&serde_json::from_str(world::annotation(body, names::STORAGE)?).ok()?);
-    [stateful_set, config].into_iter().flatten().filter(|body| world::is_marked_ours(body, cluster)).find_map(read)
+    [stateful_set, config].into_iter().flatten().filter(|body| world::has_our_labels(body, cluster)).find_map(read)
 }
 
 /// Returns the remembered storage with each size lowered to that of the volume's largest claim. A size that no claim
@@ -239,7 +239,7 @@ fn why_refused(present: &Storage, wanted: &Storage) -> Option<String> {
     refused.or_else(|| is_moved.then(|| "moves the metadata log to another volume".to_owned()))
 }
 
-/// Returns the wanted storage plus the removed volumes, which stay until they are empty (see [`narrow`]). A removed
+/// Returns the wanted storage plus the removed volumes, which stay until they are empty (see [`remove_volume`]). A removed
 /// volume that is wanted again is added back once no pod still has it.
 fn merge(present: &Storage, wanted: Storage, in_use: &BTreeSet<Option<i64>>) -> (Storage, BTreeSet<Option<i64>>) {
     let metadata = wanted.metadata_volume();

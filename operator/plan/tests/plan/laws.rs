@@ -1,6 +1,6 @@
 //! Nothing is silently ignored: setting any leaf of the schema either changes the plan or is reported by a condition.
 
-use ottla_config::key::{Honoured, Key};
+use ottla_config::key::{Key, Support};
 use ottla_config::{Properties, catalogue};
 use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, Kind, Leaf, Path, Step};
 use ottla_plan::topics::plan_topic;
@@ -46,7 +46,7 @@ fn all_messages(plan: &Plan) -> Vec<String> {
 fn effective(plan: &Plan) -> Vec<Object> {
     let is_honoured = |key: &str| {
         let base = ottla_config::layers::listener_key(key).map_or(key, |(_, base)| base);
-        catalogue::broker_key(base).is_some_and(|row| matches!(row.honoured, Honoured::By(_)))
+        catalogue::broker_key(base).is_some_and(|row| matches!(row.support, Support::By(_)))
     };
     let mut objects = plan.objects.clone();
     for object in &mut objects {
@@ -206,7 +206,7 @@ fn every_setting_without_effect_is_reported() {
     let mut judged = 0;
     for row in catalogue::broker_keys() {
         let base = |name: &str| catalogue::topic_key(name);
-        let is_idle = |row: &Key| !matches!(row.honoured, Honoured::By(_));
+        let is_idle = |row: &Key| !matches!(row.support, Support::By(_));
         if let (true, Some(text)) = (is_idle(row), other(row)) {
             let kafka = crate::support::with(&smallest(), "/kafka/config", json!({row.name: text}));
             let plan = plan(&kafka, &[]);

@@ -51,7 +51,7 @@ fn issue_for(own: PrivateKey, name: &str, now: Timestamp) -> Identity {
     let none = (Secret::named("a"), Secret::named("b"));
     let (term, key) = (Term::new(100, 10).unwrap(), PrivateKey::sample);
     let authority = Authority::read(Role::Cluster, &none.0, &none.1, Vec::new()).unwrap();
-    let authority = authority.carry_out(&Renewal::Create, term, now, key).unwrap();
+    let authority = authority.execute(&Renewal::Create, term, now, key).unwrap();
     let wanted = Wanted { common_name: name.to_owned(), names: [name.parse().unwrap()].into() };
     authority.signer(now).unwrap().issue(&wanted, own, term, now).unwrap()
 }

@@ -6,7 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff;
 use ottla_crds::KafkaTopic;
 use ottla_plan::topics::{
-    Control, ObservedTopic, TopicCommand, TopicPlan, plan_topic, takes_topic_along, topic_failed, topic_name,
+    Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, plan_topic, topic_failed, topic_name,
 };
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
@@ -179,7 +179,7 @@ fn a_changed_name_is_refused_and_touches_neither_topic() {
     assert_eq!(run(&mut topic, &[], &mut brokers), (vec![], Control::Release));
     assert_eq!(condition(&topic), "Ready False NotSupported");
     assert_eq!(brokers.0, before);
-    assert!(!takes_topic_along(&topic, &[]), "which of the two topics would be meant is anybody's guess");
+    assert!(!deletes_topic(&topic, &[]), "which of the two topics would be meant is anybody's guess");
 }
 
 #[test]
@@ -196,11 +196,11 @@ fn the_older_of_two_resources_controls_the_topic() {
     run(&mut winner, &siblings, &mut brokers);
     assert_eq!(condition(&winner), "Ready True");
     // Deleting the younger resource keeps the topic. Deleting the older one hands the topic to the younger.
-    assert!(!takes_topic_along(&young, std::slice::from_ref(&winner)));
-    assert!(!takes_topic_along(&winner, std::slice::from_ref(&young)));
-    assert!(takes_topic_along(&winner, &[]));
+    assert!(!deletes_topic(&young, std::slice::from_ref(&winner)));
+    assert!(!deletes_topic(&winner, std::slice::from_ref(&young)));
+    assert!(deletes_topic(&winner, &[]));
     // Older Strimzi releases created resources for internal topics.
-    assert!(!takes_topic_along(&resource("__consumer_offsets", Value::Null), &[]));
+    assert!(!deletes_topic(&resource("__consumer_offsets", Value::Null), &[]));
 }
 
 #[test]
@@ -208,13 +208,13 @@ fn a_resource_that_was_replaced_leaves_the_topic_to_its_successor() {
     let (mut old, mut new) = (resource("my-topic", Value::Null), resource("my-topic", Value::Null));
     old.metadata.uid = Some("old".to_owned());
     new.metadata.uid = Some("new".to_owned());
-    assert!(!takes_topic_along(&old, &[new.clone()]));
+    assert!(!deletes_topic(&old, &[new.clone()]));
     new.metadata.annotations = Some([("strimzi.io/managed".to_owned(), "false".to_owned())].into());
-    assert!(!takes_topic_along(&old, &[new.clone()]), "the successor asks to leave the topic alone");
+    assert!(!deletes_topic(&old, &[new.clone()]), "the successor asks to leave the topic alone");
     new.metadata.labels = None;
-    assert!(!takes_topic_along(&old, &[new.clone()]), "the successor names no cluster");
+    assert!(!deletes_topic(&old, &[new.clone()]), "the successor names no cluster");
     new.metadata.deletion_timestamp = Some(Time(jiff::Timestamp::UNIX_EPOCH));
-    assert!(takes_topic_along(&old, &[new]), "the successor goes too");
+    assert!(deletes_topic(&old, &[new]), "the successor goes too");
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn an_unmanaged_or_paused_topic_is_left_alone() {
         let mut brokers = Brokers::with("my-topic", 1, 1, &[]);
         assert_eq!(run(&mut topic, &[], &mut brokers), (vec![], Control::Release));
         assert_eq!(condition(&topic), expected);
-        assert!(!takes_topic_along(&topic, &[]), "{annotation}");
+        assert!(!deletes_topic(&topic, &[]), "{annotation}");
     }
 }
 

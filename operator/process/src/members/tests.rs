@@ -9,13 +9,13 @@ use super::*;
 
 type Topics = Members<OfKafkaTopic, ()>;
 
-fn topic(name: &str, cluster: &str, spec: &Value) -> Glimpse<OfKafkaTopic> {
+fn topic(name: &str, cluster: &str, spec: &Value) -> CompactResource<OfKafkaTopic> {
     let metadata = json!({"name": name, "namespace": "a", "uid": name, "labels": {"strimzi.io/cluster": cluster}});
     serde_json::from_value(json!({"metadata": metadata, "spec": spec})).unwrap()
 }
 
 /// Returns the members after an initial list of `topics`.
-fn listed(topics: Vec<Glimpse<OfKafkaTopic>>, now: Instant) -> Topics {
+fn listed(topics: Vec<CompactResource<OfKafkaTopic>>, now: Instant) -> Topics {
     let mut members = Topics::default();
     members.on_event(Event::Init, now);
     for topic in topics {
@@ -31,7 +31,7 @@ fn work(members: &mut Topics, now: Instant) -> Vec<Vec<String>> {
     let mut batches = Vec::new();
     while let Some(batch) = members.take(now) {
         let gone = batch.gone.iter().map(|gone| format!("gone {}", gone.name()));
-        let names: Vec<String> = batch.members.iter().map(|member| member.glimpse.name().to_owned()).collect();
+        let names: Vec<String> = batch.members.iter().map(|member| member.compact.name().to_owned()).collect();
         let next = names.iter().map(|name| (name.clone(), Duration::from_secs(100))).collect();
         batches.push(names.into_iter().chain(gone).collect());
         members.settle(Done { key: batch.key, memory: (), next, gone: Vec::new(), again: None }, now);
@@ -84,7 +84,7 @@ fn whoever_claims_the_same_topic_is_known_and_woken() {
     let siblings =
         |member: &Member<OfKafkaTopic>| member.siblings.iter().map(|other| other.name().to_owned()).collect();
     let seen: Vec<(&str, Vec<String>)> =
-        batch.members.iter().map(|member| (member.glimpse.name(), siblings(member))).collect();
+        batch.members.iter().map(|member| (member.compact.name(), siblings(member))).collect();
     assert_eq!(seen, [("x", vec!["z".to_owned()]), ("z", vec!["x".to_owned()])]);
     members.settle(Done { key: batch.key, memory: (), next: Vec::new(), gone: Vec::new(), again: None }, now);
     members.on_event(Event::Delete(topic("x", "one", &Value::Null)), now);

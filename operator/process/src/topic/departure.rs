@@ -12,7 +12,7 @@ use kube::Resource;
 use kube::api::{Api, ListParams, WatchEvent, WatchParams};
 use ottla_crds::KafkaTopic;
 use ottla_plan::names;
-use ottla_plan::topics::{takes_topic_along, topic_name};
+use ottla_plan::topics::{deletes_topic, topic_name};
 use ottla_vocabulary::TopicId;
 use serde_json::json;
 use tokio::time::sleep;
@@ -20,9 +20,9 @@ use tokio::time::sleep;
 use super::origin::{self, Origin};
 use super::record::{Entry, Record};
 use crate::clusters::Key;
+use crate::compact::CompactTopic;
 use crate::context::Context;
 use crate::error::{Attempt, Error};
-use crate::glimpse::TopicGlimpse;
 
 /// The page size for listing resources, the same as that of watches.
 const PAGE: u32 = 500;
@@ -39,7 +39,7 @@ pub(super) struct Orphan {
 }
 
 /// Reconstructs a minimal KafkaTopic from an entry of the record.
-pub(super) fn recorded(key: &Key, uid: &str, entry: &Entry) -> Arc<TopicGlimpse> {
+pub(super) fn recorded(key: &Key, uid: &str, entry: &Entry) -> Arc<CompactTopic> {
     let topic = json!({
         "metadata": {"name": entry.topic, "namespace": key.0, "uid": uid, "labels": {names::CLUSTER: key.1}},
         "spec": {"topicName": entry.topic},
@@ -49,9 +49,9 @@ pub(super) fn recorded(key: &Key, uid: &str, entry: &Entry) -> Arc<TopicGlimpse>
 
 /// Replaces resources that were deleted while no operator ran with their final state, if the API server still has it
 /// (for about a minute). A user may have marked them as unmanaged before deleting them.
-pub(super) async fn recall(context: &Context, namespace: &str, missed: &mut [Arc<TopicGlimpse>]) {
+pub(super) async fn recall(context: &Context, namespace: &str, missed: &mut [Arc<CompactTopic>]) {
     let Some(version) = context.predecessor.as_deref().filter(|_| !missed.is_empty()) else { return };
-    let api: Api<TopicGlimpse> = Api::namespaced(context.client.clone(), namespace);
+    let api: Api<CompactTopic> = Api::namespaced(context.client.clone(), namespace);
     // Only past events matter here. The regular watch delivers new ones.
     let events = match api.watch(&WatchParams::default().timeout(1).disable_bookmarks(), version).await {
         Ok(events) => events,
@@ -76,7 +76,7 @@ pub(super) async fn topics_to_delete(
     context: &Context,
     key: &Key,
     record: &Record,
-    gone: &[Arc<TopicGlimpse>],
+    gone: &[Arc<CompactTopic>],
 ) -> Result<Vec<Orphan>, Error> {
     let gone: Vec<(KafkaTopic, TopicId)> = gone.iter().filter_map(|seen| controlled(seen, record)).collect();
     if gone.is_empty() {
@@ -98,14 +98,14 @@ pub(super) async fn topics_to_delete(
     let (uids, others) = rivals(context, &key.0, &gone).await?;
     let orphans = gone.into_iter().filter_map(|(last, id)| {
         let uid = last.metadata.uid.clone().filter(|uid| !uids.contains(uid))?;
-        takes_topic_along(&last, &others).then(|| Orphan { uid, id, topic: topic_name(&last).to_owned() })
+        deletes_topic(&last, &others).then(|| Orphan { uid, id, topic: topic_name(&last).to_owned() })
     });
     Ok(orphans.collect())
 }
 
 /// Returns the final state of a resource and the id of its topic, if the record has the topic. The id in the status is
 /// not enough: it does not say under which Kafka resource or CRD the topic was managed.
-fn controlled(seen: &TopicGlimpse, record: &Record) -> Option<(KafkaTopic, TopicId)> {
+fn controlled(seen: &CompactTopic, record: &Record) -> Option<(KafkaTopic, TopicId)> {
     let last = seen.resource();
     let id = record.entry(last.metadata.uid.as_deref()?)?.id;
     Some((last, TopicId(id)))
@@ -118,7 +118,7 @@ async fn rivals(
     gone: &[(KafkaTopic, TopicId)],
 ) -> Result<(BTreeSet<String>, Vec<KafkaTopic>), Error> {
     let topics: BTreeSet<&str> = gone.iter().map(|(last, _)| topic_name(last)).collect();
-    let api: Api<TopicGlimpse> = Api::namespaced(context.client.clone(), namespace);
+    let api: Api<CompactTopic> = Api::namespaced(context.client.clone(), namespace);
     let (mut uids, mut rivals) = (BTreeSet::new(), Vec::new());
     let mut page = ListParams::default().limit(PAGE);
     loop {

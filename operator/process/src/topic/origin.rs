@@ -14,9 +14,9 @@ use kube::{Resource, ResourceExt};
 use ottla_crds::{GROUP, Kind};
 
 use crate::clusters::Key;
+use crate::compact::CompactKafka;
 use crate::context::Context;
 use crate::error::{Attempt, Error};
-use crate::glimpse::KafkaGlimpse;
 use crate::kubernetes;
 
 /// The identity of the context in which KafkaTopics exist.
@@ -41,7 +41,7 @@ impl Origin {
     /// Reads the current origin of a cluster's KafkaTopics in a namespace. Returns `None` if the Kafka resource or the
     /// CRD is gone or being deleted.
     pub(super) async fn read(context: &Context, cluster: &Key, namespace: &str) -> Result<Option<Origin>, Error> {
-        let kafkas: Api<KafkaGlimpse> = Api::namespaced(context.client.clone(), &cluster.0);
+        let kafkas: Api<CompactKafka> = Api::namespaced(context.client.clone(), &cluster.0);
         let kafka =
             standing(kafkas.get(&cluster.1).await).attempt(|| format!("read Kafka {}/{}", cluster.0, cluster.1))?;
         let definitions: Api<CustomResourceDefinition> = Api::all(context.client.clone());

@@ -333,7 +333,7 @@ async fn a_waiting_deletion_is_dropped_when_the_record_is_read_under_a_new_crd()
         "metadata": {"name": "orders", "namespace": NAMESPACE, "uid": "uid", "labels": {names::CLUSTER: "my-cluster"}},
         "status": {"topicName": "orders", "topicId": id.to_string()},
     });
-    let gone = [Arc::new(serde_json::from_value::<TopicGlimpse>(last).unwrap())];
+    let gone = [Arc::new(serde_json::from_value::<CompactTopic>(last).unwrap())];
     assert_eq!(departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().len(), 1);
     server.state().metadata.insert("customresourcedefinitions", json!({"uid": "created again"}));
     let record = load().await;

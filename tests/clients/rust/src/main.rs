@@ -7,7 +7,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer};
 use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().collect();
@@ -19,7 +19,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     settings.set("bootstrap.servers", bootstrap);
     let producer: ThreadedProducer<DefaultProducerContext> =
         settings.clone().set("transactional.id", transactional_id).create()?;
-    producer.init_transactions(PATIENCE)?;
+    producer.init_transactions(TIMEOUT)?;
     settings.set("group.id", group).set("group.protocol", "consumer");
     let consumer: BaseConsumer =
         settings.set("auto.offset.reset", "earliest").set("enable.auto.commit", "false").create()?;
@@ -34,8 +34,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         producer.begin_transaction()?;
         let aborted = BaseRecord::<(), _>::to(to).partition(batch[0].partition()).payload("aborted");
         producer.send(aborted).map_err(|(error, _)| error)?;
-        producer.flush(PATIENCE)?;
-        producer.abort_transaction(PATIENCE)?;
+        producer.flush(TIMEOUT)?;
+        producer.abort_transaction(TIMEOUT)?;
 
         producer.begin_transaction()?;
         let mut ends = TopicPartitionList::new();
@@ -49,7 +49,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             }
             ends.set_partition_offset(from, one.partition(), Offset::Offset(one.offset() + 1))?;
         }
-        producer.send_offsets_to_transaction(&ends, &member, PATIENCE)?;
-        producer.commit_transaction(PATIENCE)?;
+        producer.send_offsets_to_transaction(&ends, &member, TIMEOUT)?;
+        producer.commit_transaction(TIMEOUT)?;
     }
 }

@@ -134,7 +134,7 @@ fn tokens_behave_as_in_apache_kafka_and_each_broker_accepts_those_of_the_other()
     let place = Place::new(folder.path(), &PROPERTIES.lines().collect::<Vec<_>>()).unwrap();
     let tools = Tools::start().unwrap();
     let mut stage = Stage { tools, folder: folder.path(), bootstrap: place.bootstrap(), token: Default::default() };
-    let patience = Duration::from_secs(60);
+    let timeout = Duration::from_secs(60);
 
     let mut ours = place.start_ottla().unwrap();
     for topic in ["of-alice", "of-nobody"] {
@@ -144,12 +144,12 @@ fn tokens_behave_as_in_apache_kafka_and_each_broker_accepts_those_of_the_other()
     stage.allow("User:scheduler --operation CreateTokens --user-principal User:alice");
     stage.allow("User:auditor --operation DescribeTokens --user-principal User:alice");
     stage.issue();
-    ours.terminate(patience).unwrap();
+    ours.terminate(timeout).unwrap();
 
     let mut kafka = place.start_kafka().unwrap();
     stage.play();
     stage.issue();
-    kafka.terminate(patience).unwrap();
+    kafka.terminate(timeout).unwrap();
 
     let _ours = place.start_ottla().unwrap();
     stage.play();

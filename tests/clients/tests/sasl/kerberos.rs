@@ -12,7 +12,7 @@ use ottla_test_clients::place::said;
 use ottla_test_clients::{Client, Record, client};
 
 const SERVICE: &str = "kafka/localhost";
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A broker on which only `User:alice` may do anything. Her Kerberos name is `Alice/laptop`.
 struct Stage {
@@ -70,7 +70,7 @@ impl Stage {
         let mut command = Command::new(OttlaBroker::binary().unwrap());
         command.arg("--config").arg(file).args(["--metrics", &format!("127.0.0.1:{http}")]);
         let mut broker = Process::start("ottla-broker", &mut command, &folder.path().join("broker.log")).unwrap();
-        broker.wait_for_port(port, PATIENCE).unwrap();
+        broker.wait_for_port(port, TIMEOUT).unwrap();
         Stage { kdc, broker, bootstrap: format!("localhost:{port}"), alice, folder }
     }
 
@@ -113,7 +113,7 @@ impl Stage {
     fn refuses(&mut self, keytab: &Path, service: &str, reason: &str) {
         let _kcat =
             Process::start("kcat", &mut self.consumer(keytab, service), &self.folder.path().join("kcat.log")).unwrap();
-        self.broker.wait_for_output(reason, PATIENCE).unwrap();
+        self.broker.wait_for_output(reason, TIMEOUT).unwrap();
     }
 }
 
@@ -126,7 +126,7 @@ fn clients_log_in_with_kerberos_while_the_service_key_changes() {
     assert_eq!(stage.consume(), written);
     for (changes, encryption) in ["aes128-sha1", "aes128-sha2", "aes256-sha2"].into_iter().enumerate() {
         stage.kdc.change_key(SERVICE, "broker.keytab", encryption).unwrap();
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while stage.broker.output().matches("loaded a changed keytab").count() <= changes {
             assert!(Instant::now() < deadline, "{}", stage.broker.output());
             std::thread::sleep(Duration::from_millis(50));
@@ -134,7 +134,7 @@ fn clients_log_in_with_kerberos_while_the_service_key_changes() {
         assert_eq!(stage.consume(), written, "{encryption}");
     }
     std::fs::write(stage.folder.path().join("broker.keytab"), "damaged").unwrap();
-    stage.broker.wait_for_output("the previous keys stay in use", PATIENCE).unwrap();
+    stage.broker.wait_for_output("the previous keys stay in use", TIMEOUT).unwrap();
     stage.produce(Client::Java);
 }
 

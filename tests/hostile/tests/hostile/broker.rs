@@ -15,7 +15,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 
 /// How long to wait for something that must happen.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A broker with one listener for clients, who log in by SASL.
 pub(crate) struct Broker {
@@ -52,7 +52,7 @@ impl Broker {
     pub(crate) fn connect(&self) -> Connection {
         let socket = TcpStream::connect(&self.server.bootstrap).unwrap();
         socket.set_nodelay(true).unwrap();
-        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        socket.set_read_timeout(Some(TIMEOUT)).unwrap();
         let tls = self.tls.clone().map(|tls| ClientConnection::new(tls, "localhost".try_into().unwrap()).unwrap());
         Connection { socket, tls }
     }
@@ -70,7 +70,7 @@ impl Broker {
     }
 
     pub(crate) fn wait_for_log(&self, text: &str) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while !self.server.process.output().contains(text) {
             assert!(Instant::now() < deadline, "no `{text}` in {}", self.server.process.output());
             std::thread::sleep(Duration::from_millis(10));

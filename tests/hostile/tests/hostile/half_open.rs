@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use ottla_test_hostile::requests::{authenticate, handshake};
 use tokio::io::AsyncReadExt;
 
-use crate::broker::{Broker, PATIENCE};
+use crate::broker::{Broker, TIMEOUT};
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
@@ -87,6 +87,6 @@ async fn life(start: Instant, socket: TcpStream) -> Duration {
     socket.set_nonblocking(true).unwrap();
     let mut socket = tokio::net::TcpStream::from_std(socket).unwrap();
     let _closed_or_reset =
-        tokio::time::timeout(PATIENCE, socket.read_to_end(&mut Vec::new())).await.expect("it is closed");
+        tokio::time::timeout(TIMEOUT, socket.read_to_end(&mut Vec::new())).await.expect("it is closed");
     start.elapsed()
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use ottla_test_hostile::requests::{authenticate, create_topic, handshake};
 
-use crate::broker::{Broker, PATIENCE};
+use crate::broker::{Broker, TIMEOUT};
 
 #[test]
 fn unauthenticated_peers_cannot_hold_all_connections() {
@@ -71,7 +71,7 @@ fn new_connections_are_limited_to_the_configured_rates() {
 
     let broker = Broker::start("SASL_PLAINTEXT", "ottla.max.connection.creation.rate.per.ip=2");
     while broker.connect().ask(&handshake("PLAIN", 1)).is_ok() {
-        assert!(start.elapsed() < PATIENCE);
+        assert!(start.elapsed() < TIMEOUT);
     }
     broker.wait_for_log("its address exceeds ottla.max.connection.creation.rate.per.ip");
 }

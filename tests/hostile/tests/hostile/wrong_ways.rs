@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use ottla_test_hostile::requests::{authenticate, frame, handshake};
 use ottla_wire::{ApiKey, MetadataRequest, SaslAuthenticateResponse};
 
-use crate::broker::{Broker, Connection, PATIENCE, read};
+use crate::broker::{Broker, Connection, TIMEOUT, read};
 
 /// A broker, and the attempts that it has rejected.
 struct Gate {
@@ -39,7 +39,7 @@ impl Gate {
         let peer = format!("peer={} ", connection.socket.local_addr().unwrap());
         attempt(&mut connection);
         assert!(!is_in(&mut connection), "{name} gets in");
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let line = loop {
             if let Some(line) = log()[before..].lines().find(|line| line.contains(&peer)) {
                 break line.to_owned();

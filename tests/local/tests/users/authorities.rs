@@ -5,7 +5,7 @@ use std::path::Path;
 use ottla_client::{Admin, ClientError, Settings, Tls};
 use ottla_test_local::Local;
 use ottla_test_local::example::{KAFKA, consume, manifest, produce, start};
-use ottla_test_local::local::{PATIENCE, wait};
+use ottla_test_local::local::{TIMEOUT, wait};
 
 const CLUSTER: &str = "
 apiVersion: kafka.strimzi.io/v1
@@ -53,7 +53,7 @@ fn reach(brokers: &str, [trusted, own]: &[String; 2]) -> Result<(), ClientError>
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         for broker in brokers.split(',') {
             let tls = Some(Tls::new(trusted.as_bytes(), Some(own.as_bytes()))?);
-            let settings = Settings { tls, patience: PATIENCE, ..Settings::default() };
+            let settings = Settings { tls, timeout: TIMEOUT, ..Settings::default() };
             Admin::connect(&[broker.to_owned()], settings).await?.cluster().await?;
         }
         Ok(())

@@ -39,7 +39,7 @@ pub(crate) fn listener(port: u16, authentication: &Value) -> Value {
 
 pub(crate) fn login(mechanism: SaslMechanism, user: &str, password: &str) -> Settings {
     let login = Login { mechanism, user: user.to_owned(), password: Secret::new(password) };
-    Settings { login: Some(login), patience: ottla_test_local::local::PATIENCE, ..Settings::default() }
+    Settings { login: Some(login), timeout: ottla_test_local::local::TIMEOUT, ..Settings::default() }
 }
 
 pub(crate) async fn create(admin: &mut Admin, topic: &str) -> Result<(), ClientError> {

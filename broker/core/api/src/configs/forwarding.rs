@@ -9,7 +9,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::image::{Resource, ResourceType};
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
     AlterConfigsRequest, AlterConfigsResponse, ApiKey, Budget, ErrorCode, IncrementalAlterConfigsRequest,
@@ -75,7 +75,7 @@ fn forward<'m, F: Files>(
     RequestHeader::read_frame(&mut reader)?;
     let begin = reader.position();
     let forwarded = envelope::forward(apis, context, &frame, begin);
-    Ok(Soon::Later(Box::pin(async move {
+    Ok(MaybeReady::Later(Box::pin(async move {
         match forwarded.get().await {
             Answer::Reply(reply) => together(head.throttled(reply.mute_ms), &reply.bytes[4..], answered)
                 .map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),

@@ -10,14 +10,14 @@ use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_config::dynamic::Scope;
 use ottla_metadata::image::Resource;
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use ottla_wire::{AlterConfigsRequest, ApiKey, Budget, IncrementalAlterConfigsRequest, Message};
 
 use super::alter::{changed, changes_of, check_broker, properties, settings_of};
 use crate::answer::{Answer, Answered, Close, Failure};
 use crate::apis::Apis;
 use crate::authorizer::{self, Operation};
-use crate::context::{Context, Late};
+use crate::context::{Context, OwnedContext};
 use crate::request::Body;
 
 pub(crate) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
@@ -25,16 +25,17 @@ pub(crate) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, b
     let begin = body.begin();
     let Some(proposed) = proposed(context, Body::new(body.frame, begin))? else { return apis.hand_over(context, body) };
     let Some(frame) = apis.node.controller.backlog.hold_request(body.frame) else {
-        return Ok(Soon::Now(Answer::Close(Close::Crowded)));
+        return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));
     };
-    let (this, late, checking) = (Arc::clone(apis), Late::of(context), preflight.check(apis.node.config(), proposed));
-    Ok(Soon::Later(Box::pin(async move {
+    let (this, late, checking) =
+        (Arc::clone(apis), OwnedContext::of(context), preflight.check(apis.node.config(), proposed));
+    Ok(MaybeReady::Later(Box::pin(async move {
         let veto = checking.await.err();
         let answered = {
             let known = this.known();
             let context = late.context(this.node.runtime().now(), known.view(&this));
             let answered = this.hand_over(&Context { veto: veto.as_deref(), ..context }, Body::new(&frame, begin));
-            answered.unwrap_or_else(|failure| Soon::Now(Answer::Close(failure.close(late.head))))
+            answered.unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(late.head))))
         };
         drop(frame);
         answered.get().await

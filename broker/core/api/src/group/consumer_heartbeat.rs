@@ -16,7 +16,7 @@ use super::{GroupReply, check_consumer_groups, may, partitions, shortened};
 use crate::answer::{Answered, Failure, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, Late};
+use crate::context::{Context, OwnedContext};
 use crate::response::Encoded;
 
 /// From this version on, members choose their own ids (KIP-1082).
@@ -35,7 +35,7 @@ pub(crate) fn handle<F: Files>(
         return answer(context, Ok(refused(refusal))).map(now::<F>);
     }
     let heartbeat = read(context, request, budget)?;
-    let (this, late) = (Arc::clone(apis), Late::of(context));
+    let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
     let partition = partitions(context.view.image)(&heartbeat.group);
     let reply = async move {
         let ask = |heartbeat| this.node.groups.handle(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)));

@@ -37,13 +37,13 @@ pub(super) struct Question {
     /// `None` for everything that the group has committed.
     partitions: Option<Box<[Partition]>>,
     /// `None` for an administrator.
-    asker: Option<Box<Asker>>,
+    requester: Option<Box<Requester>>,
 }
 
 /// The member id and the member epoch of a request.
-type Asker = (Option<MemberId>, i32);
+type Requester = (Option<MemberId>, i32);
 
-const ADMINISTRATOR: Asker = (None, -1);
+const ADMINISTRATOR: Requester = (None, -1);
 
 /// A group of the request, with the errors that are known without its coordinator.
 #[derive(Clone, Debug)]
@@ -74,8 +74,9 @@ pub(crate) fn handle<F: Files>(
         return answer(context, groups, Vec::new()).map(now::<F>);
     }
     let require_stable = request.require_stable;
-    let questions = questions.into_iter().map(move |Question { group, partitions, asker }| {
-        let (partitions, (member, epoch)) = (partitions.map(Vec::from), asker.map_or(ADMINISTRATOR, |asker| *asker));
+    let questions = questions.into_iter().map(move |Question { group, partitions, requester }| {
+        let (partitions, (member, epoch)) =
+            (partitions.map(Vec::from), requester.map_or(ADMINISTRATOR, |requester| *requester));
         (group.clone(), Request::OffsetFetch { group, partitions, require_stable, member, epoch })
     });
     apis.ask_groups(context, questions, |context, replies| answer(context, groups, replies))
@@ -106,8 +107,8 @@ pub(super) fn read(
             let named = group.topics.as_ref();
             let named =
                 named.map(|named| named.iter().map(|topic| (topic.name, topic.topic_id, topic.partition_indexes)));
-            let asker = (group.member_id.as_deref().map(MemberId::new), group.member_epoch);
-            groups.push(ask(context, &group.group_id, asker, named, &mut questions, budget)?);
+            let requester = (group.member_id.as_deref().map(MemberId::new), group.member_epoch);
+            groups.push(ask(context, &group.group_id, requester, named, &mut questions, budget)?);
         }
     }
     Ok((groups, questions))
@@ -117,7 +118,7 @@ pub(super) fn read(
 fn ask<'a>(
     context: &Context<'_>,
     id: &str,
-    asker: Asker,
+    requester: Requester,
     named: Option<impl Iterator<Item = (Cow<'a, str>, Uuid, Array<'a, i32>)> + Clone>,
     questions: &mut Vec<Question>,
     budget: &mut Budget,
@@ -151,11 +152,11 @@ fn ask<'a>(
         }
     }
     if refusal.is_none() {
-        let asker = (asker != ADMINISTRATOR).then(|| Box::new(asker));
+        let requester = (requester != ADMINISTRATOR).then(|| Box::new(requester));
         questions.push(Question {
             group: GroupId::new(id),
             partitions: (!is_everything).then(|| wanted.into()),
-            asker,
+            requester,
         });
     }
     Ok(Group { id: id.to_owned(), refusal, topics: (!is_everything).then_some(topics) })

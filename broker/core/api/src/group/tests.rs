@@ -15,7 +15,7 @@ use ottla_wire::{
 };
 
 use super::*;
-use crate::authorizer::{Asker, Grounds, Verdict};
+use crate::authorizer::{AuthorizerState, Requester, Verdict};
 use crate::context::View;
 use crate::response::Head;
 use crate::{Authorizer, FixedLoggers, Listener, ListenerRole, NoAudit, Peer, StandardAuthorizer};
@@ -24,11 +24,11 @@ use crate::{Authorizer, FixedLoggers, Listener, ListenerRole, NoAudit, Peer, Sta
 struct AllowNothing;
 
 impl Authorizer for AllowNothing {
-    fn judge<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, _: Operation, _: Resource<'_>) -> Verdict<'g> {
+    fn judge<'g>(&self, _: AuthorizerState<'g>, _: &Requester<'_>, _: Operation, _: Resource<'_>) -> Verdict<'g> {
         Verdict::Default { allows: false }
     }
 
-    fn judge_any_topic<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, _: Operation) -> Verdict<'g> {
+    fn judge_any_topic<'g>(&self, _: AuthorizerState<'g>, _: &Requester<'_>, _: Operation) -> Verdict<'g> {
         Verdict::Default { allows: false }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_transactions::{Producer, Reply, Request};
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use ottla_wire::{ErrorCode, InitProducerIdRequest, InitProducerIdResponse};
 
 use super::{code_for, may};
@@ -30,7 +30,7 @@ pub(crate) fn handle<F: Files>(
     }
     // An idempotent producer always gets a new id, even if it already has one.
     let checked = if may_write(context) { resumes(request) } else { Err(ErrorCode::ClusterAuthorizationFailed) };
-    let id = checked.map_or_else(|code| Soon::Now(Err(code)), |_| apis.node.producer_ids.next());
+    let id = checked.map_or_else(|code| MaybeReady::Now(Err(code)), |_| apis.node.producer_ids.next());
     apis.answer_with(context, id, |context, id| answer(context, id.map(|id| Producer::new(id.0, 0))))
 }
 

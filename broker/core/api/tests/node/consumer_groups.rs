@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use ottla_api::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
+use ottla_api::authorizer::{Authorizer, AuthorizerState, Operation, Requester, Resource, Verdict};
 use ottla_api::{Apis, Hooks};
-use ottla_authorization::policy::{Action, Asking, Caller, Policy, Ruling};
+use ottla_authorization::policy::{Action, Caller, PendingRuling, Policy, Ruling};
 use ottla_waiting::{Disk, Work};
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::update_features_request::FeatureUpdateKey;
@@ -25,11 +25,17 @@ const GROUP: i8 = 32;
 struct HidesSecrets;
 
 impl Authorizer for HidesSecrets {
-    fn judge<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, operation: Operation, on: Resource<'_>) -> Verdict<'g> {
+    fn judge<'g>(
+        &self,
+        _: AuthorizerState<'g>,
+        _: &Requester<'_>,
+        operation: Operation,
+        on: Resource<'_>,
+    ) -> Verdict<'g> {
         Verdict::Default { allows: operation != Operation::Describe || !on.name().ends_with("-secret") }
     }
 
-    fn judge_any_topic<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, _: Operation) -> Verdict<'g> {
+    fn judge_any_topic<'g>(&self, _: AuthorizerState<'g>, _: &Requester<'_>, _: Operation) -> Verdict<'g> {
         Verdict::Default { allows: true }
     }
 }
@@ -42,7 +48,7 @@ impl Policy for Unreachable {
         (action.name.as_deref() == Some("g")).then_some(Ruling::Allow("Cached"))
     }
 
-    fn ask<'a>(&'a self, _: &'a Caller<'a>, _: &'a Action) -> Asking<'a> {
+    fn ask<'a>(&'a self, _: &'a Caller<'a>, _: &'a Action) -> PendingRuling<'a> {
         Box::pin(async { Err(Ruling::Deny("Unavailable")) })
     }
 }

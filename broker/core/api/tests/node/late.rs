@@ -93,7 +93,7 @@ fn a_disk_with_a_long_queue_does_not_hang() {
     }
     for _ in 0..25 {
         racks.world.pass(4000);
-        racks.world.runtime.do_one(Disk(1), Work::Serve);
+        racks.world.runtime.run_one_job(Disk(1), Work::Serve);
         assert_eq!(leader(&racks), Some(NodeId(1)));
     }
     racks.world.pass(30_000);

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use ottla_api::audit::Judged;
+use ottla_api::audit::AuditEvent;
 use ottla_api::{Apis, Audit, Hooks, Listener, ListenerRole};
 use ottla_vocabulary::Duration;
 use ottla_waiting::Runtime;
@@ -240,7 +240,7 @@ fn request_time_is_throttled_by_at_most_a_window_and_never_between_nodes() {
 struct Slow(Simulated);
 
 impl Audit for Slow {
-    fn note(&self, _judged: &Judged<'_>) {
+    fn note(&self, _judged: &AuditEvent<'_>) {
         self.0.pause(self.0.now().instant + Duration::from_millis(500));
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_api::authorizer::{Asker, Grounds, Operation, Resource, Verdict};
+use ottla_api::authorizer::{AuthorizerState, Operation, Requester, Resource, Verdict};
 use ottla_api::{Authorizer, Listener, ListenerRole};
 use ottla_metadata::image::Partition;
 use ottla_vocabulary::{NodeId, PartitionIndex, Uuid};
@@ -222,11 +222,17 @@ fn unregistered_nodes_are_forgotten_unless_they_live() {
 struct NobodyAlters;
 
 impl Authorizer for NobodyAlters {
-    fn judge<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, operation: Operation, _: Resource<'_>) -> Verdict<'g> {
+    fn judge<'g>(
+        &self,
+        _: AuthorizerState<'g>,
+        _: &Requester<'_>,
+        operation: Operation,
+        _: Resource<'_>,
+    ) -> Verdict<'g> {
         Verdict::Default { allows: operation != Operation::Alter }
     }
 
-    fn judge_any_topic<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, _: Operation) -> Verdict<'g> {
+    fn judge_any_topic<'g>(&self, _: AuthorizerState<'g>, _: &Requester<'_>, _: Operation) -> Verdict<'g> {
         Verdict::Open
     }
 }

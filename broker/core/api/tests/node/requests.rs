@@ -6,7 +6,7 @@ use ottla_api::{Close, Listener, ListenerRole};
 use ottla_node::{BootError, Stage};
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence};
-use ottla_waiting::Soon;
+use ottla_waiting::MaybeReady;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::frame::request_frame;
@@ -184,7 +184,7 @@ fn a_fetch_that_is_answered_while_it_begins_to_wait_leaves_nothing_behind() {
                 start.wait();
                 // Hit a different point of the other request in each round.
                 (0..round * 200).for_each(|_| std::hint::spin_loop());
-                assert!(matches!(apis.handle(now, peer, &produce[4..]), Soon::Now(_)));
+                assert!(matches!(apis.handle(now, peer, &produce[4..]), MaybeReady::Now(_)));
             }
         });
         let fetches = (0..ROUNDS).map(|round| {

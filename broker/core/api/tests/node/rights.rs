@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
-use ottla_api::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
+use ottla_api::authorizer::{Authorizer, AuthorizerState, Operation, Requester, Resource, Verdict};
 use ottla_api::{Listener, ListenerRole};
 use ottla_wire::{ErrorCode, Message};
 
@@ -29,11 +29,17 @@ impl Exactly {
 }
 
 impl Authorizer for Exactly {
-    fn judge<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, operation: Operation, on: Resource<'_>) -> Verdict<'g> {
+    fn judge<'g>(
+        &self,
+        _: AuthorizerState<'g>,
+        _: &Requester<'_>,
+        operation: Operation,
+        on: Resource<'_>,
+    ) -> Verdict<'g> {
         self.verdict(&format!("{operation:?} {:?}", on.kind()))
     }
 
-    fn judge_any_topic<'g>(&self, _: Grounds<'g>, _: &Asker<'_>, operation: Operation) -> Verdict<'g> {
+    fn judge_any_topic<'g>(&self, _: AuthorizerState<'g>, _: &Requester<'_>, operation: Operation) -> Verdict<'g> {
         self.verdict(&format!("{operation:?} any Topic"))
     }
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use ottla_api::authorizer::{Asker, Authorizer, Grounds, Operation, Resource, Verdict};
+use ottla_api::authorizer::{Authorizer, AuthorizerState, Operation, Requester, Resource, Verdict};
 use ottla_api::served::{SERVED, is_version_served};
 use ottla_api::{Listener, ListenerRole};
 use ottla_vocabulary::Uuid;
@@ -28,9 +28,9 @@ struct Guard {
 }
 
 impl Guard {
-    fn note(&self, asker: &Asker<'_>, operation: Operation, resource: &str) -> Verdict<'static> {
+    fn note(&self, requester: &Requester<'_>, operation: Operation, resource: &str) -> Verdict<'static> {
         let mut asked = self.asked.lock().unwrap();
-        asked.entry(asker.request).or_default().insert(format!("{operation:?} {resource}"));
+        asked.entry(requester.request).or_default().insert(format!("{operation:?} {resource}"));
         Verdict::Default { allows: self.allows.load(Ordering::Relaxed) }
     }
 }
@@ -39,7 +39,13 @@ impl Guard {
 struct Guarded(Arc<Guard>);
 
 impl Authorizer for Guarded {
-    fn judge<'g>(&self, _: Grounds<'g>, asker: &Asker<'_>, operation: Operation, on: Resource<'_>) -> Verdict<'g> {
+    fn judge<'g>(
+        &self,
+        _: AuthorizerState<'g>,
+        requester: &Requester<'_>,
+        operation: Operation,
+        on: Resource<'_>,
+    ) -> Verdict<'g> {
         let kind = match on {
             Resource::Topic(_) => "topic",
             Resource::Group(_) => "group",
@@ -48,11 +54,16 @@ impl Authorizer for Guarded {
             Resource::DelegationToken(_) => "token",
             Resource::User(_) => "user",
         };
-        self.0.note(asker, operation, kind)
+        self.0.note(requester, operation, kind)
     }
 
-    fn judge_any_topic<'g>(&self, _: Grounds<'g>, asker: &Asker<'_>, operation: Operation) -> Verdict<'g> {
-        self.0.note(asker, operation, "any topic")
+    fn judge_any_topic<'g>(
+        &self,
+        _: AuthorizerState<'g>,
+        requester: &Requester<'_>,
+        operation: Operation,
+    ) -> Verdict<'g> {
+        self.0.note(requester, operation, "any topic")
     }
 }
 

@@ -16,7 +16,7 @@ use ottla_peers::network::Alone;
 use ottla_records::{BatchBuilder, BatchOptions, batches};
 use ottla_vocabulary::{Duration, Instant, Now, Principal, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
 use ottla_waiting::simulation::{Outcome, Simulated};
-use ottla_waiting::{Disk as DiskId, Runtime, Soon, Work};
+use ottla_waiting::{Disk as DiskId, MaybeReady, Runtime, Work};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::frame::request_frame;
@@ -169,11 +169,11 @@ impl World {
 
     pub(crate) fn send_frame(&mut self, frame: &[u8]) -> Came {
         match self.apis.handle(self.now, &self.peer, frame) {
-            Soon::Now(answer) => {
+            MaybeReady::Now(answer) => {
                 self.runtime.run(); // the request's background work
                 self.came(answer)
             }
-            Soon::Later(answer) => {
+            MaybeReady::Later(answer) => {
                 let token = Token(self.waiting.len());
                 self.waiting.push(Some(self.runtime.start(answer)));
                 self.answer(token).unwrap_or(Came::Later(token))

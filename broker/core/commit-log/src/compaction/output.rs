@@ -97,7 +97,7 @@ impl<F: Files> Output<F> {
         }
         self.log.write_at(u64::from(self.size) - self.buffer.len() as u64, &[IoSlice::new(&self.buffer)])?;
         self.buffer.clear();
-        if self.offset_index.0.is_crowded() {
+        if self.offset_index.0.is_buffer_full() {
             self.write_indexes()?;
         }
         // A gigabyte of dirty pages would make the kernel throttle the producers of other partitions.

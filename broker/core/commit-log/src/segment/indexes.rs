@@ -2,7 +2,7 @@
 
 use ottla_vocabulary::Timestamp;
 
-use super::{BatchFacts, Place, Segment};
+use super::{BatchSummary, Place, Segment};
 use crate::files::{FileError, Files, LogFile};
 use crate::layout::{OFFSET_INDEX, TIME_INDEX, segment_path};
 use crate::offset_index::{OffsetIndex, OffsetPosition};
@@ -76,7 +76,7 @@ impl<F: Files> Segment<F> {
         }))
     }
 
-    pub(super) fn note(&mut self, batch: &BatchFacts, index_interval_bytes: u32) {
+    pub(super) fn note(&mut self, batch: &BatchSummary, index_interval_bytes: u32) {
         if self.size == 0 {
             self.first_timestamp = Some(batch.max_timestamp);
         }
@@ -99,7 +99,11 @@ impl<F: Files> Segment<F> {
 
     pub(super) fn make_index_room(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
         let indexes = self.load_indexes(place)?;
-        if indexes.offset.is_crowded() || indexes.time.is_crowded() { self.write_indexes(place) } else { Ok(()) }
+        if indexes.offset.is_buffer_full() || indexes.time.is_buffer_full() {
+            self.write_indexes(place)
+        } else {
+            Ok(())
+        }
     }
 
     /// Writes the indexes as Kafka expects them for a sealed segment: present, trimmed, and with the maximum timestamp
@@ -143,7 +147,7 @@ impl<F: Files> Segment<F> {
     fn try_rebuild_indexes(&mut self, place: Place<'_, F>, size: u32) -> Result<(), FileError> {
         let mut walk = self.walk(place, 0);
         self.begin_rebuild(place)?;
-        while let Some(batch) = walk.next_sound()? {
+        while let Some(batch) = walk.next_valid()? {
             self.note_found(place, &batch)?;
         }
         self.size = size; // garbage at the end stays unreachable: no index entry or scan leads there
@@ -177,7 +181,7 @@ impl<F: Files> Segment<F> {
     pub(crate) fn note_found(&mut self, place: Place<'_, F>, batch: &FoundBatch) -> Result<(), FileError> {
         debug_assert_eq!(batch.position, self.size, "batches are indexed in order");
         self.make_index_room(place)?;
-        self.note(&BatchFacts::of(&batch.header), place.index_interval_bytes);
+        self.note(&BatchSummary::of(&batch.header), place.index_interval_bytes);
         Ok(())
     }
 

@@ -29,7 +29,7 @@ impl<F: Files> Segment<F> {
     /// Scans all headers, and returns whether one of them cannot be parsed.
     fn has_corrupt_header(&mut self, place: Place<'_, F>) -> Result<bool, FileError> {
         let (mut walk, mut end) = (self.walk(place, 0), 0);
-        while let Some(batch) = walk.next_sound()? {
+        while let Some(batch) = walk.next_valid()? {
             end = batch.end();
         }
         Ok(end < u64::from(self.size))
@@ -115,7 +115,7 @@ impl<F: Files> Segment<F> {
         if let Some(first) = self.first_timestamp {
             return Ok(first);
         }
-        let batch = self.walk(place, 0).next_sound()?;
+        let batch = self.walk(place, 0).next_valid()?;
         let first = batch.map_or(Timestamp::NONE, |batch| batch.header.max_timestamp);
         self.first_timestamp = Some(first);
         Ok(first)
@@ -133,13 +133,13 @@ impl<F: Files> Segment<F> {
     }
 
     /// Like [`Segment::largest`], when batches after the last time index entry may have a greater timestamp.
-    pub(super) fn largest_by_walking(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
+    pub(super) fn largest_by_scanning(&mut self, place: Place<'_, F>) -> Result<TimestampOffset, FileError> {
         let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
         let indexes = self.load_indexes(place)?;
         let mut largest = indexes.time.last().unwrap_or(none);
         let from = indexes.offset.at_or_before(largest.offset, &indexes.offset_file)?;
         let mut walk = self.walk(place, from.map_or(0, |entry| entry.position));
-        while let Some(batch) = walk.next_sound()? {
+        while let Some(batch) = walk.next_valid()? {
             if batch.header.max_timestamp > largest.timestamp {
                 let offset = batch.header.last_offset();
                 largest = TimestampOffset { timestamp: batch.header.max_timestamp, offset };

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use ottla_vocabulary::Principal;
 
 use super::policy::{self, PolicyConfig};
-use crate::error::{Complaint, Warning, Warnings};
+use crate::error::{ConfigError, Warning, Warnings};
 use crate::properties::Properties;
 use crate::values::Values;
 
@@ -60,11 +60,11 @@ impl AuthorizationConfig {
 pub(super) fn read(
     values: &Values,
     properties: &Properties,
-    complaints: &mut Vec<Complaint>,
+    problems: &mut Vec<ConfigError>,
     warnings: &mut Warnings,
 ) -> Option<AuthorizationConfig> {
     let class = values.text(CLASS).unwrap_or_default();
-    let policy = policy::read(&class, properties, complaints, warnings);
+    let policy = policy::read(&class, properties, problems, warnings);
     if class.is_empty() {
         let unused = KEYS.iter().filter(|(name, ..)| properties.contains(name));
         warnings.extend(unused.map(|(name, ..)| Warning::new(*name, format!("has no effect without {CLASS}"))));
@@ -77,9 +77,9 @@ pub(super) fn read(
             "Class cannot be found"
         };
         let message = format!("Invalid value {class} for configuration {CLASS}: {why}");
-        complaints.push(Complaint {
+        problems.push(ConfigError {
             allowed: Some([STANDARD, policy::OPA, policy::KEYCLOAK].join(", ")),
-            ..Complaint::new(CLASS, message)
+            ..ConfigError::new(CLASS, message)
         });
     }
     let allows_unmentioned = match properties.get(ALLOW_EVERYONE).map(str::trim) {
@@ -88,7 +88,7 @@ pub(super) fn read(
             let message = format!(
                 "Invalid value {text} for configuration {ALLOW_EVERYONE}: Expected value to be either true or false"
             );
-            complaints.push(Complaint::new(ALLOW_EVERYONE, message));
+            problems.push(ConfigError::new(ALLOW_EVERYONE, message));
             false
         }
         _ => false,
@@ -102,7 +102,7 @@ pub(super) fn read(
                 let why = "expected a string in format principalType:principalName";
                 let message = format!("Invalid value {entry} for configuration {SUPER_USERS}: {why}");
                 let allowed = Some("User:name entries, separated by semicolons".to_owned());
-                complaints.push(Complaint { allowed, ..Complaint::new(SUPER_USERS, message) });
+                problems.push(ConfigError { allowed, ..ConfigError::new(SUPER_USERS, message) });
             }
         }
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Roles;
 use super::listeners::Listeners;
 use crate::endpoint::SecurityProtocol;
-use crate::error::{Complaint, Warning, Warnings};
+use crate::error::{ConfigError, Warning, Warnings};
 use crate::layers::{listener_key, mechanism_key};
 use crate::properties::Properties;
 use crate::value::{Secret, Value};
@@ -35,11 +35,11 @@ pub(super) fn read_each<T>(
     warnings: &mut Warnings,
     needs_them: fn(SecurityProtocol) -> bool,
     read: impl Fn(&mut Keys<'_>, Uses) -> T,
-) -> Result<BTreeMap<String, T>, Vec<Complaint>> {
+) -> Result<BTreeMap<String, T>, Vec<ConfigError>> {
     let served = listeners.all.iter().map(|listener| listener.endpoint.name.clone());
     let reached = reached(roles, listeners);
     let names: BTreeSet<String> = served.chain(reached.iter().cloned()).collect();
-    let (mut found, mut complaints) = (BTreeMap::new(), Vec::new());
+    let (mut found, mut problems) = (BTreeMap::new(), Vec::new());
     for name in names {
         let Some(protocol) = listeners.protocols.get(&name).copied().filter(|one| needs_them(*one)) else { continue };
         let uses = Uses {
@@ -51,11 +51,11 @@ pub(super) fn read_each<T>(
         let mut keys = Keys::of(merged, &name);
         let settings = read(&mut keys, uses);
         // An invalid key without a listener prefix is found for each listener, but reported only once.
-        complaints.extend(keys.complaints.into_iter().filter(|one| !complaints.contains(one)).collect::<Vec<_>>());
+        problems.extend(keys.problems.into_iter().filter(|one| !problems.contains(one)).collect::<Vec<_>>());
         warnings.extend(keys.warnings.into_iter().filter(|one| !warnings.contains(one)).collect::<Vec<_>>());
         found.insert(name, settings);
     }
-    if complaints.is_empty() { Ok(found) } else { Err(complaints) }
+    if problems.is_empty() { Ok(found) } else { Err(problems) }
 }
 
 /// Returns the listeners that this node connects to: the inter-broker listener if it is a broker, and the first
@@ -72,7 +72,7 @@ pub(super) struct Keys<'a> {
     texts: Properties,
     /// The keys set for this listener only: from the name without prefix to the full name.
     own: BTreeMap<String, String>,
-    pub(super) complaints: Vec<Complaint>,
+    pub(super) problems: Vec<ConfigError>,
     pub(super) warnings: Warnings,
 }
 
@@ -91,7 +91,7 @@ impl<'a> Keys<'a> {
         }
         // Values that are invalid by themselves have already been reported.
         let (values, _) = Values::parse(&texts);
-        Keys { listener, values, texts, own, complaints: Vec::new(), warnings: Warnings::new() }
+        Keys { listener, values, texts, own, problems: Vec::new(), warnings: Warnings::new() }
     }
 
     /// Returns the full name under which a key is set.
@@ -146,9 +146,9 @@ impl<'a> Keys<'a> {
     /// Reports a problem with a key. The message continues a sentence that begins with the key's name.
     pub(super) fn refuse(&mut self, base: &str, message: &str) {
         let name = self.name(base);
-        let complaint = Complaint::new(name.clone(), format!("{name} {message}"));
-        if !self.complaints.contains(&complaint) {
-            self.complaints.push(complaint);
+        let problem = ConfigError::new(name.clone(), format!("{name} {message}"));
+        if !self.problems.contains(&problem) {
+            self.problems.push(problem);
         }
     }
 

@@ -1,14 +1,14 @@
 //! Checks settings that bound each other, with Kafka's messages: a group's values lie between a minimum and a maximum,
 //! and heartbeats are more frequent than session timeouts.
 
-use crate::error::Complaint;
+use crate::error::ConfigError;
 use crate::values::Values;
 
 use Relation::{AtLeast, AtMost, Below};
 
 /// Returns a complaint for each violated bound.
-pub(super) fn check(values: &Values) -> Vec<Complaint> {
-    let mut complaints = Vec::new();
+pub(super) fn check(values: &Values) -> Vec<ConfigError> {
+    let mut problems = Vec::new();
     for (left, relation, right) in LIMITS {
         let (a, b) = (values.long(left), values.long(right));
         let (holds, words) = match relation {
@@ -17,20 +17,20 @@ pub(super) fn check(values: &Values) -> Vec<Complaint> {
             Below => (a < b, "less than"),
         };
         if !holds {
-            complaints.push(Complaint::new(*left, format!("{left} must be {words} {right}")));
+            problems.push(ConfigError::new(*left, format!("{left} must be {words} {right}")));
         }
     }
     for (key, known) in ASSIGNORS {
         for name in values.list(key).iter().filter(|name| !known.contains(&name.as_str())) {
             let message = format!("Invalid value {name} for configuration {key}: Class cannot be found");
-            complaints.push(Complaint { allowed: Some(known.join(", ")), ..Complaint::new(*key, message) });
+            problems.push(ConfigError { allowed: Some(known.join(", ")), ..ConfigError::new(*key, message) });
         }
     }
     if let Some(name) = values.text(SELECTOR).filter(|name| *name != RACK_AWARE) {
         let message = format!("Invalid value {name} for configuration {SELECTOR}: Class cannot be found");
-        complaints.push(Complaint { allowed: Some(RACK_AWARE.to_owned()), ..Complaint::new(SELECTOR, message) });
+        problems.push(ConfigError { allowed: Some(RACK_AWARE.to_owned()), ..ConfigError::new(SELECTOR, message) });
     }
-    complaints
+    problems
 }
 
 const SELECTOR: &str = "replica.selector.class";

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use crate::endpoint::{Endpoint, SecurityProtocol};
-use crate::error::Complaint;
+use crate::error::ConfigError;
 use crate::values::Values;
 
 const PROTOCOLS: &str = "listener.security.protocol.map";
@@ -73,7 +73,7 @@ impl Listeners {
     ///
     /// # Errors
     /// If a remaining listener changes its protocol or address.
-    pub fn check_change(&self, changed: &Listeners) -> Result<(), Complaint> {
+    pub fn check_change(&self, changed: &Listeners) -> Result<(), ConfigError> {
         for before in &self.all {
             let name = &before.endpoint.name;
             let (key, what) = match changed.all.iter().find(|after| after.endpoint.name == *name) {
@@ -86,7 +86,7 @@ impl Listeners {
             } else {
                 "remove it and add it again"
             };
-            return Err(Complaint::new(
+            return Err(ConfigError::new(
                 key,
                 format!("{what} cannot be updated for existing listener {name}; {advice}"),
             ));
@@ -95,25 +95,25 @@ impl Listeners {
     }
 
     /// Checks that dynamic settings change neither the fixed listeners nor the protocol of a controller listener.
-    pub(super) fn check_fixed(&self, changed: &Listeners) -> Result<(), Complaint> {
+    pub(super) fn check_fixed(&self, changed: &Listeners) -> Result<(), ConfigError> {
         let mut fixed = self.clone();
         fixed.all.retain(|listener| self.is_fixed(&listener.endpoint.name));
         fixed.check_change(changed)?;
         if let Some(removed) = fixed.all.iter().find(|listener| !changed.all.contains(listener)) {
             let message = format!("Listener {} cannot be removed, because it is advertised", removed.endpoint.name);
-            return Err(Complaint::new("listeners", message));
+            return Err(ConfigError::new("listeners", message));
         }
         let mut controllers = self.controller_names.iter().map(|name| name.to_uppercase());
         controllers.find(|name| self.protocols.get(name) != changed.protocols.get(name)).map_or(Ok(()), |name| {
-            Err(Complaint::new(
+            Err(ConfigError::new(
                 PROTOCOLS,
                 format!("Security protocol cannot be updated for controller listener {name}"),
             ))
         })
     }
 
-    pub(super) fn read(values: &Values) -> Result<Listeners, Vec<Complaint>> {
-        let one = |complaint| vec![complaint];
+    pub(super) fn read(values: &Values) -> Result<Listeners, Vec<ConfigError>> {
+        let one = |problem| vec![problem];
         let controller_names = values.list("controller.listener.names");
         let protocols = protocols(values, &controller_names).map_err(one)?;
         let all = read_list(values, "listeners", &protocols, true).map_err(one)?;
@@ -147,7 +147,7 @@ fn told_to_voters(listener: &Listener) -> Listener {
     told
 }
 
-fn protocols(values: &Values, controller_names: &[String]) -> Result<BTreeMap<String, SecurityProtocol>, Complaint> {
+fn protocols(values: &Values, controller_names: &[String]) -> Result<BTreeMap<String, SecurityProtocol>, ConfigError> {
     const KEY: &str = PROTOCOLS;
     let mut map = BTreeMap::new();
     for entry in values.text(KEY).unwrap_or_default().split(',').filter(|entry| !entry.trim().is_empty()) {
@@ -156,13 +156,13 @@ fn protocols(values: &Values, controller_names: &[String]) -> Result<BTreeMap<St
                 "Error parsing configuration property '{KEY}': {} is not of the form name:protocol",
                 entry.trim()
             );
-            return Err(Complaint::new(KEY, message));
+            return Err(ConfigError::new(KEY, message));
         };
         let Some(protocol) = SecurityProtocol::named(protocol.trim()) else {
             let message = format!("Invalid security protocol `{}` defined in {KEY}", protocol.trim());
-            let mut complaint = Complaint::new(KEY, message);
-            complaint.allowed = Some("PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL".to_owned());
-            return Err(complaint);
+            let mut problem = ConfigError::new(KEY, message);
+            problem.allowed = Some("PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL".to_owned());
+            return Err(problem);
         };
         map.insert(name.trim().to_uppercase(), protocol);
     }
@@ -188,10 +188,10 @@ fn read_list(
     key: &str,
     protocols: &BTreeMap<String, SecurityProtocol>,
     distinct_ports: bool,
-) -> Result<Vec<Listener>, Complaint> {
+) -> Result<Vec<Listener>, ConfigError> {
     let texts = values.list(key);
     let shown = format!("[{}]", texts.join(", "));
-    let refuse = |why: String| Complaint::new(key, format!("Error creating broker listeners from '{shown}': {why}"));
+    let refuse = |why: String| ConfigError::new(key, format!("Error creating broker listeners from '{shown}': {why}"));
     let mut listeners: Vec<Listener> = Vec::new();
     for text in &texts {
         let endpoint = Endpoint::parse(text).map_err(&refuse)?;
@@ -241,19 +241,19 @@ fn check_ports(listeners: &[Listener], shown: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn inter_broker(values: &Values, protocols: &BTreeMap<String, SecurityProtocol>) -> Result<String, Complaint> {
+fn inter_broker(values: &Values, protocols: &BTreeMap<String, SecurityProtocol>) -> Result<String, ConfigError> {
     const NAME: &str = "inter.broker.listener.name";
     const PROTOCOL: &str = "security.inter.broker.protocol";
     match values.text(NAME) {
         Some(_) if values.is_set(PROTOCOL) => {
-            Err(Complaint::new(NAME, format!("Only one of {NAME} and {PROTOCOL} should be set.")))
+            Err(ConfigError::new(NAME, format!("Only one of {NAME} and {PROTOCOL} should be set.")))
         }
         Some(name) if protocols.contains_key(&name.to_uppercase()) => Ok(name.to_uppercase()),
         Some(name) => {
             let name = name.to_uppercase();
             let message =
                 format!("Listener with name {name} defined in {NAME} not found in listener.security.protocol.map.");
-            Err(Complaint::new(NAME, message))
+            Err(ConfigError::new(NAME, message))
         }
         None => Ok(values.text(PROTOCOL).unwrap_or_default()),
     }

@@ -23,8 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_vocabulary::NodeId;
 
 use crate::catalogue;
-use crate::error::{Complaint, ConfigErrors, Warning, Warnings};
-use crate::key::Honoured;
+use crate::error::{ConfigError, ConfigErrors, Warning, Warnings};
+use crate::key::Support;
 use crate::layers::{Layers, bare_key, listener_key};
 use crate::ottla::OttlaConfig;
 use crate::properties::Properties;
@@ -128,7 +128,7 @@ impl BrokerConfig {
     ) -> Result<(BrokerConfig, Warnings), ConfigErrors> {
         let layers = Layers { file: self.layers.file.clone(), cluster, broker };
         let (mut changed, warnings) = BrokerConfig::of_layers(layers)?;
-        self.listeners.check_fixed(&changed.listeners).map_err(|complaint| ConfigErrors(vec![complaint]))?;
+        self.listeners.check_fixed(&changed.listeners).map_err(|problem| ConfigErrors(vec![problem]))?;
         // A node registers once, so a listener that is added later is not advertised, even without
         // `advertised.listeners`. This also keeps the machine's name, which the layers do not have.
         changed.listeners.advertised_broker.clone_from(&self.listeners.advertised_broker);
@@ -140,31 +140,31 @@ impl BrokerConfig {
     fn of_layers(mut layers: Layers) -> Result<(BrokerConfig, Warnings), ConfigErrors> {
         same_node_id(&mut layers.file);
         let (merged, mut warnings) = layers.merged();
-        let (values, mut complaints) = Values::parse(&merged);
+        let (values, mut problems) = Values::parse(&merged);
         warnings.extend(warn_of_keys(&layers.file));
         warnings.extend(providers::warnings(&layers));
-        complaints.extend(Providers::read(&layers.file).err());
-        complaints.extend(check_listener_keys(&layers.file));
-        let ottla = OttlaConfig::read(&merged, &layers.file, &mut complaints);
-        let authorization = authorization::read(&values, &layers.file, &mut complaints, &mut warnings);
+        problems.extend(Providers::read(&layers.file).err());
+        problems.extend(check_listener_keys(&layers.file));
+        let ottla = OttlaConfig::read(&merged, &layers.file, &mut problems);
+        let authorization = authorization::read(&values, &layers.file, &mut problems, &mut warnings);
 
         // An invalid value has been replaced by its default. Cross-check the keys for roles, listeners and the quorum
         // only if each is valid by itself; otherwise one error would cause a cascade.
-        let wrong: BTreeSet<&str> = complaints.iter().map(|complaint| complaint.key.as_str()).collect();
+        let wrong: BTreeSet<&str> = problems.iter().map(|problem| problem.key.as_str()).collect();
         let roles = Roles::read(&values);
         let place = if rules::PLACE_KEYS.iter().any(|key| wrong.contains(key)) {
             Err(Vec::new())
         } else {
             read_listeners(&values, &merged, roles, &mut warnings)
         };
-        complaints.extend(rules::numbers(&values));
-        complaints.extend(limits::check(&values));
+        problems.extend(rules::numbers(&values));
+        problems.extend(limits::check(&values));
         let (listeners, tls, sasl) = match place {
-            Ok(place) if complaints.is_empty() => place,
-            Ok(_) => return Err(ConfigErrors(complaints)),
+            Ok(place) if problems.is_empty() => place,
+            Ok(_) => return Err(ConfigErrors(problems)),
             Err(broken) => {
-                complaints.extend(broken);
-                return Err(ConfigErrors(complaints));
+                problems.extend(broken);
+                return Err(ConfigErrors(problems));
             }
         };
         warnings.sort_by(|a, b| a.key.cmp(&b.key));
@@ -216,14 +216,14 @@ fn read_listeners(
     merged: &Properties,
     roles: Roles,
     warnings: &mut Warnings,
-) -> Result<SecuredListeners, Vec<Complaint>> {
+) -> Result<SecuredListeners, Vec<ConfigError>> {
     let listeners = Listeners::read(values)?;
-    let mut complaints = rules::place(values, roles, &listeners, warnings);
-    let tls = tls::read(merged, roles, &listeners, warnings).map_err(|more| complaints.extend(more));
-    let sasl = sasl::read(merged, roles, &listeners, warnings).map_err(|more| complaints.extend(more));
+    let mut problems = rules::place(values, roles, &listeners, warnings);
+    let tls = tls::read(merged, roles, &listeners, warnings).map_err(|more| problems.extend(more));
+    let sasl = sasl::read(merged, roles, &listeners, warnings).map_err(|more| problems.extend(more));
     match (tls, sasl) {
-        (Ok(tls), Ok(sasl)) if complaints.is_empty() => Ok((listeners, tls, sasl)),
-        _ => Err(complaints),
+        (Ok(tls), Ok(sasl)) if problems.is_empty() => Ok((listeners, tls, sasl)),
+        _ => Err(problems),
     }
 }
 
@@ -242,11 +242,11 @@ fn warn_of_keys(file: &Properties) -> Warnings {
     for (name, text) in file.iter() {
         if let Some(key) = catalogue::broker_key(bare_key(name)) {
             let is_default = key.default.text() == Some(text.trim());
-            match key.honoured {
-                Honoured::NoEffect(why) if !is_default => {
+            match key.support {
+                Support::NoEffect(why) if !is_default => {
                     warnings.push(Warning::new(name, format!("has no effect: {why}")));
                 }
-                Honoured::NotYet(what) if !is_default => {
+                Support::NotYet(what) if !is_default => {
                     warnings.push(Warning::new(name, format!("has no effect yet: {what} is not built")));
                 }
                 _ => {}
@@ -267,17 +267,17 @@ fn is_for_a_plugin(name: &str) -> bool {
 
 /// Validates the values of `listener.name.<name>.<key>`, optionally with a SASL mechanism, by the rules of the bare
 /// key.
-fn check_listener_keys(file: &Properties) -> Vec<Complaint> {
-    let mut complaints = Vec::new();
+fn check_listener_keys(file: &Properties) -> Vec<ConfigError> {
+    let mut problems = Vec::new();
     for (name, text) in file.iter() {
         if listener_key(name).is_some()
             && let Some(key) = catalogue::broker_key(bare_key(name))
-            && let Err(mut complaint) = key.parse(text)
+            && let Err(mut problem) = key.parse(text)
         {
-            complaint.message = complaint.message.replace(key.name, name);
-            name.clone_into(&mut complaint.key);
-            complaints.push(complaint);
+            problem.message = problem.message.replace(key.name, name);
+            name.clone_into(&mut problem.key);
+            problems.push(problem);
         }
     }
-    complaints
+    problems
 }

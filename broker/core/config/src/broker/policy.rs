@@ -4,7 +4,7 @@
 use ottla_vocabulary::Duration;
 
 use super::service::{HttpConfig, Options, ServiceUrl};
-use crate::error::{Complaint, Warning, Warnings};
+use crate::error::{ConfigError, Warning, Warnings};
 use crate::properties::Properties;
 
 /// The class of the plug-in for Open Policy Agent.
@@ -92,7 +92,7 @@ pub fn is_known(name: &str) -> bool {
 pub(super) fn read(
     class: &str,
     properties: &Properties,
-    complaints: &mut Vec<Complaint>,
+    problems: &mut Vec<ConfigError>,
     warnings: &mut Warnings,
 ) -> Option<PolicyConfig> {
     type Reader = fn(&mut Options) -> PolicyConfig;
@@ -109,7 +109,7 @@ pub(super) fn read(
         found = Some(read(&mut options));
         for remark in options.finish() {
             if remark.is_error {
-                complaints.push(Complaint::new(&remark.option, format!("{} {}", remark.option, remark.text)));
+                problems.push(ConfigError::new(&remark.option, format!("{} {}", remark.option, remark.text)));
             } else {
                 warnings.push(Warning::new(remark.option, remark.text));
             }

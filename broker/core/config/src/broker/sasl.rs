@@ -14,7 +14,7 @@ use super::listeners::Listeners;
 use super::oauth::OAuthConfig;
 use super::{BrokerConfig, Roles};
 use crate::endpoint::SecurityProtocol;
-use crate::error::{Complaint, ConfigErrors, Warning, Warnings};
+use crate::error::{ConfigError, ConfigErrors, Warning, Warnings};
 use crate::jaas::LoginModule;
 use crate::layers::{listener_key, mechanism_key};
 use crate::properties::Properties;
@@ -57,7 +57,7 @@ pub(super) fn read(
     roles: Roles,
     listeners: &Listeners,
     warnings: &mut Warnings,
-) -> Result<BTreeMap<String, SaslConfig>, Vec<Complaint>> {
+) -> Result<BTreeMap<String, SaslConfig>, Vec<ConfigError>> {
     let has_several_controllers = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"]
         .iter()
         .any(|key| merged.get(key).is_some_and(|servers| servers.contains(',')));
@@ -87,7 +87,9 @@ pub(super) fn check_providers(changed: &BrokerConfig) -> Result<(), ConfigErrors
         };
         if let Some(why) = why {
             let message = format!("the OAuth settings of {mechanism} on listener {listener} {why}");
-            return Err(ConfigErrors(dynamic.into_iter().map(|name| Complaint::new(name, message.clone())).collect()));
+            return Err(ConfigErrors(
+                dynamic.into_iter().map(|name| ConfigError::new(name, message.clone())).collect(),
+            ));
         }
     }
     Ok(())
@@ -212,7 +214,7 @@ impl Keys<'_> {
                 module_of(mechanism)
             );
             self.refuse(&key, &message);
-        } else if passwords.is_empty() && self.complaints.is_empty() {
+        } else if passwords.is_empty() && self.problems.is_empty() {
             self.warn(&key, "has no option user_<name>, so nobody can log in by PLAIN");
         }
         if !uses.protocol.uses_tls() {
@@ -265,7 +267,7 @@ impl Keys<'_> {
             self.refuse(key, &message);
             return None;
         };
-        if uses.serves && !enabled.contains_key(&mechanism) && self.complaints.is_empty() {
+        if uses.serves && !enabled.contains_key(&mechanism) && self.problems.is_empty() {
             let purpose = if uses.joins_brokers { "inter-broker" } else { "controller" };
             let message = format!("must be included in {ENABLED} when SASL is used for {purpose} communication");
             self.refuse(key, &message);
@@ -283,7 +285,7 @@ impl Keys<'_> {
         let option = |name: &str| module.as_ref().and_then(|module| module.options.get(name)).cloned();
         match (option("username"), option("password")) {
             (Some(user), Some(password)) => Some(Login { mechanism, user: user.reveal().to_owned(), password }),
-            _ if !self.complaints.is_empty() => None,
+            _ if !self.problems.is_empty() => None,
             _ => {
                 let message = format!(
                     "needs the options username and password: this node logs in with them to others at listener {listener}"

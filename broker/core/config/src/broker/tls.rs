@@ -10,7 +10,7 @@ use super::Roles;
 use super::keys::{Keys, Uses, read_each};
 use super::listeners::Listeners;
 use crate::endpoint::SecurityProtocol;
-use crate::error::{Complaint, Warnings};
+use crate::error::{ConfigError, Warnings};
 use crate::principal_rules::PrincipalRules;
 use crate::properties::Properties;
 use crate::value::Secret;
@@ -125,7 +125,7 @@ pub(super) fn read(
     roles: Roles,
     listeners: &Listeners,
     warnings: &mut Warnings,
-) -> Result<BTreeMap<String, TlsConfig>, Vec<Complaint>> {
+) -> Result<BTreeMap<String, TlsConfig>, Vec<ConfigError>> {
     read_each(merged, roles, listeners, warnings, SecurityProtocol::uses_tls, |keys, uses| keys.read_tls(uses))
 }
 
@@ -140,7 +140,7 @@ impl Keys<'_> {
         let keystore = self.keystore();
         let truststore = self.truststore();
         let client_auth = self.client_auth(uses);
-        if self.complaints.is_empty() {
+        if self.problems.is_empty() {
             self.demand_stores(uses, client_auth, keystore.is_some(), truststore.is_some());
         }
         let versions = self.choose("ssl.enabled.protocols", VERSIONS);

@@ -118,7 +118,7 @@ impl TopicConfig {
         for (name, text) in overrides.iter() {
             match catalogue::topic_key(name).map(|key| key.parse(text)) {
                 Some(Ok(value)) => config.take(name, &value),
-                Some(Err(complaint)) => warnings.push(Warning::new(name, format!("ignored: {complaint}"))),
+                Some(Err(problem)) => warnings.push(Warning::new(name, format!("ignored: {problem}"))),
                 None => warnings.push(Warning::new(name, "ignored: no topic configuration has this name")),
             }
         }

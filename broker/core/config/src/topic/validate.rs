@@ -5,7 +5,7 @@
 
 use super::broker_value;
 use crate::catalogue;
-use crate::error::Complaint;
+use crate::error::ConfigError;
 use crate::properties::Properties;
 use crate::value::Value;
 use crate::values::Values;
@@ -14,10 +14,10 @@ use crate::values::Values;
 ///
 /// # Errors
 /// The first problem, with Kafka's message.
-pub fn validate_topic_configs(before: &Properties, after: &Properties, broker: &Values) -> Result<(), Complaint> {
+pub fn validate_topic_configs(before: &Properties, after: &Properties, broker: &Values) -> Result<(), ConfigError> {
     for (name, _) in after.iter() {
         if catalogue::topic_key(name).is_none() {
-            return Err(Complaint::new(name, format!("Unknown topic config name: {name}")));
+            return Err(ConfigError::new(name, format!("Unknown topic config name: {name}")));
         }
     }
     let effective = Effective { after, broker };
@@ -56,28 +56,28 @@ impl Effective<'_> {
     }
 }
 
-fn compaction_lags(effective: &Effective<'_>) -> Result<(), Complaint> {
+fn compaction_lags(effective: &Effective<'_>) -> Result<(), ConfigError> {
     let (least, most) = (effective.number("min.compaction.lag.ms"), effective.number("max.compaction.lag.ms"));
     if most < least {
         let message =
             format!("conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})");
-        return Err(Complaint::new("min.compaction.lag.ms", message));
+        return Err(ConfigError::new("min.compaction.lag.ms", message));
     }
     Ok(())
 }
 
-fn remote_storage(before: &Properties, effective: &Effective<'_>) -> Result<(), Complaint> {
+fn remote_storage(before: &Properties, effective: &Effective<'_>) -> Result<(), ConfigError> {
     const KEY: &str = "remote.storage.enable";
     if effective.is_on(KEY) {
         // Tiered storage is not implemented yet, so respond like a Kafka broker that has it disabled.
-        return Err(Complaint::new(
+        return Err(ConfigError::new(
             KEY,
             "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.",
         ));
     }
     let was_on = before.get(KEY).is_some_and(|text| text.eq_ignore_ascii_case("true"));
     if was_on && !effective.is_on("remote.log.delete.on.disable") {
-        return Err(Complaint::new(
+        return Err(ConfigError::new(
             KEY,
             "It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data \
              and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want \

@@ -203,7 +203,7 @@ fn whole_files_are_accepted_and_refused_as_by_kafka() {
         // Kafka stops at the first error and we report all, so Kafka's must be among ours.
         let agree = match (&theirs, &ours) {
             (Answer::Good(_), Ok(_)) => true,
-            (Answer::Bad(theirs), Err(ours)) => ours.0.iter().any(|complaint| complaint.message == *theirs),
+            (Answer::Bad(theirs), Err(ours)) => ours.0.iter().any(|problem| problem.message == *theirs),
             _ => false,
         };
         if !agree {

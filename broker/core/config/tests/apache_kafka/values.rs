@@ -154,7 +154,7 @@ fn answer(key: &Key, text: &str) -> Answer {
     match key.parse(text) {
         Ok(Value::Secret(secret)) => Answer::Good(Some(secret.reveal().to_owned())),
         Ok(value) => Answer::Good(value.answer()),
-        Err(complaint) => Answer::Bad(complaint.message),
+        Err(problem) => Answer::Bad(problem.message),
     }
 }
 
@@ -195,7 +195,7 @@ fn topic_configurations_are_checked_as_by_kafka() {
         let [before, after] = [before, after].map(|text| Properties::parse(text).expect("no escapes"));
         let ours = match validate_topic_configs(&before, &after, &broker.values) {
             Ok(()) => Answer::Good(Some(String::new())),
-            Err(complaint) => Answer::Bad(complaint.message),
+            Err(problem) => Answer::Bad(problem.message),
         };
         assert_eq!(ours, theirs, "{before} -> {after}");
     }
@@ -234,7 +234,7 @@ fn dynamic_changes_are_checked_as_by_kafka() {
         let scope = if question[1] == "broker" { Scope::Broker } else { Scope::Cluster };
         let ours = match validate_dynamic_configs(&Properties::parse(question[2]).expect("no escapes"), scope) {
             Ok(()) => Answer::Good(Some(String::new())),
-            Err(complaint) => Answer::Bad(complaint.message),
+            Err(problem) => Answer::Bad(problem.message),
         };
         assert_eq!(ours, theirs, "{question:?}");
     }

@@ -11,7 +11,7 @@ use ottla_replicas::produce::ProduceOptions;
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{Now, PartitionIndex, TopicId};
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{BoxFuture, Soon, all, before};
+use ottla_waiting::{BoxFuture, MaybeReady, all, before};
 use ottla_wire::ErrorCode;
 
 use super::{COMMIT_TIMEOUT, Enlistment, Transactions};
@@ -57,10 +57,10 @@ impl<F: Files> Transactions<F> {
             let (partition, first) =
                 (replicas.get(topic, index)?, FirstBatch { producer, sequence: header.base_sequence, version });
             match partition.soon(&self.shared.disks, move |partition| partition.admission(first, now.instant)) {
-                Soon::Now(Ok(admission @ Admission::Open)) => Ok(replicas
+                MaybeReady::Now(Ok(admission @ Admission::Open)) => Ok(replicas
                     .produce(topic, index, bytes, &ProduceOptions { admission, ..options.clone() }, now)
                     .outcome),
-                Soon::Now(Err(refused)) => Err(refused),
+                MaybeReady::Now(Err(refused)) => Err(refused),
                 admission => {
                     let bytes = partition.hold(bytes).ok_or(ErrorCode::RequestTimedOut)?;
                     held.push(Held { place, topic, partition, bytes });
@@ -71,9 +71,9 @@ impl<F: Files> Transactions<F> {
             }
         };
         let outcomes = batches.iter().enumerate().map(|(place, &(topic, index, bytes))| {
-            begin(place, topic, index, bytes).unwrap_or_else(|refused| Soon::Now(Err(refused)))
+            begin(place, topic, index, bytes).unwrap_or_else(|refused| MaybeReady::Now(Err(refused)))
         });
-        let mut outcomes: Vec<Soon<Outcome>> = outcomes.collect();
+        let mut outcomes: Vec<MaybeReady<Outcome>> = outcomes.collect();
         let adds = version.bumps_epoch().then_some(version);
         let (this, enlistment) =
             (self.clone(), Enlistment { id: TransactionalId::new(id), producer, partitions: Vec::new(), adds });
@@ -95,7 +95,7 @@ impl<F: Files> Transactions<F> {
         &self,
         mut enlistment: Enlistment,
         held: &[Held<F>],
-        admissions: Vec<Soon<Admitted>>,
+        admissions: Vec<MaybeReady<Admitted>>,
     ) -> Vec<Admitted> {
         let mut admitted =
             all(admissions.into_iter().map(|one| Box::pin(one.get()) as BoxFuture<Admitted>).collect()).await;
@@ -115,7 +115,13 @@ impl<F: Files> Transactions<F> {
     }
 
     /// Appends a held batch, within the remaining time of a request that arrived at `received`.
-    fn release(&self, held: &Held<F>, admitted: Admitted, options: &ProduceOptions, received: Now) -> Soon<Outcome> {
+    fn release(
+        &self,
+        held: &Held<F>,
+        admitted: Admitted,
+        options: &ProduceOptions,
+        received: Now,
+    ) -> MaybeReady<Outcome> {
         let now = self.shared.disks.runtime().now();
         let timeout = options.timeout.saturating_sub(now.instant.since(received.instant));
         match admitted {
@@ -125,7 +131,7 @@ impl<F: Files> Transactions<F> {
             }
             Err(refused) => {
                 held.partition.count_rejected(&held.bytes);
-                Soon::Now(Err(refused))
+                MaybeReady::Now(Err(refused))
             }
         }
     }

@@ -23,7 +23,7 @@ impl<To> Shard<To> {
 
 impl<To> Group<To> {
     fn beat(&mut self, member: &MemberId, out: &mut Out<'_, To>) -> ErrorCode {
-        self.hear(member, out);
+        self.restart_session(member, out);
         match self.state {
             State::Empty => ErrorCode::UnknownMemberId,
             State::PreparingRebalance => ErrorCode::RebalanceInProgress,
@@ -32,7 +32,7 @@ impl<To> Group<To> {
     }
 
     /// Restarts a member's session timeout.
-    pub(crate) fn hear(&mut self, member: &MemberId, out: &mut Out<'_, To>) {
+    pub(crate) fn restart_session(&mut self, member: &MemberId, out: &mut Out<'_, To>) {
         if let Some(member) = self.members.get_mut(member) {
             member.heard(&self.id, out);
         }

@@ -251,7 +251,7 @@ impl<To> Group<To> {
         let led = self.is_leader(&old);
         self.rename(&old, &new, out);
         let member = self.members.get_mut(&new).expect("the member was just renamed");
-        member.come_back(&join);
+        member.update_on_rejoin(&join);
         member.heard(&self.id, out);
         let mut joined = self.joined(&new, join.can_skip_assignment);
         if led && !join.can_skip_assignment {

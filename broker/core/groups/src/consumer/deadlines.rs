@@ -66,12 +66,12 @@ impl<To> Shard<To> {
         let members: Vec<(MemberId, Step)> =
             group.members().map(|(member, _)| (member.clone(), step(member))).collect();
         for (member, step) in members {
-            self.hear_member(now, id, &member, step);
+            self.touch_member(now, id, &member, step);
         }
     }
 
     /// Restarts a member's session and updates its rebalance deadline.
-    pub(super) fn hear_member(&mut self, now: Now, id: &GroupId, member: &MemberId, step: Step) {
+    pub(super) fn touch_member(&mut self, now: Now, id: &GroupId, member: &MemberId, step: Step) {
         let Some(group) = self.consumers.get_mut(id) else { return };
         let Some(profile) = group.member(member) else { return };
         let session_timeout = match &profile.classic {

@@ -74,7 +74,7 @@ impl<To> Shard<To> {
             None => {}
         }
         if let Some((member, step)) = heard {
-            self.hear_member(now, &id, &member, step);
+            self.touch_member(now, &id, &member, step);
         }
         let Some(group) = self.consumers.get_mut(&id) else { return };
         if !records.is_empty() {
@@ -89,7 +89,7 @@ impl<To> Shard<To> {
     /// Runs if the append failed. The member's session is still restarted, but its step remains pending.
     pub(crate) fn abandon(&mut self, now: Now, finish: &Finish) {
         if let Some((member, _)) = &finish.heard {
-            self.hear_member(now, &finish.group, member, Step::Unchanged);
+            self.touch_member(now, &finish.group, member, Step::Unchanged);
         }
     }
 

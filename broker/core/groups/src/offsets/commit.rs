@@ -26,7 +26,7 @@ impl<To> Shard<To> {
             return Decision::reply(request.offsets.into_iter().map(|(partition, _)| (partition, error)).collect());
         }
         // A commit also counts as a heartbeat.
-        self.with_group(now, &request.who.group, |group, out| group.hear(&request.who.member, out));
+        self.with_group(now, &request.who.group, |group, out| group.restart_session(&request.who.member, out));
         // Despite its name, Kafka's limit counts the UTF-16 units of a Java string, not bytes.
         let metadata_units_max = self.settings.offset_metadata_bytes_max;
         let mut records = Vec::new();

@@ -10,7 +10,7 @@ use crate::consumer::ConsumerGroup;
 use crate::group::State;
 use crate::record::Record;
 use crate::request::{Partition, Reply};
-use crate::shard::{Action, Purpose, Shard, Then};
+use crate::shard::{Action, Continuation, Purpose, Shard};
 
 /// An upper bound of a tombstone's size in a batch, excluding its key.
 const TOMBSTONE_OVERHEAD_BYTES: usize = 20;
@@ -114,7 +114,7 @@ impl<To> Shard<To> {
     /// Returns the appends for tombstones that no request waits for.
     pub(super) fn tombstone_batches(&self, tombstones: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
         let batches = self.split_tombstones(tombstones);
-        batches.into_iter().map(|records| Action::Append { records, then: Then(purpose()) }).collect()
+        batches.into_iter().map(|records| Action::Append { records, then: Continuation(purpose()) }).collect()
     }
 
     /// Splits tombstones into batches of half of `max.message.bytes`.

@@ -11,7 +11,7 @@ use super::{Command, Controller, id};
 impl Controller {
     /// Closes a broker's heartbeat connection.
     pub(super) fn disconnected(&mut self, command: &Command<'_>) -> Vec<String> {
-        self.sessions.hasten(command.about_node(), Duration::from_millis(500), self.now);
+        self.sessions.expire_early(command.about_node(), Duration::from_millis(500), self.now);
         vec![]
     }
 

@@ -60,7 +60,7 @@ impl<F: Files> Broker<F> {
         let mut told = None;
         loop {
             let (sent, interval) = (self.now(), self.view.config().session.heartbeat_interval);
-            let failed = self.life.look(|life| life.offline.len());
+            let failed = self.life.read(|life| life.offline.len());
             let cordoned = self.cordoned_directories();
             let (request, asked) = (self.heartbeat(epoch), self.controller.active());
             let shown = Offset(request.current_metadata_offset + 1);
@@ -138,7 +138,7 @@ impl<F: Files> Broker<F> {
                 || (life.stage == Stage::Starting && !heard.is_fenced)
                 || offline.iter().any(|id| life.offline.get(id) == Some(&false))
         };
-        if self.life.look(is_news) {
+        if self.life.read(is_news) {
             self.change(|life| {
                 life.offline.extend(offline.iter().map(|id| (*id, true)));
                 life.may_stop |= heard.should_shut_down;
@@ -181,19 +181,19 @@ impl<F: Files> Broker<F> {
     /// Returns the previous broker epoch if no data was lost since, which keeps this broker's replicas eligible for
     /// leadership.
     fn former_epoch(&self) -> Option<BrokerEpoch> {
-        let past_lives = self.past_lives.as_ref().filter(|_| !self.replicas.has_lost())?;
+        let past_incarnations = self.past_incarnations.as_ref().filter(|_| !self.replicas.has_lost())?;
         let image = self.view.image();
         if self.lacks_a_directory(&image) {
             return None;
         }
         let known = image.cluster.broker(self.view.identity.node_id);
-        let is_past = |epoch, incarnation| past_lives.iter().all(|lives| lives.contain(epoch, incarnation));
+        let is_past = |epoch, incarnation| past_incarnations.iter().all(|lives| lives.contain(epoch, incarnation));
         match known {
             Some(known) if is_past(known.epoch, known.incarnation) => Some(known.epoch),
             // The local metadata may not contain that registration yet.
             _ => {
-                let stopped = past_lives.first()?.stopped?;
-                past_lives.iter().all(|lives| lives.stopped == Some(stopped)).then_some(stopped)
+                let stopped = past_incarnations.first()?.stopped?;
+                past_incarnations.iter().all(|lives| lives.stopped == Some(stopped)).then_some(stopped)
             }
         }
     }
@@ -218,7 +218,7 @@ impl<F: Files> Broker<F> {
     fn heartbeat(&self, epoch: BrokerEpoch) -> BrokerHeartbeatRequest<'static> {
         let image = self.view.image();
         let offline: Vec<Uuid> = match image.features.metadata_version().has_directories() {
-            true => self.life.look(|life| life.offline.keys().copied().collect()),
+            true => self.life.read(|life| life.offline.keys().copied().collect()),
             false => Vec::new(),
         };
         let cordoned = match image.features.metadata_version().has_cordoned_directories() {
@@ -232,7 +232,7 @@ impl<F: Files> Broker<F> {
             broker_id: self.view.identity.node_id.0,
             broker_epoch: epoch.0,
             current_metadata_offset: image.end.0 - 1,
-            want_fence: self.replicas.must_hand_over(&self.life.look(|life| life.hanging.clone())),
+            want_fence: self.replicas.must_hand_over(&self.life.read(|life| life.hanging.clone())),
             want_shut_down: Stage::PendingControlledShutdown <= self.stage(),
             offline_log_dirs: offline.into(),
         }

@@ -127,7 +127,7 @@ impl Quorum {
     ) {
         let mut refusal = self.refuse_leader(leader, epoch);
         if refusal.is_none() {
-            self.hear_of(step, Standing { epoch, leader: Some(leader) });
+            self.learn_of(step, Standing { epoch, leader: Some(leader) });
             refusal = voter.filter(|voter| !voter.matches(&self.own.key)).map(|_| Refusal::InvalidVoterKey);
         }
         step.actions.push(Action::Answer(Answer::Epoch(self.standing(), refusal)));
@@ -142,7 +142,7 @@ impl Quorum {
     ) {
         let refusal = self.refuse_leader(leader, epoch);
         if refusal.is_none() {
-            self.hear_of(step, Standing { epoch, leader: Some(leader) });
+            self.learn_of(step, Standing { epoch, leader: Some(leader) });
             let own = self.own.key;
             if let Role::Follower(follower) = &mut self.role
                 && follower.leader == leader
@@ -181,16 +181,16 @@ impl Quorum {
             let risen = leader.on_fetch(step.now, request.replica, request.offset, wait);
             self.raise_high_watermark(step, risen);
         } else {
-            leader.on_sign_of_life(step.now.instant, request.replica, wait);
+            leader.on_contact(step.now.instant, request.replica, wait);
         }
-        let answer = Answer::Fetch(self.standing(), Ok((self.told_high_watermark(), continuity)));
+        let answer = Answer::Fetch(self.standing(), Ok((self.reported_high_watermark(), continuity)));
         step.actions.push(Action::Answer(answer));
     }
 
     pub(super) fn on_snapshot_request(&mut self, step: &mut Step<'_, impl LogView>, replica: ReplicaKey) {
         let wait = self.check_quorum_wait();
         if let Role::Leader(leader) = &mut self.role {
-            leader.on_sign_of_life(step.now.instant, replica, wait);
+            leader.on_contact(step.now.instant, replica, wait);
         }
     }
 

@@ -56,7 +56,7 @@ impl Quorum {
             votes: Votes::new(&self.voters, self.own.key.id),
             election_at: self.draw_election(step),
         });
-        self.canvass_or_win(step);
+        self.request_votes_or_win(step);
     }
 
     pub(super) fn become_candidate(&mut self, step: &mut Step<'_, impl LogView>) {
@@ -65,7 +65,7 @@ impl Quorum {
         self.role = Role::Candidate(Candidate { votes, election_at: self.draw_election(step) });
         self.persist(step);
         step.actions.push(Action::LeaderChanged(self.standing()));
-        self.canvass_or_win(step);
+        self.request_votes_or_win(step);
     }
 
     pub(super) fn become_leader(&mut self, step: &mut Step<'_, impl LogView>) {
@@ -89,7 +89,7 @@ impl Quorum {
     }
 
     /// Requests votes from the other voters, or proceeds immediately if this replica's own vote is enough.
-    pub(super) fn canvass_or_win(&mut self, step: &mut Step<'_, impl LogView>) {
+    pub(super) fn request_votes_or_win(&mut self, step: &mut Step<'_, impl LogView>) {
         let (won, pre_vote) = match &self.role {
             Role::Prospective(role) => (role.votes.is_won(), true),
             Role::Candidate(role) => (role.votes.is_won(), false),
@@ -140,19 +140,19 @@ impl Quorum {
         }
         let overtaken = matches!(refusal, Some(Refusal::FencedLeaderEpoch | Refusal::NotLeaderOrFollower));
         if self.epoch < standing.epoch || overtaken {
-            self.hear_of(step, standing);
+            self.learn_of(step, standing);
             return true;
         }
         // A replica that remembers the leader's id from before a restart, but not its address, follows it when it next
         // responds.
         if self.leader().is_none() || matches!(self.role, Role::Unattached(_)) {
-            self.hear_of(step, standing);
+            self.learn_of(step, standing);
         }
         false
     }
 
     /// Follows a newly learned leader, or enters a newer epoch.
-    pub(super) fn hear_of(&mut self, step: &mut Step<'_, impl LogView>, standing: Standing) {
+    pub(super) fn learn_of(&mut self, step: &mut Step<'_, impl LogView>, standing: Standing) {
         let leader = standing.leader.filter(|leader| *leader != self.own.key.id);
         if self.epoch < standing.epoch {
             match leader {

@@ -110,12 +110,12 @@ impl Leader {
         let leader_end = self.replica_mut(own).end;
         self.forget_idle_observers(now.instant);
         self.replica_mut(replica).on_fetch(now, offset, leader_end);
-        if self.on_sign_of_life(now.instant, replica, wait) { self.raise_high_watermark() } else { None }
+        if self.on_contact(now.instant, replica, wait) { self.raise_high_watermark() } else { None }
     }
 
     /// Records that a replica recognizes this leader, which continues while a majority of voters does. Returns whether
     /// the replica is a voter.
-    pub(crate) fn on_sign_of_life(&mut self, now: Instant, replica: ReplicaKey, wait: Duration) -> bool {
+    pub(crate) fn on_contact(&mut self, now: Instant, replica: ReplicaKey, wait: Duration) -> bool {
         let votes = self.voters.get(&replica.id).is_some_and(|voter| voter.key.matches(&replica));
         if votes && replica.id != self.own.id {
             self.fetched.insert(replica.id);

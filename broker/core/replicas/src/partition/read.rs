@@ -164,7 +164,7 @@ impl<F: Files> Partition<F> {
     pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched<F>> {
         let isolation = scope.isolation;
         let appended = self.appended.seen(); // taken first, so that no later append is missed
-        let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
+        let (standing, seen) = self.standing.read_and_mark(|standing, _| *standing);
         let (end, last_epoch) = match isolation {
             Isolation::Replicate => (standing.log_end, standing.last_epoch),
             Isolation::ReadUncommitted | Isolation::ReadCommitted => (seen.mark, LeaderEpoch::NONE),
@@ -183,7 +183,7 @@ impl<F: Files> Partition<F> {
 
     /// Returns the response for a partition that was not read in time.
     pub(crate) fn unread(&self) -> Read {
-        let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
+        let (standing, seen) = self.standing.read_and_mark(|standing, _| *standing);
         match standing.phase {
             Phase::Open | Phase::Opening => standing.empty(seen.mark),
             Phase::Refused | Phase::Closed => Read::failed(standing.absence()),
@@ -245,7 +245,7 @@ impl<F: Files> Partition<F> {
         let isolation = scope.isolation;
         self.log.with(|slot| {
             let appended = self.appended.seen();
-            let (standing, seen) = self.standing.look_closely(|standing, _| *standing);
+            let (standing, seen) = self.standing.read_and_mark(|standing, _| *standing);
             let seen = if isolation == Isolation::Replicate { appended } else { seen };
             let role = standing.role;
             if let Err(code) = self.check_reader(&standing, asked.current_epoch, scope) {

@@ -85,7 +85,7 @@ pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>
             let end = divergence_point(&copy.log, (*epoch, *end));
             copy.log.truncate_unchecked(end, now)?;
         }
-        Lacking::Start(start) => copy.log.start_anew_unchecked(*start, now)?,
+        Lacking::Start(start) => copy.log.reset_to_unchecked(*start, now)?,
     }
     Ok(())
 }

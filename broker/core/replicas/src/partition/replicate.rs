@@ -94,11 +94,11 @@ impl<F: Files> Partition<F> {
                 kept.found_end = kept.found_end.min(kept.log.log_end());
             } else if copied.is_out_of_range {
                 tracing::info!(partition = %self.name, start = copied.log_start.0, "restarting the log at the leader's log start offset");
-                recovery_points.start_anew(&self.name, log, copied.log_start, now)?;
+                recovery_points.reset_to(&self.name, log, copied.log_start, now)?;
                 kept.found_end = Offset::ZERO;
             } else {
                 if let Some(start) = log.start_for(copied.records) {
-                    recovery_points.start_anew(&self.name, log, start, now)?;
+                    recovery_points.reset_to(&self.name, log, start, now)?;
                 }
                 kept.rolled |= log.append_replicated(copied.records, now)?;
                 log.advance_high_watermark(copied.high_watermark);
@@ -113,7 +113,7 @@ impl<F: Files> Partition<F> {
             }
             // Truncated offsets may be reused for other records, so the mark that producers wait on must move back.
             let committed = kept.log.high_watermark();
-            Ok(Some((is_due, woken.and(self.standing.begin_anew(committed, |_| ()).1))))
+            Ok(Some((is_due, woken.and(self.standing.reset_and_wake(committed, |_| ()).1))))
         });
         match taken {
             Ok(Some((mut is_due, woken))) => {
@@ -140,7 +140,7 @@ impl<F: Files> Partition<F> {
 impl<F: Files> Partition<F> {
     /// Handles a fetch of a follower, which can raise the high watermark. Returns the high watermark.
     pub(crate) fn on_follower(self: &Arc<Self>, disks: &Disks, follower: Follower, asked: &PartitionRequest) -> Seen {
-        let (standing, seen) = self.look_closely();
+        let (standing, seen) = self.read_and_mark();
         let now = disks.runtime().now().instant;
         let (committed, start) = self.followers.with(|followers| {
             followers.on_fetch(follower, asked, (standing.led_from(), standing.log_end), now);
@@ -179,7 +179,7 @@ impl<F: Files> Partition<F> {
         lag_max: Duration,
         is_eligible: impl Fn(NodeId, Option<BrokerEpoch>) -> bool,
     ) -> Option<InSync> {
-        let (now, (standing, seen)) = (disks.runtime().now().instant, self.look_closely());
+        let (now, (standing, seen)) = (disks.runtime().now().instant, self.read_and_mark());
         if !standing.role.is_leader || standing.role.replicas < 2 || standing.phase != Phase::Open {
             return None;
         }

@@ -140,12 +140,12 @@ impl<F: Files> Partition<F> {
 
     /// Returns whether the leader has accepted an offset.
     pub(crate) fn is_accepted(&self, last_offset: Offset) -> bool {
-        self.standing.look(|standing| last_offset < standing.accepted)
+        self.standing.read(|standing| last_offset < standing.accepted)
     }
 
     /// Returns whether an offset is committed, and the leadership that began in `led_since` still holds.
     pub fn is_committed(&self, last_offset: Offset, led_since: LeaderEpoch) -> bool {
-        let (role, seen) = self.standing.look_closely(|standing, _| standing.role);
+        let (role, seen) = self.standing.read_and_mark(|standing, _| standing.role);
         role.is_leader && role.led_since == led_since && last_offset < seen.mark
     }
 }

@@ -224,7 +224,7 @@ impl<F: Files> Partition<F> {
             })?;
             let _ = self.show(kept);
             // Wakes waiting fetches whose offsets are now out of range.
-            Ok((start, self.standing.turn(|_| ()).1))
+            Ok((start, self.standing.update_and_wake(|_| ()).1))
         })?;
         drop(woken);
         Ok(start)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{Act, Checkpoint, FileError, Files, LogPositions, past_lives};
+use ottla_commit_log::{Checkpoint, FileError, FileOperation, Files, LogPositions, past_incarnations};
 use ottla_vocabulary::{BrokerEpoch, TopicPartition};
 use ottla_waiting::{BoxFuture, Work, all};
 
@@ -39,7 +39,8 @@ impl<F: Files> Replicas<F> {
         let closed = all(closing.collect()).await;
         let mut outcome = closed.iter().find_map(|(_, logs)| logs.failure.clone()).map_or(Ok(()), Err);
         // If one disk may have lost data, no directory may claim that this broker lost nothing.
-        let has_lost = closed.iter().any(|(_, logs)| logs.failure.as_ref().is_some_and(|error| error.act == Act::Sync));
+        let has_lost =
+            closed.iter().any(|(_, logs)| logs.failure.as_ref().is_some_and(|error| error.act == FileOperation::Sync));
         let epoch = if has_lost { BrokerEpoch(-1) } else { epoch };
         if has_lost {
             self.forget_lives();
@@ -73,7 +74,7 @@ impl<F: Files> Replicas<F> {
                 Err(error) => {
                     tracing::error!(partition = %partition.name, "close the log: {error}");
                     // A failed sync takes precedence over other errors.
-                    if closed.failure.is_none() || error.act == Act::Sync {
+                    if closed.failure.is_none() || error.act == FileOperation::Sync {
                         closed.failure = Some(error);
                     }
                 }
@@ -112,7 +113,7 @@ impl<F: Files> Replicas<F> {
         for place in self.opened_directories() {
             let (files, path) = (self.files.clone(), self.directories[place].path.clone());
             self.disks.queue(self.directories[place].disk, Work::Arrange, move || {
-                let _refused = past_lives::forget(&files, &path);
+                let _refused = past_incarnations::forget(&files, &path);
             });
         }
     }

@@ -4,7 +4,7 @@ use ottla_vocabulary::{Login, ScramMechanism, Secret};
 
 use super::message::{Attributes, decode, encode, escape, text};
 use crate::credential::{ITERATIONS_MIN, salted_password};
-use crate::digest::{equal, exclusive_or, hash, keyed_hash};
+use crate::digest::{equal, hash, keyed_hash, xor};
 use crate::error::SaslError;
 
 /// The highest iteration count that a server may demand: a quarter of a second of work. Kafka allows 16,384 for new
@@ -64,7 +64,7 @@ impl Begun {
         let sign = |key: &[u8]| keyed_hash(self.mechanism, key, transcript.as_bytes());
         let client_key = keyed_hash(self.mechanism, &salted, b"Client Key");
         let signature = sign(&hash(self.mechanism, &client_key));
-        let proof = exclusive_or(&client_key, &signature).expect("both are hashes of one function");
+        let proof = xor(&client_key, &signature).expect("both are hashes of one function");
         let server_signature = sign(&keyed_hash(self.mechanism, &salted, b"Server Key"));
         Ok((format!("{proven},p={}", encode(&proof)).into_bytes(), Proven { server_signature }))
     }

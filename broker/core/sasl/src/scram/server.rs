@@ -4,7 +4,7 @@ use ottla_vocabulary::ScramMechanism;
 
 use super::message::{Attributes, decode, encode, text, unescape};
 use crate::credential::Credential;
-use crate::digest::{equal, exclusive_or, hash, keyed_hash};
+use crate::digest::{equal, hash, keyed_hash, xor};
 use crate::error::SaslError;
 
 /// A client's first message.
@@ -126,7 +126,7 @@ impl Challenged {
         let proof = decode(proof, "the client's proof is not valid base64")?;
         let transcript = format!("{},{proven}", self.transcript);
         let sign = |key: &[u8]| keyed_hash(self.mechanism, key, transcript.as_bytes());
-        let client_key = exclusive_or(&sign(&self.stored_key), &proof);
+        let client_key = xor(&sign(&self.stored_key), &proof);
         let client_key = client_key.ok_or(SaslError::Malformed("the client's proof has a wrong length"))?;
         if !equal(&hash(self.mechanism, &client_key), &self.stored_key) {
             return Err(SaslError::WrongCredentials);

@@ -4,7 +4,7 @@ use std::io::IoSlice;
 use std::ops::Range;
 use std::path::Path;
 
-use ottla_commit_log::{Act, Descriptor, Entry, Facts, FileError, FileFault, Files, LogFile};
+use ottla_commit_log::{Descriptor, Entry, FileError, FileFault, FileMetadata, FileOperation, Files, LogFile};
 use ottla_vocabulary::Timestamp;
 
 use super::{SimulatedDescriptor, SimulatedDisk, SimulatedFile, SimulatedLock};
@@ -20,7 +20,7 @@ impl Files for SimulatedDisk {
     }
 
     fn create(&self, path: &Path) -> Result<SimulatedFile, FileError> {
-        self.change(Act::Create, path, |state, fault| {
+        self.change(FileOperation::Create, path, |state, fault| {
             let has_folder = path.parent().is_none_or(|folder| state.image.name(folder) == Some(Name::Folder));
             if !has_folder {
                 return Err(FileFault::NotFound);
@@ -42,19 +42,21 @@ impl Files for SimulatedDisk {
         Ok(self.file(path))
     }
 
-    fn facts(&self, path: &Path) -> Result<Option<Facts>, FileError> {
-        self.look(Act::Measure, path, |state| {
+    fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError> {
+        self.look(FileOperation::Measure, path, |state| {
             Ok(state.image.name(path).map(|name| match name {
-                Name::Folder => Facts { is_folder: true, length: 0, modified: Timestamp(0) },
-                Name::File(inode) => {
-                    Facts { is_folder: false, length: state.image.length(inode), modified: state.image.modified(inode) }
-                }
+                Name::Folder => FileMetadata { is_folder: true, length: 0, modified: Timestamp(0) },
+                Name::File(inode) => FileMetadata {
+                    is_folder: false,
+                    length: state.image.length(inode),
+                    modified: state.image.modified(inode),
+                },
             }))
         })
     }
 
     fn list(&self, folder: &Path) -> Result<Vec<Entry>, FileError> {
-        self.look(Act::List, folder, |state| {
+        self.look(FileOperation::List, folder, |state| {
             if state.image.name(folder) != Some(Name::Folder) {
                 return Err(FileFault::NotFound);
             }
@@ -70,21 +72,21 @@ impl Files for SimulatedDisk {
         if self.facts(path)?.is_some() {
             return Ok(());
         }
-        self.change_names(Act::Create, path, |state| state.image.create_folder(path))
+        self.change_names(FileOperation::Create, path, |state| state.image.create_folder(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), FileError> {
         if self.facts(from)?.is_none() {
-            return Err(FileError::new(Act::Rename, from, FileFault::NotFound));
+            return Err(FileError::new(FileOperation::Rename, from, FileFault::NotFound));
         }
-        self.change_names(Act::Rename, from, |state| state.image.rename(from, to))
+        self.change_names(FileOperation::Rename, from, |state| state.image.rename(from, to))
     }
 
     fn remove(&self, path: &Path) -> Result<(), FileError> {
         if self.facts(path)?.is_none() {
             return Ok(());
         }
-        self.change_names(Act::Remove, path, |state| state.image.remove(path))
+        self.change_names(FileOperation::Remove, path, |state| state.image.remove(path))
     }
 
     fn remove_folder(&self, path: &Path) -> Result<(), FileError> {
@@ -92,7 +94,7 @@ impl Files for SimulatedDisk {
     }
 
     fn sync_folder(&self, folder: &Path) -> Result<(), FileError> {
-        self.change(Act::Sync, folder, |state, fault| {
+        self.change(FileOperation::Sync, folder, |state, fault| {
             if state.image.name(folder) != Some(Name::Folder) {
                 return Err(FileFault::NotFound);
             }
@@ -112,7 +114,7 @@ impl Files for SimulatedDisk {
             self.create(path)?;
         }
         if !self.state.lock().locks.insert(path.to_owned()) {
-            return Err(FileError::new(Act::Lock, path, FileFault::Locked));
+            return Err(FileError::new(FileOperation::Lock, path, FileFault::Locked));
         }
         Ok(SimulatedLock { disk: self.clone(), path: path.to_owned() })
     }
@@ -133,7 +135,7 @@ impl LogFile for SimulatedFile {
 
     fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError> {
         let mut bytes: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
-        self.disk.change(Act::Write, &self.path, |state, fault| {
+        self.disk.change(FileOperation::Write, &self.path, |state, fault| {
             let inode = state.image.inode(&self.path).ok_or(FileFault::NotFound)?;
             state.faults.tamper(&self.path, &mut bytes);
             state.write(inode, position, &bytes, fault)
@@ -151,14 +153,14 @@ impl LogFile for SimulatedFile {
     }
 
     fn length(&self) -> Result<u64, FileError> {
-        self.disk.look(Act::Measure, &self.path, |state| {
+        self.disk.look(FileOperation::Measure, &self.path, |state| {
             let inode = state.image.inode(&self.path).ok_or(FileFault::NotFound)?;
             Ok(state.image.length(inode))
         })
     }
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
-        self.disk.change(Act::Truncate, &self.path, |state, fault| {
+        self.disk.change(FileOperation::Truncate, &self.path, |state, fault| {
             let inode = state.image.inode(&self.path).ok_or(FileFault::NotFound)?;
             if fault.is_none() || (fault == Some(Fault::PowerLoss) && state.random.percent(50)) {
                 state.image.truncate(inode, length);
@@ -174,8 +176,9 @@ impl LogFile for SimulatedFile {
     }
 
     fn descriptor(&self) -> Result<SimulatedDescriptor, FileError> {
-        let inode =
-            self.disk.look(Act::Open, &self.path, |state| state.image.inode(&self.path).ok_or(FileFault::NotFound))?;
+        let inode = self
+            .disk
+            .look(FileOperation::Open, &self.path, |state| state.image.inode(&self.path).ok_or(FileFault::NotFound))?;
         Ok(SimulatedDescriptor { disk: self.disk.clone(), path: self.path.clone(), inode })
     }
 }
@@ -189,9 +192,9 @@ impl Descriptor for SimulatedDescriptor {
         {
             *is_known = true;
             let fault = FileFault::Io("input/output error".to_owned());
-            return Err(FileError::new(Act::Read, path, fault));
+            return Err(FileError::new(FileOperation::Read, path, fault));
         }
-        self.disk.look(Act::Read, &self.path, |state| {
+        self.disk.look(FileOperation::Read, &self.path, |state| {
             let bytes = state.image.bytes(self.inode);
             let from = usize::try_from(position).unwrap_or(usize::MAX).min(bytes.len());
             let read = buffer.len().min(bytes.len() - from);

@@ -43,7 +43,7 @@ fn replaced_segments_are_removed_even_if_the_swap_cannot_be_synced_yet() {
     table.write(Writer::Anonymous, &[("b", Some("1"))]);
     table.roll();
     table.disk.set_unopenable(Some(".snapshot"));
-    assert!(matches!(table.pass(), Err(CompactionError::Storage(error)) if error.may_pass()));
+    assert!(matches!(table.pass(), Err(CompactionError::Storage(error)) if error.may_be_transient()));
     let files = table.disk.list(table.log.folder()).unwrap();
     assert!(!files.iter().any(|file| file.name.ends_with(".deleted")), "{files:?}");
     table.log.advance_high_watermark(table.log.log_end());

@@ -62,7 +62,7 @@ impl Table {
         let batches = contents(&mut self.log, "copied");
         let start =
             batches.first().map_or(self.log.log_end(), |first| first.header.base_offset).min(self.log.log_start());
-        follower.log.start_anew_unchecked(start, now(self.millis)).unwrap();
+        follower.log.reset_to_unchecked(start, now(self.millis)).unwrap();
         for batch in batches {
             follower.log.append_replicated(&batch.bytes, now(self.millis)).unwrap();
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_config::key::Honoured;
+use ottla_config::key::Support;
 use ottla_config::{Warnings, catalogue, layers};
 
 use super::{Asked, oauth};
@@ -88,17 +88,17 @@ fn find_fault(asked: &Asked<'_>, authentication: &Authentication) -> Option<(Str
         // Some keys begin with the name of a mechanism.
         let full = format!("listener.name.a.{key}");
         let base = layers::synonyms(&full, true).last().copied().unwrap_or(key);
-        match catalogue::broker_key(base).map(|row| row.honoured) {
+        match catalogue::broker_key(base).map(|row| row.support) {
             None => return Some((key.clone(), "they have no such setting".to_owned())),
-            Some(Honoured::NotYet(what)) => return Some((key.clone(), format!("{what} is not built yet"))),
-            Some(Honoured::By(_) | Honoured::NoEffect(_)) => {}
+            Some(Support::NotYet(what)) => return Some((key.clone(), format!("{what} is not built yet"))),
+            Some(Support::By(_) | Support::NoEffect(_)) => {}
         }
     }
-    try_out(asked, authentication).err()
+    trial_load(asked, authentication).err()
 }
 
 /// Loads a listener's settings as a broker would. Returns the warnings, or the first refused key and the reason.
-pub(super) fn try_out(asked: &Asked<'_>, authentication: &Authentication) -> Result<Warnings, (String, String)> {
+pub(super) fn trial_load(asked: &Asked<'_>, authentication: &Authentication) -> Result<Warnings, (String, String)> {
     let (Authentication::Custom { settings, .. } | Authentication::OAuth { settings, .. }) = authentication else {
         return Ok(Warnings::new());
     };
@@ -119,7 +119,7 @@ pub(super) fn try_out(asked: &Asked<'_>, authentication: &Authentication) -> Res
     let given = settings.iter().map(|(key, value)| (key.as_str(), value.as_str()));
     let own = keystore.into_iter().filter(|_| asked.has_tls).chain(given);
     let own = own.map(|(key, value)| (format!("{prefix}{key}"), value.to_owned()));
-    services::try_out(own.chain(sockets)).map_err(|complaint| {
+    services::trial_load(own.chain(sockets)).map_err(|complaint| {
         (complaint.key.strip_prefix(&prefix).unwrap_or(&complaint.key).to_owned(), complaint.to_string())
     })
 }

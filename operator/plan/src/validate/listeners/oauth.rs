@@ -80,7 +80,7 @@ pub(super) fn read(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings
     }
 
     let found = Authentication::OAuth { settings, files: all.files.clone() };
-    let warnings = authentication::try_out(asked, &found).map_err(|(_, why)| all.translate(&why).unwrap_or(why))?;
+    let warnings = authentication::trial_load(asked, &found).map_err(|(_, why)| all.translate(&why).unwrap_or(why))?;
     let mut messages: Vec<String> = warnings.iter().filter_map(|warning| all.translate(&warning.message)).collect();
     messages.sort();
     messages.dedup();

@@ -28,9 +28,7 @@ impl Issuer {
     fn with_days_left(days: u32) -> Issuer {
         let nothing = Authority::read(Role::Cluster, &Secret::default(), &Secret::default(), Vec::new()).unwrap();
         Issuer(
-            nothing
-                .carry_out(&Renewal::Create, Term::new(400 + days, 1).unwrap(), LONG_AGO, PrivateKey::sample)
-                .unwrap(),
+            nothing.execute(&Renewal::Create, Term::new(400 + days, 1).unwrap(), LONG_AGO, PrivateKey::sample).unwrap(),
         )
     }
 

@@ -113,7 +113,7 @@ impl Namespace {
         }
         if let Some(webhook) = self.webhook.filter(|_| object.key.kind == ObjectKind::StatefulSet) {
             webhook(&mut body);
-            if !is_as_wanted(object, &body) {
+            if !is_up_to_date(object, &body) {
                 let admitted = admitted(object, &body).expect("the shell would give up");
                 body["metadata"]["annotations"]["ottla.io/admitted"] = json!(admitted);
             }

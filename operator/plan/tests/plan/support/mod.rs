@@ -24,7 +24,7 @@ use ottla_plan::question::{
 };
 use ottla_plan::quotas::{QuotaChanges, Quotas};
 use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan, Progress, Question, Settings, World};
-use ottla_plan::{admitted, is_as_wanted, plan_kafka};
+use ottla_plan::{admitted, is_up_to_date, plan_kafka};
 use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -8,7 +8,7 @@ use ottla_crds::KafkaUser;
 use ottla_pki::{Authority, Certificate, Policy, PrivateKey, Renewal, Role, Secret, Term, Upkeep};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
-    Circumstances, ClientsCa, Fresh, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, secrets,
+    ClientsCa, Fresh, Inputs, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, secrets,
 };
 use ottla_plan::{Action, Object, ObjectKind, Settings};
 use ottla_vocabulary::Timestamp;
@@ -68,7 +68,7 @@ impl Cluster {
         let [key, certificates] = names.each_ref().map(|name| self.stored(name));
         let authority = Authority::read(Role::Clients, &certificates, &key, Vec::new()).expect("it can be read");
         let term = Term::new(3650, 30).expect("a term");
-        let authority = authority.carry_out(renewal, term, self.now, PrivateKey::sample).expect("it is made");
+        let authority = authority.execute(renewal, term, self.now, PrivateKey::sample).expect("it is made");
         let authority = authority.without_outdated(self.now);
         let upkeep = Upkeep { term, policy: Policy::default(), window_open: true };
         assert_eq!(authority.decide_renewal(&upkeep, self.now), Renewal::Unneeded);
@@ -115,7 +115,7 @@ impl Cluster {
         let clients_ca = ClientsCa::read("my-cluster", &ca, &self.controller);
         let settings = Settings::default();
         let around =
-            Circumstances { controller: &self.controller, clients_ca: &clients_ca, settings: &settings, fresh: FRESH };
+            Inputs { controller: &self.controller, clients_ca: &clients_ca, settings: &settings, fresh: FRESH };
         let (own, source) = secrets(user, &self.controller);
         let is_of = |rule: &&Rule| ottla_plan::users::name_of(&rule.principal) == Some(user.name());
         let rules = self.rules.iter().filter(is_of).cloned().collect();

@@ -1,7 +1,7 @@
 //! The same rights under an external policy, which makes the node handle requests more than once.
 
 use ottla_api::{Apis, Hooks};
-use ottla_authorization::policy::{Action, Asking, Caller, Policy, Ruling};
+use ottla_authorization::policy::{Action, Caller, PendingRuling, Policy, Ruling};
 use ottla_vocabulary::Principal;
 use ottla_wire::{FetchRequest, FetchResponse};
 
@@ -14,7 +14,7 @@ impl Policy for Exactly {
         (action.name.as_deref() == Some("flights")).then(|| ruling(self, action))
     }
 
-    fn ask<'a>(&'a self, _: &'a Caller<'a>, action: &'a Action) -> Asking<'a> {
+    fn ask<'a>(&'a self, _: &'a Caller<'a>, action: &'a Action) -> PendingRuling<'a> {
         Box::pin(async move { Ok(ruling(self, action)) })
     }
 }

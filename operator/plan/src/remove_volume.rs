@@ -17,6 +17,7 @@ use serde_json::Value;
 
 use self::moves::Moves;
 use crate::access;
+use crate::add_volume;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Node, Pool, Storage, Volume, VolumeSource};
 use crate::names;
@@ -27,12 +28,11 @@ use crate::question::{Inquiry, ObservedDirectory};
 use crate::removal::INTERVAL_MS;
 use crate::render;
 use crate::roll;
-use crate::widen;
 use crate::world::{self, World};
 
 /// The next steps for all volumes that are being removed.
 #[derive(Debug, Default)]
-pub(crate) struct Narrowing {
+pub(crate) struct VolumeRemoval {
     /// Commands to brokers to move replicas to their other volumes.
     pub(crate) moves: Vec<Action>,
     /// Actions that delete or annotate claims.
@@ -51,24 +51,25 @@ pub(crate) fn decide(
     inquiry: &Inquiry<'_>,
     now: Timestamp,
     findings: &mut Findings,
-) -> Narrowing {
-    let mut narrowing = Narrowing::default();
+) -> VolumeRemoval {
+    let mut volume_removal = VolumeRemoval::default();
     for place in 0..cluster.pools.len() {
         let pool = &cluster.pools[place];
         // All nodes drain concurrently, so this must not stop at the first one with data. Nodes that are not running
         // count too.
-        let full = pool.nodes.iter().filter(|node| !empty(cluster, pool, node, inquiry, now, &mut narrowing, findings));
+        let full =
+            pool.nodes.iter().filter(|node| !empty(cluster, pool, node, inquiry, now, &mut volume_removal, findings));
         let full = full.count();
         let mut removed = remembered(&cluster.name, pool, inquiry.world);
         if full == 0 && !pool.leaving.is_empty() {
             removed.extend(take_leaving(&mut cluster.pools[place], inquiry.world));
         }
         let pool = &cluster.pools[place];
-        removed.retain(|volume| settle_claims(cluster, pool, *volume, inquiry.world, &mut narrowing.claims));
+        removed.retain(|volume| settle_claims(cluster, pool, *volume, inquiry.world, &mut volume_removal.claims));
         cluster.pools[place].removed = removed;
     }
-    narrowing.again_at = (!narrowing.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
-    narrowing
+    volume_removal.again_at = (!volume_removal.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
+    volume_removal
 }
 
 /// Returns the value of `cordoned.log.dirs` for a pod: the directories that must get no new replicas.
@@ -80,7 +81,7 @@ pub(crate) fn cordoned(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value)
 /// Returns the volumes that the pods of a pool have.
 pub(crate) fn volumes_in_use(cluster: &str, pool: &str, world: &World) -> BTreeSet<Option<i64>> {
     let is_of_pool =
-        |pod: &&Value| world::is_marked_ours(pod, cluster) && world::label(pod, names::POOL_NAME) == Some(pool);
+        |pod: &&Value| world::has_our_labels(pod, cluster) && world::label(pod, names::POOL_NAME) == Some(pool);
     world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).filter(is_of_pool).flat_map(render::volumes_of).collect()
 }
 
@@ -88,7 +89,7 @@ pub(crate) fn volumes_in_use(cluster: &str, pool: &str, world: &World) -> BTreeS
 fn directories(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value) -> BTreeSet<String> {
     let stays = |id: &Option<i64>| pool.storage.ids().contains(id) && !pool.leaving.contains(id);
     let volumes = render::volumes_of(pod).into_iter().filter(|id| !stays(id));
-    volumes.map(|id| cluster.ground.log_directory(&node.pod, id, &node.id.to_string())).collect()
+    volumes.map(|id| cluster.platform.log_directory(&node.pod, id, &node.id.to_string())).collect()
 }
 
 /// Drains the volumes that a pod is going to lose. Returns whether they are empty.
@@ -98,7 +99,7 @@ fn empty(
     node: &Node,
     inquiry: &Inquiry<'_>,
     now: Timestamp,
-    narrowing: &mut Narrowing,
+    volume_removal: &mut VolumeRemoval,
     findings: &mut Findings,
 ) -> bool {
     if !pool.is_broker {
@@ -115,19 +116,19 @@ fn empty(
         return true;
     }
     // A starting pod is awaited anyway. A pod that gets another volume first may need that space.
-    if (!is_ready && !roll::cannot_start(pod, now)) || widen::lacks_volume(pool, pod) {
+    if (!is_ready && !roll::cannot_start(pod, now)) || add_volume::lacks_volume(pool, pod) {
         return false;
     }
     let emptied = match is_ready {
-        true => relocate(cluster, (pool, node), &directories, inquiry, narrowing, findings),
+        true => relocate(cluster, (pool, node), &directories, inquiry, volume_removal, findings),
         // This very volume may be what keeps the pod from starting.
         false => new_disks::check_elsewhere(cluster, node, inquiry),
     };
     let Err(awaited) = emptied else { return true };
-    narrowing.waits.extend(awaited.map(|what| Wait::Volume(node.pod.clone(), what)));
+    volume_removal.waits.extend(awaited.map(|what| Wait::Volume(node.pod.clone(), what)));
     // While the volume still belongs to the storage, a restarted pod keeps it.
     if is_ready && pool.leaving.is_empty() {
-        narrowing.occupied.insert(node.pod.clone());
+        volume_removal.occupied.insert(node.pod.clone());
     }
     false
 }
@@ -148,7 +149,7 @@ fn relocate(
     (pool, node): (&Pool, &Node),
     leaving: &BTreeSet<String>,
     inquiry: &Inquiry<'_>,
-    narrowing: &mut Narrowing,
+    volume_removal: &mut VolumeRemoval,
     findings: &mut Findings,
 ) -> Result<(), Option<String>> {
     let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
@@ -180,7 +181,7 @@ fn relocate(
         return Err(None);
     }
     if !targets.is_empty() {
-        narrowing.moves.push(Action::Relocate { pod: node.pod.clone(), access, partitions: targets });
+        volume_removal.moves.push(Action::Relocate { pod: node.pod.clone(), access, partitions: targets });
     }
     Err(Some(format!("{left} partitions have moved to its other volumes")))
 }
@@ -200,7 +201,7 @@ fn take_leaving(pool: &mut Pool, world: &World) -> BTreeSet<Option<i64>> {
     let metadata = pool.storage.metadata_volume();
     let staying = pool.storage.volumes.iter().filter(|volume| !leaving.contains(&volume.id));
     pool.storage = Storage::new(staying.cloned().collect(), metadata);
-    pool.storage_now = widen::storage_of_new_pods(pool, world);
+    pool.storage_now = add_volume::storage_of_new_pods(pool, world);
     leaving
 }
 
@@ -214,7 +215,7 @@ fn settle_claims(
     actions: &mut Vec<Action>,
 ) -> bool {
     let goes =
-        |claim: &Value| world::is_marked_ours(claim, &cluster.name) && world::is_owned_by(claim, &cluster.owner.uid);
+        |claim: &Value| world::has_our_labels(claim, &cluster.name) && world::is_owned_by(claim, &cluster.owner.uid);
     let mut is_left = false;
     for node in &pool.nodes {
         let name = names::claim(&names::volume(volume), &node.pod);

@@ -21,14 +21,14 @@ const BYTES_MAX: u64 = 4 << 10;
 
 /// The past lives of a broker since it last may have lost data.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PastLives {
+pub struct PastIncarnations {
     /// The broker epoch of the last life that shut down cleanly.
     pub stopped: Option<BrokerEpoch>,
     /// The incarnation ids of the other lives.
     pub killed: Vec<Uuid>,
 }
 
-impl PastLives {
+impl PastIncarnations {
     /// Returns whether a registration belongs to one of these lives, so that nothing written since then is lost.
     pub fn contain(&self, epoch: BrokerEpoch, incarnation: Uuid) -> bool {
         self.stopped == Some(epoch) || self.killed.contains(&incarnation)
@@ -39,8 +39,8 @@ impl PastLives {
 ///
 /// # Errors
 /// On an I/O error.
-pub(crate) fn read<F: Files>(files: &F, directory: &Path) -> Result<PastLives, FileError> {
-    let Some(memory) = files.memory() else { return Ok(PastLives::default()) };
+pub(crate) fn read<F: Files>(files: &F, directory: &Path) -> Result<PastIncarnations, FileError> {
+    let Some(memory) = files.memory() else { return Ok(PastIncarnations::default()) };
     let text = read_whole(files, &directory.join(LIVES), BYTES_MAX)?;
     Ok(text.and_then(|text| parse(str::from_utf8(&text).ok()?, &memory)).unwrap_or_default())
 }
@@ -49,7 +49,12 @@ pub(crate) fn read<F: Files>(files: &F, directory: &Path) -> Result<PastLives, F
 ///
 /// # Errors
 /// On an I/O error.
-pub(crate) fn write<F: Files>(files: &F, directory: &Path, past: &PastLives, life: Uuid) -> Result<(), FileError> {
+pub(crate) fn write<F: Files>(
+    files: &F,
+    directory: &Path,
+    past: &PastIncarnations,
+    life: Uuid,
+) -> Result<(), FileError> {
     let Some(memory) = files.memory() else { return Ok(()) };
     let path = directory.join(LIVES);
     let has_room = files.facts(&path)?.is_some_and(|facts| facts.length == BYTES_MAX);
@@ -67,7 +72,7 @@ pub fn forget<F: Files>(files: &F, directory: &Path) -> Result<(), FileError> {
     files.remove(&directory.join(LIVES))
 }
 
-fn render(past: &PastLives, life: Uuid, memory: &str) -> String {
+fn render(past: &PastIncarnations, life: Uuid, memory: &str) -> String {
     let killed = &past.killed[past.killed.len().saturating_sub(LIVES_MAX - 1)..];
     let stopped = past.stopped.map(|epoch| format!("stopped={}\n", epoch.0)).unwrap_or_default();
     let killed: String = killed.iter().chain([&life]).map(|life| format!("killed={life}\n")).collect();
@@ -75,14 +80,14 @@ fn render(past: &PastLives, life: Uuid, memory: &str) -> String {
 }
 
 /// Returns `None` for a file that names another page cache or was only partly written.
-fn parse(text: &str, memory: &str) -> Option<PastLives> {
+fn parse(text: &str, memory: &str) -> Option<PastIncarnations> {
     let rest = text
         .strip_prefix("memory=")?
         .strip_prefix(memory)?
         .strip_prefix('\n')?
         .trim_end_matches(' ')
         .strip_suffix("end\n")?;
-    let mut past = PastLives::default();
+    let mut past = PastIncarnations::default();
     for line in rest.lines() {
         match line.split_once('=')? {
             ("stopped", epoch) => past.stopped = Some(BrokerEpoch(epoch.parse().ok()?)),
@@ -100,9 +105,9 @@ mod tests {
     #[test]
     fn lives_need_the_same_page_cache_and_a_complete_file() {
         let (one, other) = (Uuid([1; 16]), Uuid([2; 16]));
-        let past = PastLives { stopped: Some(BrokerEpoch(42)), killed: vec![one] };
+        let past = PastIncarnations { stopped: Some(BrokerEpoch(42)), killed: vec![one] };
         let text = render(&past, other, "here");
-        let read = PastLives { killed: vec![one, other], ..past };
+        let read = PastIncarnations { killed: vec![one, other], ..past };
         assert_eq!(parse(&text, "here"), Some(read));
         assert_eq!(parse(&text, "her"), None);
         for end in 0..text.len() {
@@ -112,7 +117,7 @@ mod tests {
 
     #[test]
     fn a_crash_loop_does_not_overflow_the_file() {
-        let mut past = PastLives { stopped: Some(BrokerEpoch(i64::MAX)), killed: Vec::new() };
+        let mut past = PastIncarnations { stopped: Some(BrokerEpoch(i64::MAX)), killed: Vec::new() };
         for life in 0..200 {
             let text = render(&past, Uuid([life; 16]), "here");
             assert!((text.len() as u64) < BYTES_MAX / 2);

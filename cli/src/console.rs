@@ -3,16 +3,16 @@
 use std::io::Write;
 
 /// Prints a line to standard output.
-pub(crate) fn say(text: &str) {
-    let _ = try_say(text);
+pub(crate) fn print_line(text: &str) {
+    let _ = try_print_line(text);
 }
 
 /// Prints a line to standard output, and returns whether the write succeeded.
-pub(crate) fn try_say(text: &str) -> bool {
+pub(crate) fn try_print_line(text: &str) -> bool {
     writeln!(std::io::stdout(), "{text}").is_ok()
 }
 
 /// Prints an error or a progress message to standard error.
-pub(crate) fn complain(text: &str) {
+pub(crate) fn print_error(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
 }

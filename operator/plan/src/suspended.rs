@@ -61,7 +61,7 @@ pub(crate) fn decide_renewal(
     addresses::decide(&mut cluster, inquiry, now, &mut found);
     let mut certificates = certificates::decide(&mut cluster, inquiry, now, &mut found);
     if !found.refusals.is_empty() || !ownership::foreign(&cluster, &certificates.secrets, inquiry).is_empty() {
-        inquiry.need_no_keys();
+        inquiry.withdraw_key_requests();
         return None;
     }
     findings
@@ -92,7 +92,7 @@ impl Renewal {
 }
 
 /// Adds a refusal if the cluster's certificates expire soon. It is for a cluster that has no [`Renewal`].
-pub(crate) fn tell_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) {
+pub(crate) fn report_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) {
     if inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name())).is_none() {
         return;
     }
@@ -131,7 +131,7 @@ fn is_standing(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
     let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
     let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
     // Strimzi's Service has the same name and the same owner.
-    let is_ours = |body: &Value| world::is_marked_ours(body, kafka.name()) && world::is_owned_by(body, uid);
+    let is_ours = |body: &Value| world::has_our_labels(body, kafka.name()) && world::is_owned_by(body, uid);
     service.is_some_and(|body| is_ours(body) && !world::is_terminating(body))
 }
 

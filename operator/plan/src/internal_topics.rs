@@ -71,7 +71,7 @@ const TOPICS: [Internal; 2] = [
 
 /// The replica count of an internal topic, and the next step towards the wanted count.
 #[derive(Debug, Default)]
-pub(crate) struct Copies {
+pub(crate) struct ReplicaCount {
     /// The number of replicas that every partition is known to have; 0 until the topic was checked after a scale-down.
     pub(crate) count: usize,
     /// The next step for the topic.
@@ -81,17 +81,17 @@ pub(crate) struct Copies {
 }
 
 /// Decides the next step for `__consumer_offsets` and for `__transaction_state`.
-pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [Copies; 2] {
+pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [ReplicaCount; 2] {
     TOPICS.map(|topic| decide_for(&topic, cluster, inquiry, now))
 }
 
-fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> Copies {
+fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> ReplicaCount {
     let pools: Vec<&Pool> = cluster.pools.iter().filter(|pool| pool.is_broker).collect();
     let brokers: usize = pools.iter().map(|pool| pool.wanted).sum();
     let factor = cluster.config.get(topic.factor).and_then(|factor| factor.trim().parse().ok()).unwrap_or(brokers);
     let wanted = brokers.min(factor);
     let count = recorded(topic, cluster, &pools, wanted, inquiry.world);
-    let known = Copies { count, ..Copies::default() };
+    let known = ReplicaCount { count, ..ReplicaCount::default() };
     let nodes = pools.iter().flat_map(|pool| &pool.nodes[..pool.wanted]);
     let is_ready = |pod: &str| inquiry.world.named(ObjectKind::Pod, pod).is_some_and(world::is_ready);
     let is_leaving = pools.iter().any(|pool| pool.wanted < pool.nodes.len());
@@ -102,7 +102,7 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     let again_at = Some(Timestamp(now.0 + INTERVAL_MS));
     let (assignments, members) = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
         (Some(Ok(assignments)), Some(Ok(members))) => (assignments, members),
-        (Some(Err(_)), _) | (_, Some(Err(_))) => return Copies { again_at, ..known },
+        (Some(Err(_)), _) | (_, Some(Err(_))) => return ReplicaCount { again_at, ..known },
         _ => return known,
     };
     let Assignments { partitions, moving } = assignments;
@@ -116,14 +116,14 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
         let up = members.brokers.iter().filter(|broker| !broker.is_fenced).count();
         (cluster.departing.is_empty() && wanted <= up).then(|| create(topic, cluster, wanted, pod, access)).flatten()
     } else if own.iter().all(has_arrived) {
-        let Some(minimum) = new_minimum(topic, cluster, own[0]) else { return Copies { count: wanted, ..known } };
+        let Some(minimum) = new_minimum(topic, cluster, own[0]) else { return ReplicaCount { count: wanted, ..known } };
         let settings = [(IN_SYNC_MIN.to_owned(), Some(minimum.to_string()))].into();
         Some(Action::Configure { pod, access, scope: Scope::Topic(topic.name), settings })
     } else {
         let partitions = spread(&own, assignments, members, &staying, wanted);
         (!partitions.is_empty()).then_some(Action::Replicate { pod, access, partitions })
     };
-    Copies { action, again_at, ..known }
+    ReplicaCount { action, again_at, ..known }
 }
 
 /// Creates the topic as a freshly started broker would.

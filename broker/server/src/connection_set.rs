@@ -28,7 +28,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The connections of a group of listeners.
 #[derive(Debug)]
-pub(crate) struct Crowd {
+pub(crate) struct ConnectionSet {
     /// The number of connections that the process has file descriptors for, regardless of `max.connections`.
     descriptors: usize,
     counts: Mutex<Counts>,
@@ -47,7 +47,7 @@ pub(crate) struct Admission {
     pub(crate) of_address_max: usize,
 }
 
-/// The state that a connection's task shares with the crowd.
+/// The state that a connection's task shares with the set.
 #[derive(Debug, Default)]
 pub(crate) struct Activity {
     /// The broker's request count when this connection sent its last request.
@@ -56,10 +56,10 @@ pub(crate) struct Activity {
     pub(crate) evicted: Notify,
 }
 
-/// A connection's place in the crowd, released on drop.
+/// A connection's place in the set, released on drop.
 #[derive(Debug)]
 pub(crate) struct Counted {
-    crowd: Arc<Crowd>,
+    connection_set: Arc<ConnectionSet>,
     number: u64,
     pub(crate) activity: Arc<Activity>,
 }
@@ -99,9 +99,9 @@ enum Room {
     Full,
 }
 
-impl Crowd {
-    pub(crate) fn new(descriptors: usize) -> Crowd {
-        Crowd { descriptors, counts: Mutex::default(), changed: Notify::new(), rate: ConnectionRate::default() }
+impl ConnectionSet {
+    pub(crate) fn new(descriptors: usize) -> ConnectionSet {
+        ConnectionSet { descriptors, counts: Mutex::default(), changed: Notify::new(), rate: ConnectionRate::default() }
     }
 
     /// Waits until a listener may accept one more connection.
@@ -131,11 +131,11 @@ impl Crowd {
         let activity = Arc::<Activity>::default();
         let number =
             counts.add(Open { listener: listener.to_owned(), address, admission, activity: Arc::clone(&activity) });
-        Some(Counted { crowd: Arc::clone(self), number, activity })
+        Some(Counted { connection_set: Arc::clone(self), number, activity })
     }
 
     /// Closes all connections of a listener.
-    pub(crate) fn dismiss(&self, listener: &str) {
+    pub(crate) fn close_listener(&self, listener: &str) {
         for open in self.counts.lock().open.values().filter(|open| open.listener == listener) {
             open.activity.evicted.notify_one();
         }
@@ -150,7 +150,7 @@ impl Counted {
     /// Ends the connection's pending state. If it belongs to a broker and exceeds the limit, evicts the least recently
     /// active client.
     pub(crate) fn on_authenticated(&self) {
-        let counts = &mut *self.crowd.counts.lock();
+        let counts = &mut *self.connection_set.counts.lock();
         let Some(open) = counts.open.get(&self.number) else { return };
         if let Some(listener) = counts.by_listener.get_mut(&open.listener) {
             listener.pending.remove(&self.number);
@@ -162,18 +162,18 @@ impl Counted {
                 counts.evict(number);
             }
         }
-        self.crowd.changed.notify_waiters();
+        self.connection_set.changed.notify_waiters();
     }
 }
 
 impl Drop for Counted {
     fn drop(&mut self) {
-        let mut counts = self.crowd.counts.lock();
+        let mut counts = self.connection_set.counts.lock();
         if counts.remove(self.number).is_none() {
             counts.closing -= 1;
         }
         drop(counts);
-        self.crowd.changed.notify_waiters();
+        self.connection_set.changed.notify_waiters();
     }
 }
 
@@ -249,12 +249,12 @@ mod tests {
         Admission { is_protected: false, all_max, of_listener_max, of_address_max: usize::MAX }
     }
 
-    async fn is_full(crowd: &Crowd, listener: &str, admission: Admission) -> bool {
-        tokio::time::timeout(Duration::from_secs(9), crowd.room(listener, || admission)).await.is_err()
+    async fn is_full(connection_set: &ConnectionSet, listener: &str, admission: Admission) -> bool {
+        tokio::time::timeout(Duration::from_secs(9), connection_set.room(listener, || admission)).await.is_err()
     }
 
-    fn logged_in(crowd: &Arc<Crowd>, listener: &str, admission: Admission) -> Counted {
-        let counted = crowd.enter(listener, HERE, admission).unwrap();
+    fn logged_in(connection_set: &Arc<ConnectionSet>, listener: &str, admission: Admission) -> Counted {
+        let counted = connection_set.enter(listener, HERE, admission).unwrap();
         counted.on_authenticated();
         counted
     }
@@ -265,61 +265,61 @@ mod tests {
 
     #[test]
     fn an_address_gets_its_places_back() {
-        let crowd = Arc::new(Crowd::new(2));
+        let connection_set = Arc::new(ConnectionSet::new(2));
         let one = Admission { of_address_max: 1, ..up_to(9, 9) };
-        let first = crowd.enter("A", HERE, one);
-        assert!(first.is_some() && crowd.enter("A", HERE, one).is_none());
-        assert!(crowd.enter("A", IpAddr::from([127, 0, 0, 2]), one).is_some(), "another address has its own");
+        let first = connection_set.enter("A", HERE, one);
+        assert!(first.is_some() && connection_set.enter("A", HERE, one).is_none());
+        assert!(connection_set.enter("A", IpAddr::from([127, 0, 0, 2]), one).is_some(), "another address has its own");
         drop(first);
-        assert!(crowd.enter("A", HERE, one).is_some());
+        assert!(connection_set.enter("A", HERE, one).is_some());
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_new_client_of_a_full_broker_waits_until_another_leaves_or_the_limit_is_raised() {
-        let crowd = Arc::new(Crowd::new(2));
-        assert!(!is_full(&crowd, "A", up_to(1, 2)).await);
-        let first = logged_in(&crowd, "A", up_to(1, 2));
-        assert!(is_full(&crowd, "A", up_to(1, 2)).await);
+        let connection_set = Arc::new(ConnectionSet::new(2));
+        assert!(!is_full(&connection_set, "A", up_to(1, 2)).await);
+        let first = logged_in(&connection_set, "A", up_to(1, 2));
+        assert!(is_full(&connection_set, "A", up_to(1, 2)).await);
         let limit = AtomicUsize::new(1);
         let raise = async {
             tokio::time::sleep(Duration::from_secs(1)).await;
             limit.store(2, Ordering::Relaxed);
         };
-        tokio::join!(crowd.room("A", || up_to(limit.load(Ordering::Relaxed), 2)), raise);
+        tokio::join!(connection_set.room("A", || up_to(limit.load(Ordering::Relaxed), 2)), raise);
         drop(first);
-        assert!(!is_full(&crowd, "A", up_to(1, 2)).await);
-        let _both = [(); 2].map(|()| logged_in(&crowd, "B", up_to(9, 9)));
-        assert!(is_full(&crowd, "A", up_to(usize::MAX, 2)).await, "there is no third descriptor");
+        assert!(!is_full(&connection_set, "A", up_to(1, 2)).await);
+        let _both = [(); 2].map(|()| logged_in(&connection_set, "B", up_to(9, 9)));
+        assert!(is_full(&connection_set, "A", up_to(usize::MAX, 2)).await, "there is no third descriptor");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_full_listener_keeps_no_other_waiting() {
-        let crowd = Arc::new(Crowd::new(9));
-        let held = logged_in(&crowd, "A", up_to(9, 1));
-        assert!(is_full(&crowd, "A", up_to(9, 1)).await);
-        assert!(!is_full(&crowd, "B", up_to(9, 1)).await);
+        let connection_set = Arc::new(ConnectionSet::new(9));
+        let held = logged_in(&connection_set, "A", up_to(9, 1));
+        assert!(is_full(&connection_set, "A", up_to(9, 1)).await);
+        assert!(!is_full(&connection_set, "B", up_to(9, 1)).await);
         drop(held);
-        assert!(!is_full(&crowd, "A", up_to(9, 1)).await);
+        assert!(!is_full(&connection_set, "A", up_to(9, 1)).await);
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_most_silent_client_makes_room_for_a_broker_once_that_is_authenticated() {
-        let crowd = Arc::new(Crowd::new(9));
+        let connection_set = Arc::new(ConnectionSet::new(9));
         let clients = [4, 2, 3].map(|last| {
-            let client = logged_in(&crowd, "A", up_to(3, 9));
+            let client = logged_in(&connection_set, "A", up_to(3, 9));
             client.activity.last_request.store(last, Ordering::Relaxed);
             client
         });
         let broker = Admission { is_protected: true, ..up_to(3, 9) };
-        assert!(is_full(&crowd, "A", up_to(3, 9)).await && !is_full(&crowd, "B", broker).await);
-        let brokers = [(); 2].map(|()| crowd.enter("B", HERE, broker).unwrap());
+        assert!(is_full(&connection_set, "A", up_to(3, 9)).await && !is_full(&connection_set, "B", broker).await);
+        let brokers = [(); 2].map(|()| connection_set.enter("B", HERE, broker).unwrap());
         assert_eq!(clients.each_ref().map(is_evicted), [false; 3]);
-        assert!(is_full(&crowd, "A", up_to(3, 9)).await, "clients do not evict pending brokers");
+        assert!(is_full(&connection_set, "A", up_to(3, 9)).await, "clients do not evict pending brokers");
         brokers.iter().for_each(Counted::on_authenticated);
         assert_eq!(clients.each_ref().map(is_evicted), [false, true, true]);
         drop(clients);
-        let _third = logged_in(&crowd, "B", broker);
-        assert!(is_full(&crowd, "B", broker).await, "brokers do not evict each other");
+        let _third = logged_in(&connection_set, "B", broker);
+        assert!(is_full(&connection_set, "B", broker).await, "brokers do not evict each other");
     }
 
     #[tokio::test(start_paused = true)]
@@ -331,11 +331,11 @@ mod tests {
             (MANY, up_to(MANY, 3), 2, "A"),
             (MANY, up_to(MANY, MANY), PENDING_MAX, "A"),
         ] {
-            let (crowd, start) = (Arc::new(Crowd::new(descriptors)), Instant::now());
-            let client = logged_in(&crowd, "A", admission);
-            let pending: Vec<_> = (0..pending).map(|_| crowd.enter("A", HERE, admission).unwrap()).collect();
-            assert!(!is_full(&crowd, listener, admission).await && GRACE <= start.elapsed());
-            let _new = logged_in(&crowd, listener, admission);
+            let (connection_set, start) = (Arc::new(ConnectionSet::new(descriptors)), Instant::now());
+            let client = logged_in(&connection_set, "A", admission);
+            let pending: Vec<_> = (0..pending).map(|_| connection_set.enter("A", HERE, admission).unwrap()).collect();
+            assert!(!is_full(&connection_set, listener, admission).await && GRACE <= start.elapsed());
+            let _new = logged_in(&connection_set, listener, admission);
             assert_eq!([&client, &pending[0], &pending[1]].map(is_evicted), [false, true, false]);
         }
     }

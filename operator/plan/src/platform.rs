@@ -14,7 +14,7 @@ pub(crate) const DATA_PATH: &str = "/var/lib/kafka";
 
 /// Where nodes run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Ground {
+pub enum Platform {
     /// In pods.
     #[default]
     Kubernetes,
@@ -65,20 +65,20 @@ impl Machine {
     }
 }
 
-impl Ground {
+impl Platform {
     /// Returns the machine, or `None` on Kubernetes.
     pub fn machine(&self) -> Option<&Machine> {
         match self {
-            Ground::Kubernetes => None,
-            Ground::Machine(machine) => Some(machine),
+            Platform::Kubernetes => None,
+            Platform::Machine(machine) => Some(machine),
         }
     }
 
     /// Returns the host by which other nodes reach a node.
     pub(crate) fn host(&self, cluster: &str, namespace: &str, pod: &str) -> String {
         match self {
-            Ground::Kubernetes => format!("{pod}.{}.{namespace}.svc", names::brokers_service(cluster)),
-            Ground::Machine(_) => LOOPBACK.to_string(),
+            Platform::Kubernetes => format!("{pod}.{}.{namespace}.svc", names::brokers_service(cluster)),
+            Platform::Machine(_) => LOOPBACK.to_string(),
         }
     }
 
@@ -92,8 +92,8 @@ impl Ground {
     /// Returns the bind addresses of inter-node listeners and of client listeners.
     pub(crate) fn bind(&self) -> [String; 2] {
         match self {
-            Ground::Kubernetes => ["0.0.0.0", "0.0.0.0"].map(str::to_owned),
-            Ground::Machine(machine) => [LOOPBACK, machine.host].map(as_host),
+            Platform::Kubernetes => ["0.0.0.0", "0.0.0.0"].map(str::to_owned),
+            Platform::Machine(machine) => [LOOPBACK, machine.host].map(as_host),
         }
     }
 
@@ -101,8 +101,8 @@ impl Ground {
     pub(crate) fn volume(&self, pod: &str, volume: Option<i64>) -> String {
         let volume = names::volume(volume);
         match self {
-            Ground::Kubernetes => format!("{DATA_PATH}/{volume}"),
-            Ground::Machine(machine) => format!("{}/volumes/{}", machine.folder, names::claim(&volume, pod)),
+            Platform::Kubernetes => format!("{DATA_PATH}/{volume}"),
+            Platform::Machine(machine) => format!("{}/volumes/{}", machine.folder, names::claim(&volume, pod)),
         }
     }
 
@@ -114,8 +114,8 @@ impl Ground {
     /// Returns the directory with the key and certificates of a node.
     pub(crate) fn certificates(&self, pod: &str) -> String {
         match self {
-            Ground::Kubernetes => CERTIFICATES_PATH.to_owned(),
-            Ground::Machine(machine) => format!("{}/nodes/{pod}/certificates", machine.folder),
+            Platform::Kubernetes => CERTIFICATES_PATH.to_owned(),
+            Platform::Machine(machine) => format!("{}/nodes/{pod}/certificates", machine.folder),
         }
     }
 }
@@ -135,7 +135,7 @@ pub(crate) fn host_text(host: &str) -> String {
 
 /// Returns the ports of a cluster's nodes that the machine has not assigned yet.
 pub(crate) fn missing_ports(cluster: &Cluster) -> BTreeSet<Socket> {
-    let Some(machine) = cluster.ground.machine() else { return BTreeSet::new() };
+    let Some(machine) = cluster.platform.machine() else { return BTreeSet::new() };
     let mut sockets = BTreeSet::new();
     for pool in &cluster.pools {
         let mut ports = vec![names::METRICS_PORT];

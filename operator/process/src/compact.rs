@@ -3,7 +3,7 @@
 //! Specs and statuses are cached as JSON text, so that no resource has to be fetched again.
 //!
 //! A resource may hold almost anything. One that is nested too deeply for the parser would break the list that contains
-//! it, and with it the watch of all others. So values beyond a depth limit are dropped, which [`Glimpse::is_whole`]
+//! it, and with it the watch of all others. So values beyond a depth limit are dropped, which [`CompactResource::is_within_depth_limit`]
 //! reports. Managed fields are skipped for the same reason.
 
 use core::cell::Cell;
@@ -27,20 +27,20 @@ use serde_json::{Map, Value};
 const DEPTH_MAX: usize = 64;
 
 /// A cached Kafka.
-pub(crate) type KafkaGlimpse = Glimpse<OfKafka>;
+pub(crate) type CompactKafka = CompactResource<OfKafka>;
 /// A cached KafkaNodePool.
-pub(crate) type PoolGlimpse = Glimpse<OfKafkaNodePool>;
+pub(crate) type CompactPool = CompactResource<OfKafkaNodePool>;
 /// A cached KafkaTopic.
-pub(crate) type TopicGlimpse = Glimpse<OfKafkaTopic>;
+pub(crate) type CompactTopic = CompactResource<OfKafkaTopic>;
 /// A cached KafkaUser.
-pub(crate) type UserGlimpse = Glimpse<OfKafkaUser>;
+pub(crate) type CompactUser = CompactResource<OfKafkaUser>;
 /// A cached KafkaAccess.
-pub(crate) type AccessGlimpse = Glimpse<OfKafkaAccess>;
+pub(crate) type CompactAccess = CompactResource<OfKafkaAccess>;
 
 /// A custom resource as a watch delivered it.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(bound = "", from = "Delivered")]
-pub(crate) struct Glimpse<K: Marker> {
+pub(crate) struct CompactResource<K: Marker> {
     /// Omits the annotations of topics and users, and the labels of topics. `marks` has the relevant ones.
     metadata: ObjectMeta,
     marks: Marks,
@@ -49,7 +49,7 @@ pub(crate) struct Glimpse<K: Marker> {
     status: Option<Box<str>>,
     /// The `spec.topicName` of a KafkaTopic.
     topic: Option<Box<str>>,
-    is_whole: bool,
+    is_within_depth_limit: bool,
     marker: PhantomData<K>,
 }
 
@@ -79,7 +79,7 @@ struct Content {
     is_cut: bool,
 }
 
-impl<K: Marker> From<Delivered> for Glimpse<K> {
+impl<K: Marker> From<Delivered> for CompactResource<K> {
     fn from(delivered: Delivered) -> Self {
         let Delivered { mut metadata, spec, status } = delivered;
         let mut marks = Marks::default();
@@ -96,19 +96,19 @@ impl<K: Marker> From<Delivered> for Glimpse<K> {
             metadata.labels = Some(labels).filter(|labels| K::KIND == Kind::KafkaUser && !labels.is_empty());
         }
         let text = |value: &Value| (!value.is_null()).then(|| value.to_string().into_boxed_str());
-        Glimpse {
+        CompactResource {
             metadata,
             marks,
             topic: spec.value["topicName"].as_str().map(Box::from),
             spec: text(&spec.value),
             status: text(&status.value),
-            is_whole: !spec.is_cut,
+            is_within_depth_limit: !spec.is_cut,
             marker: PhantomData,
         }
     }
 }
 
-impl<K: Marker> Glimpse<K> {
+impl<K: Marker> CompactResource<K> {
     /// Returns the resource's name.
     pub(crate) fn name(&self) -> &str {
         self.metadata.name.as_deref().unwrap_or_default()
@@ -159,12 +159,12 @@ impl<K: Marker> Glimpse<K> {
     }
 
     /// Returns whether the spec was within the depth limit.
-    pub(crate) fn is_whole(&self) -> bool {
-        self.is_whole
+    pub(crate) fn is_within_depth_limit(&self) -> bool {
+        self.is_within_depth_limit
     }
 
     /// Returns whether both have the same desired state. Ignores irrelevant fields, such as the status.
-    pub(crate) fn has_same_desired_state(&self, other: &Glimpse<K>) -> bool {
+    pub(crate) fn has_same_desired_state(&self, other: &CompactResource<K>) -> bool {
         let (ours, theirs) = (&self.metadata, &other.metadata);
         self.spec == other.spec
             && self.marks == other.marks
@@ -256,7 +256,7 @@ impl<'de> Visitor<'de> for Shallow<'_> {
     }
 }
 
-impl<K: Marker> Resource for Glimpse<K> {
+impl<K: Marker> Resource for CompactResource<K> {
     type DynamicType = ();
     type Scope = NamespaceResourceScope;
 
@@ -333,13 +333,13 @@ mod tests {
             "spec": {{"config": {deep}, "topicName": "t"}}, "status": {{"topicName": "s", "more": {deep}}}}}"#
         );
         assert!(serde_json::from_str::<Value>(&text).is_err(), "it is nested too deeply to be read whole");
-        let topic: TopicGlimpse = serde_json::from_str(&text).unwrap();
+        let topic: CompactTopic = serde_json::from_str(&text).unwrap();
         assert_eq!((topic.name(), topic.namespace(), topic.cluster()), ("a", "b", Some("y")));
         assert!(topic.metadata.managed_fields.is_none() && topic.metadata.annotations.is_none());
         assert_eq!((topic.topic(), &topic.resource().status["topicName"]), (Some("t"), &json!("s")));
-        assert!(!topic.is_whole());
-        let bare: TopicGlimpse = serde_json::from_str(r#"{"metadata": {"name": "a"}, "spec": null}"#).unwrap();
-        assert!(bare.topic() == Some("a") && bare.is_whole());
+        assert!(!topic.is_within_depth_limit());
+        let bare: CompactTopic = serde_json::from_str(r#"{"metadata": {"name": "a"}, "spec": null}"#).unwrap();
+        assert!(bare.topic() == Some("a") && bare.is_within_depth_limit());
     }
 
     #[test]
@@ -348,7 +348,7 @@ mod tests {
             "annotations": {names::PAUSE: "true", names::MANAGED: "true", "e": "f"}});
         let spec = json!({"partitions": 3, "config": {"a": [1, -1, 1.5, true, null, "x\n\"y\""], "b": {}}});
         let text = json!({"metadata": metadata, "spec": spec, "status": {"observedGeneration": 1}}).to_string();
-        let topic: TopicGlimpse = serde_json::from_str(&text).unwrap();
+        let topic: CompactTopic = serde_json::from_str(&text).unwrap();
         let resource = topic.resource();
         assert_eq!((resource.spec, resource.status), (spec, json!({"observedGeneration": 1})));
         assert_eq!(resource.metadata.labels, Some([(names::CLUSTER.to_owned(), "b".to_owned())].into()));
