@@ -82,14 +82,19 @@ async fn requests(
     let mut frames = Frames::new(Arc::clone(&shell.pool), limits.frame_bytes_max, limits.idle_max);
     let mut out = Output { shell, owed: Responses::new(), idle_max: limits.idle_max };
     loop {
+        let is_early = !out.owed.is_empty();
         let frame = tokio::select! {
             // Requests that have already arrived come first, so that their responses are sent together.
             biased;
-            frame = frames.next(stream) => frame,
+            frame = frames.read(stream, is_early) => frame,
             answer = out.owed.next() => {
                 out.deliver(stream, answer).await?;
                 continue;
             }
+        };
+        let Some(frame) = frame.transpose() else {
+            out.flush(stream).await?;
+            continue;
         };
         if !frame.as_ref().is_ok_and(|frame| is_produce(frames.bytes(frame))) {
             out.flush(stream).await?;

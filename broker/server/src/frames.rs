@@ -230,21 +230,37 @@ impl Frames {
 
     /// Waits for the next frame and reads all of it. If the future is dropped, the next call continues the frame.
     pub(crate) async fn next<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<Frame, Ended> {
+        self.read(stream, false).await.map(|frame| frame.expect("only an early frame is put off"))
+    }
+
+    /// Like [`Frames::next`]. With `is_early`, the connection still owes responses, so the frame may keep its memory for
+    /// as long as the peer likes. It must then leave the scarce half of the budget to others, such as the fetches that
+    /// those responses wait for. Returns `None` if it cannot; a later call reads the frame.
+    pub(crate) async fn read<S: AsyncRead + Unpin>(
+        &mut self,
+        stream: &mut S,
+        is_early: bool,
+    ) -> Result<Option<Frame>, Ended> {
         if self.partial.is_none() {
             let length = self.length(stream).await?;
             self.expect_small = 4 + length <= SMALL_BYTES;
             if self.expect_small {
-                return self.rest_of_small(stream, length).await;
+                return self.rest_of_small(stream, length).await.map(Some);
+            }
+            let whole = self.pool.admit_whole(length);
+            if is_early && whole.is_none() {
+                self.begun = None;
+                return Ok(None);
             }
             let mut buffer = self.pool.take(length + 4);
             // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames
             // to large.
             buffer.extend_from_slice(&self.small[4..]);
             self.small.clear();
-            let (share, paid) = self.pool.admit_whole(length).map_or((Share::default(), 0), |share| (share, length));
+            let (share, paid) = whole.map_or((Share::default(), 0), |share| (share, length));
             self.partial = Some(Partial { buffer, length, share, paid, starved_since: None });
         }
-        self.rest_of_large(stream).await
+        self.rest_of_large(stream).await.map(Some)
     }
 
     /// Reads until the small buffer begins with a frame's length, and returns that.

@@ -187,3 +187,16 @@ fn claimed_lengths_reserve_at_most_half_of_the_budget() {
     let shares: Vec<Share> = std::iter::from_fn(|| pool.admit_whole(1 << 20)).collect();
     assert_eq!((shares.len(), pool.budget.available_permits()), (2, 2 << 10));
 }
+
+#[tokio::test]
+async fn an_early_frame_takes_no_scarce_memory() {
+    let pool = Pool::new(4 << 20);
+    let (bytes, bodies) = encode(&[100_000, 5 << 20]);
+    let (mut frames, mut input) = (frames_of(&pool), bytes.as_slice());
+    let first = frames.read(&mut input, true).await.unwrap().unwrap();
+    frames.done(first);
+    assert!(frames.read(&mut input, true).await.unwrap().is_none());
+    assert_eq!((pool.budget.available_permits(), pool.overdraft.available_permits()), (4 << 10, 1));
+    let second = frames.next(&mut input).await.unwrap();
+    assert!(frames.bytes(&second) == bodies[1]);
+}
