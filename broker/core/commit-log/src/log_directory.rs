@@ -116,6 +116,12 @@ impl<F: Files> LogDirectory<F> {
         past_incarnations::write(&self.files, &self.path, &self.past_incarnations, life)
     }
 
+    /// Records that the directory has lost data, so that the next incarnation knows even if this one is killed.
+    pub fn forget_lives(&self) {
+        // The file may be gone already, and a disk that refuses this will refuse the next write too.
+        let _refused = past_lives::forget(&self.files, &self.path);
+    }
+
     /// Returns the partitions found when the directory was opened.
     pub fn partitions(&self) -> &[FoundPartition] {
         &self.partitions
@@ -150,6 +156,10 @@ impl<F: Files> LogDirectory<F> {
         let checkpointed = self.checkpoints.of(partition, self.clean_stop.is_some());
         let folder = self.path.join(partition.to_string());
         let (mut log, recovery) = Log::open(self.files.clone(), folder, settings, checkpointed, now)?;
+        if recovery.lost_synced {
+            // This comes first, because the checkpoint is the only other evidence of the loss.
+            self.forget_lives();
+        }
         if log.recovery_point() < checkpointed.recovery_point || log.cleaned < checkpointed.cleaned {
             // The disk lost synced records. The records that replace them will not be synced yet.
             self.lower_recovery_points([(partition, &mut log)])?;

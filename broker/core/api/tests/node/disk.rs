@@ -223,3 +223,25 @@ fn any_log_that_could_not_be_opened_prevents_the_clean_mark() {
         std::fs::rename(aside.path().join("log"), log).unwrap();
     }
 }
+
+#[test]
+fn a_loss_of_synced_records_is_remembered_after_a_kill() {
+    for loses_folder in [false, true] {
+        let folder = tempfile::tempdir().unwrap();
+        let (log, lives) = (folder.path().join("flights-0"), folder.path().join(".ottla_lives"));
+        let mut world = World::new(folder.path(), "");
+        assert_eq!(world.create("flights", 1), 0);
+        produce_now(&mut world, "flights");
+        world.pass(60_000);
+        world.upkeep();
+        drop(world);
+        assert!(lives.exists());
+        if loses_folder {
+            std::fs::remove_dir_all(log).unwrap();
+        } else {
+            std::fs::write(log.join("00000000000000000000.log"), b"").unwrap();
+        }
+        drop(World::new(folder.path(), ""));
+        assert!(!lives.exists(), "loses the folder: {loses_folder}");
+    }
+}
