@@ -80,10 +80,11 @@ impl<F: Files> Controller<F> {
         must && self.leading.is_some()
     }
 
-    /// Encodes records as one batch. Returns `None` if it is too large for the log.
+    /// Encodes records as one batch. Returns `None` if it is too large for the log, or a record cannot be encoded.
     fn encode(&self, records: &[Record], now: Now) -> Option<Vec<u8>> {
         let finalized = self.leading.as_ref()?.state.image().features.metadata_version();
-        let batch = encode_batch(records, finalized, self.log.end_offset(), self.quorum.epoch(), now.wall).ok()?;
+        let batch = encode_batch(records, finalized, self.log.end_offset(), self.quorum.epoch(), now.wall);
+        let batch = batch.inspect_err(|error| tracing::error!("cannot append a decision: {error}")).ok()?;
         let bytes_max = self.log.batch_bytes_max().min(BATCH_BYTES_MAX);
         (batch.len() <= bytes_max).then_some(batch)
     }

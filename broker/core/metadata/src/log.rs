@@ -10,7 +10,7 @@ use ottla_wire::{KRaftVersionRecord, LeaderChangeMessage, Message, MetadataRecor
 
 use crate::image::MetadataVersion;
 use crate::replay::{Metadata, ReplayError};
-use crate::versions::record_bytes;
+use crate::versions::record_version;
 
 /// The maximum batch size of the metadata log, as in Kafka. A single decision normally stays far below it.
 pub const BATCH_BYTES_MAX: usize = 8 << 20;
@@ -49,22 +49,34 @@ pub enum LogError {
     Replay(#[from] ReplayError),
 }
 
+/// Why the records of a decision cannot be encoded.
+#[derive(Debug, thiserror::Error)]
+pub enum EncodeError {
+    /// The batch is too large for the format.
+    #[error(transparent)]
+    Batch(#[from] BuildError),
+    /// A record has a value that its version cannot hold.
+    #[error("encode a metadata record: {0}")]
+    Record(WireError),
+}
+
 /// Encodes the records of a decision as a batch that starts at `base`.
 ///
 /// # Errors
-/// When the batch is too large for the format. The caller must check [`BATCH_BYTES_MAX`].
+/// When a record or the batch does not fit the format. The caller must check [`BATCH_BYTES_MAX`].
 pub fn encode_batch(
     records: &[MetadataRecord<'_>],
     finalized: MetadataVersion,
     base: Offset,
     epoch: LeaderEpoch,
     now: Timestamp,
-) -> Result<Vec<u8>, BuildError> {
+) -> Result<Vec<u8>, EncodeError> {
     let mut builder = BatchBuilder::new(options(base, epoch, false));
     for record in records {
-        builder.push(now, None, Some(&record_bytes(record, finalized)), &[]);
+        let value = record.to_bytes(record_version(record, finalized)).map_err(EncodeError::Record)?;
+        builder.push(now, None, Some(&value), &[]);
     }
-    builder.finish()
+    Ok(builder.finish()?)
 }
 
 /// Encodes the control batch that starts a leader's epoch: the leader change and, with `write_voters`, kraft.version 1
@@ -261,6 +273,13 @@ mod tests {
 
     fn encode(records: &[MetadataRecord<'_>], base: Offset) -> Vec<u8> {
         encode_batch(records, MetadataVersion::LATEST, base, LeaderEpoch(1), Timestamp(0)).unwrap()
+    }
+
+    #[test]
+    fn a_record_that_cannot_be_encoded_is_an_error() {
+        let record = MetadataRecord::from(TopicRecord { name: "n".repeat(40_000).into(), topic_id: TOPIC });
+        let encoded = encode_batch(&[record], MetadataVersion::LATEST, Offset(0), LeaderEpoch(1), Timestamp(0));
+        assert!(matches!(encoded, Err(EncodeError::Record(_))));
     }
 
     #[test]

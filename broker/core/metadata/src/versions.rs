@@ -29,7 +29,7 @@ pub fn record_version(record: &MetadataRecord<'_>, finalized: MetadataVersion) -
     }
 }
 
-/// Encodes a record's value for the log.
+/// Encodes the value of a record that was already in the log, for a snapshot.
 ///
 /// # Panics
 /// When the record uses a field that its version lacks. Decisions use only fields that the finalized metadata.version
