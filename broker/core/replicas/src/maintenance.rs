@@ -129,7 +129,12 @@ impl<F: Files> Replicas<F> {
     fn run_tasks(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
         if tasks.producers {
             let partitions = self.of_directory(place);
-            expire_producers(|early| partitions.iter().map(|partition| partition.expire_producers(now, early)).sum());
+            // Early expiration bounds memory, so it applies even while the wall clock is not trusted.
+            let expire = |partition: &Partition<F>, early: Option<Duration>| match early {
+                None if !expires => partition.standing().producers,
+                _ => partition.expire_producers(now, early),
+            };
+            expire_producers(|early| partitions.iter().map(|partition| expire(partition, early)).sum());
         }
         if tasks.retention {
             self.writable(place).iter().for_each(|partition| retain(partition, expires, now));

@@ -78,6 +78,7 @@ pub struct Shard<To> {
     waiting_due: Option<Instant>,
     timeouts_due: Instant,
     expiration_due: Instant,
+    is_wall_trusted: bool,
 }
 
 #[derive(Debug)]
@@ -98,6 +99,7 @@ impl<To> Shard<To> {
             waiting_due: None,
             timeouts_due: Instant::default(),
             expiration_due: Instant::default(),
+            is_wall_trusted: true,
         }
     }
 
@@ -109,6 +111,11 @@ impl<To> Shard<To> {
     /// Returns the state.
     pub fn table(&self) -> &Table {
         &self.table
+    }
+
+    /// Sets whether the wall clock can be trusted. Idle ids do not expire while it cannot.
+    pub fn set_wall_trusted(&mut self, is_trusted: bool) {
+        self.is_wall_trusted = is_trusted;
     }
 
     /// Starts the timers, and resumes the transactions that the previous coordinator had prepared.
@@ -173,7 +180,8 @@ impl<To> Shard<To> {
         }
         if self.expiration_due <= now.instant {
             self.expiration_due = now.instant + self.settings.id_expiration_check_interval;
-            let expired = self.table.idle_since(ago(now, self.settings.id_expiration)).cloned().collect();
+            let idle = self.table.idle_since(ago(now, self.settings.id_expiration));
+            let expired = idle.filter(|_| self.is_wall_trusted).cloned().collect();
             if let Err(code) = self.forget(host, expired) {
                 tracing::warn!("cannot expire transactional ids: {}", code.name());
             }

@@ -4,6 +4,7 @@ pub(crate) mod client;
 
 use std::path::Path;
 
+use ottla_vocabulary::Timestamp;
 use ottla_wire::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode, ListTransactionsRequest,
     ListTransactionsResponse, WriteTxnMarkersResponse,
@@ -235,4 +236,28 @@ fn a_thousand_abandoned_transactions_a_second_leave_bounded_state() {
     world.pass(4000);
     assert_eq!(state(&mut world), (0, 0, 0));
     assert_eq!(world.node.metrics().transactions.bytes, 0);
+}
+
+#[test]
+fn producers_do_not_expire_for_an_hour_after_the_wall_clock_jumps() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = begin(
+        folder.path(),
+        "transaction.remove.expired.transaction.cleanup.interval.ms=10000\n\
+         producer.id.expiration.check.interval.ms=10000\nlog.retention.ms=-1",
+    );
+    let state = |world: &World| {
+        let metrics = world.node.metrics();
+        (metrics.transactions.ids, metrics.partitions.iter().any(|partition| 0 < partition.producers))
+    };
+    let mut producer = Producer::init(&mut world, "idle", false, 60_000);
+    producer.begin(&mut world);
+    assert_eq!(producer.produce(&mut world, "x"), OK);
+    assert_eq!(producer.end(&mut world, true), OK);
+    world.pass(2000);
+    world.runtime.set_wall(Timestamp(world.now.wall.0 + 365 * 24 * 3_600_000));
+    world.pass(60_000);
+    assert_eq!(state(&world), (1, true));
+    world.pass(3_600_000);
+    assert_eq!(state(&world), (0, false));
 }

@@ -108,7 +108,10 @@ impl<F: Files> Hosted<F> for HostedShard<F> {
     }
 
     fn tick(&mut self, journal: &Journal<'_, F, Self>) {
-        self.step(journal, |shard, step| shard.on_time(step));
+        self.step(journal, |shard, step| {
+            shard.set_wall_trusted(step.shared.replicas.wall_clock().is_trusted(journal.now));
+            shard.on_time(step);
+        });
     }
 }
 
