@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use ottla_node::Node;
 use ottla_vocabulary::Timestamp;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::{DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
-use crate::world::{World, batch, batch_at, read, reply, values};
+use crate::world::{Starting, World, batch, batch_at, read, reply, values};
 
 const HOUR: u64 = 3_600_000;
 
@@ -244,4 +245,12 @@ fn a_loss_of_synced_records_is_remembered_after_a_kill() {
         drop(World::new(folder.path(), ""));
         assert!(!lives.exists(), "loses the folder: {loses_folder}");
     }
+}
+
+#[test]
+fn a_stop_during_startup_leaves_no_clean_mark() {
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(World::new(folder.path(), "").create("flights", 1), 0);
+    Starting::with(folder.path(), "", Node::open).unwrap().started(1000).stop();
+    assert!(!folder.path().join(".kafka_cleanshutdown").exists());
 }

@@ -86,12 +86,24 @@ pub(crate) struct Starting {
 
 impl Starting {
     pub(crate) fn begin(folder: &Path, more: &str) -> Result<Starting, BootError> {
+        Starting::with(folder, more, Node::start)
+    }
+
+    /// Like [`Starting::begin`], with another way to start the node.
+    pub(crate) fn with<T>(
+        folder: &Path,
+        more: &str,
+        start: impl FnOnce(Setup<Disk>) -> T,
+    ) -> Result<Starting, BootError>
+    where
+        T: Future<Output = Result<Arc<Node<Disk>>, BootError>> + Send + 'static,
+    {
         let (files, config, runtime) = (Disk::new(64), config(folder, more), runtime());
         format_if_new(&files, &config, 7, runtime.now())?;
         let seed = runtime.fingerprint();
         let (runtime_of, network) = (Arc::new(runtime.clone()), Arc::new(Alone));
         let setup = Setup { files, config, seed, volumes: None, runtime: runtime_of, network };
-        let opening = runtime.start(Node::start(setup));
+        let opening = runtime.start(start(setup));
         Ok(Starting { runtime, opening })
     }
 

@@ -29,6 +29,9 @@ impl<F: Files> Replicas<F> {
     /// # Errors
     /// When something could not be written, which makes the stop unclean.
     pub async fn close(self: &Arc<Self>, epoch: BrokerEpoch, is_clean: bool) -> Result<(), FileError> {
+        // Until startup has placed the folders that it found, nobody knows which of them need recovery.
+        let is_starting = self.view.config().roles.broker && self.found.with(|found| found.is_some());
+        let is_clean = is_clean && !is_starting;
         self.relocations.stop().await;
         let closing = self.opened_directories().map(|place| {
             let this = Arc::clone(self);
