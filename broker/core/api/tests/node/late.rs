@@ -64,6 +64,19 @@ fn a_batch_that_timed_out_is_not_written_when_its_disk_recovers() {
 }
 
 #[test]
+fn a_short_timeout_does_not_apply_to_a_produce_with_acks_1() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("orders", 1), 0);
+    world.runtime.hang(Disk(1), Work::Serve, true);
+    let token = later(&world.send_batch("orders", &batch(&["late"], None), 1));
+    world.pass(2000);
+    world.runtime.hang(Disk(1), Work::Serve, false);
+    world.pass(1);
+    assert_eq!(produced(&world.late(token).unwrap()), (ErrorCode::None, 0));
+}
+
+#[test]
 fn an_abandoned_request_is_not_decided_when_the_metadata_disk_recovers() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
