@@ -117,9 +117,9 @@ impl<F: Files> LogDirectory<F> {
     }
 
     /// Records that the directory has lost data, so that the next incarnation knows even if this one is killed.
-    pub fn forget_lives(&self) {
+    pub fn forget_incarnations(&self) {
         // The file may be gone already, and a disk that refuses this will refuse the next write too.
-        let _refused = past_lives::forget(&self.files, &self.path);
+        let _refused = past_incarnations::forget(&self.files, &self.path);
     }
 
     /// Returns the partitions found when the directory was opened.
@@ -158,7 +158,7 @@ impl<F: Files> LogDirectory<F> {
         let (mut log, recovery) = Log::open(self.files.clone(), folder, settings, checkpointed, now)?;
         if recovery.lost_synced {
             // This comes first, because the checkpoint is the only other evidence of the loss.
-            self.forget_lives();
+            self.forget_incarnations();
         }
         if log.recovery_point() < checkpointed.recovery_point || log.cleaned < checkpointed.cleaned {
             // The disk lost synced records. The records that replace them will not be synced yet.

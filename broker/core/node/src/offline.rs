@@ -24,7 +24,7 @@ impl<F: Files> Broker<F> {
     pub(crate) async fn report_failure(self: Arc<Self>, place: usize) {
         let directory = &self.replicas.directories()[place];
         directory.fails().await;
-        self.replicas.forget_lives();
+        self.replicas.forget_incarnations();
         if let Some(why) = self.fatal_failure() {
             return self.end(why);
         }

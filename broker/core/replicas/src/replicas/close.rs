@@ -46,7 +46,7 @@ impl<F: Files> Replicas<F> {
             closed.iter().any(|(_, logs)| logs.failure.as_ref().is_some_and(|error| error.act == FileOperation::Sync));
         let epoch = if has_lost { BrokerEpoch(-1) } else { epoch };
         if has_lost {
-            self.forget_lives();
+            self.forget_incarnations();
         }
         let marking = closed.into_iter().map(|(place, logs)| {
             let this = Arc::clone(self);
@@ -112,7 +112,7 @@ impl<F: Files> Replicas<F> {
 
     /// Removes the record of earlier processes from all directories. A completely failed disk keeps its record, which
     /// is harmless because all directories must agree.
-    pub fn forget_lives(&self) {
+    pub fn forget_incarnations(&self) {
         for place in self.opened_directories() {
             let (files, path) = (self.files.clone(), self.directories[place].path.clone());
             self.disks.queue(self.directories[place].disk, Work::Arrange, move || {

@@ -72,7 +72,7 @@ impl<F: Files> Replicas<F> {
             return Ok(log);
         }
         if self.found.with(|found| found.is_some()) && directory.had_records(name) {
-            directory.forget_lives();
+            directory.forget_incarnations();
             self.note_loss(name);
         }
         // A creation that failed halfway is retried every second, and must not leave a stray folder each time.
