@@ -148,7 +148,7 @@ async fn a_member_shares_a_group_with_kafka_python_whoever_of_them_leads() {
 
     let command = Client::KafkaPython.follower().unwrap();
     let python = Follower::start("kafka-python", command, broker.bootstrap(), &["flights"], "together").unwrap();
-    let has = |count| python.call(|seen| seen.assigned.len() == count);
+    let has = |count| python.ask(|seen| seen.assigned.len() == count);
     read_until(&mut [&mut ours], &mut numbers, |shares, _| shares == [2] && has(2)).await;
     ours.leave().await.unwrap();
     read_until(&mut [], &mut numbers, |_, _| has(4)).await;
@@ -157,7 +157,7 @@ async fn a_member_shares_a_group_with_kafka_python_whoever_of_them_leads() {
     let mut ours = join(broker.bootstrap());
     read_until(&mut [&mut ours], &mut numbers, |shares, _| shares == [2] && has(2)).await;
     send(&mut producer, 200).await;
-    let theirs = || python.call(|seen| seen.records.len());
+    let theirs = || python.ask(|seen| seen.records.len());
     read_until(&mut [&mut ours], &mut numbers, |_, count| count + theirs() == 400).await;
     ours.leave().await.unwrap();
     let theirs = python.end().unwrap().records;
