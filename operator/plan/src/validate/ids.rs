@@ -26,6 +26,8 @@ const IDS_MAX: usize = 1000;
 pub(super) struct Ids {
     /// The recorded ids, by pod.
     known: BTreeMap<String, i32>,
+    /// The pods that a ConfigMap lists.
+    listed: BTreeSet<String>,
     taken: BTreeSet<i32>,
 }
 
@@ -36,6 +38,7 @@ impl Ids {
         // The ConfigMaps have the ids that the pods were started with.
         let mut known: BTreeMap<String, i32> =
             ours(ObjectKind::ConfigMap).flat_map(|(_, config)| configured(config)).collect();
+        let listed = known.keys().cloned().collect();
         let mut taken: BTreeSet<i32> = known.values().copied().collect();
         let adopts = kafka.annotation(names::ADOPT_CLAIMS).is_some();
         let claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
@@ -48,7 +51,7 @@ impl Ids {
                 known.insert(pod, id);
             }
         }
-        Ids { known, taken }
+        Ids { known, listed, taken }
     }
 
     /// Returns `count` nodes for a pool. Existing nodes keep their ids, and new ones take the `wanted` ids first.
@@ -56,7 +59,9 @@ impl Ids {
         let count = i32::try_from(count).unwrap_or(0).max(0);
         let set = names::pool(cluster, pool);
         let ordinal = |pod: &str| pod.strip_prefix(&set)?.strip_prefix('-')?.parse::<i32>().ok();
-        let first = self.known.keys().filter_map(|pod| ordinal(pod)).min();
+        // A claim that appears later must not shift a running pool: Kubernetes would delete its last pods undrained.
+        let first = self.listed.iter().filter_map(|pod| ordinal(pod)).min();
+        let first = first.or_else(|| self.known.keys().filter_map(|pod| ordinal(pod)).min());
         let run = |start: i32| start..start.saturating_add(count);
         let is_free = |start: &i32| *start <= i32::MAX - count && run(*start).all(|id| !self.taken.contains(&id));
         let start = first.or_else(|| wanted.iter().copied().chain(0..).find(is_free)).unwrap_or(0);

@@ -187,3 +187,19 @@ fn keys_by_which_gitops_tools_track_objects_never_reach_claims() {
         }
     }
 }
+
+#[test]
+fn a_late_claim_with_a_lower_ordinal_does_not_shift_a_running_pool() {
+    let mut pools = [pool("dual", 1, &json!(["controller", "broker"]))];
+    pools[0].metadata.annotations = Some([("strimzi.io/next-node-ids".to_owned(), "[7]".to_owned())].into());
+    let (mut namespace, mut kafka) = (Namespace::default(), pooled());
+    namespace.converge(&mut kafka, &mut pools);
+    let mut body = namespace.world.named(ObjectKind::PersistentVolumeClaim, "data-my-cluster-dual-7").unwrap().clone();
+    body["metadata"]["name"] = json!("data-my-cluster-dual-2");
+    body["metadata"]["annotations"]["ottla.io/node-id"] = json!("2");
+    let key = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-dual-2");
+    namespace.world.insert(ottla_plan::Object { key, body });
+    let plan = namespace.plan(&kafka, &pools);
+    assert_eq!(plan.pool_statuses["dual"]["nodeIds"], json!([7]));
+    assert!(plan.actions.iter().all(|action| action.target().kind != ObjectKind::StatefulSet), "{plan}");
+}
