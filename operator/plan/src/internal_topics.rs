@@ -6,6 +6,7 @@
 //! would give it too few replicas, or too many after a scale-down, and restarting it to update its settings would erase
 //! ephemeral storage.
 //!
+//! Replicas that a forced scale-down left on removed brokers are dropped or replaced.
 //! `min.insync.replicas` is adjusted once the replicas are in place.
 //!
 //! The pools' ConfigMaps record the replica count that was last checked, so brokers are asked only after a change.
@@ -109,8 +110,10 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
     let staying: BTreeSet<NodeId> = nodes.clone().map(|node| node.id).collect();
     let Some(pod) = nodes.map(|node| node.pod.clone()).next() else { return known };
-    let has_arrived =
-        |partition: &&ObservedPartition| wanted <= partition.replicas.len() && !moving.contains(&partition.name);
+    let has_arrived = |partition: &&ObservedPartition| {
+        let kept = replicas_to_keep(partition, members, &staying).len();
+        wanted <= kept && kept == partition.replicas.len() && !moving.contains(&partition.name)
+    };
     let action = if own.is_empty() {
         // The controller would also put replicas on the brokers of a deleted pool.
         let up = members.brokers.iter().filter(|broker| !broker.is_fenced).count();
@@ -124,6 +127,14 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
         (!partitions.is_empty()).then_some(Action::Replicate { pod, access, partitions })
     };
     ReplicaCount { action, again_at, ..known }
+}
+
+/// Returns a partition's replicas without those on removed brokers. If only removed brokers were in sync, there is
+/// nothing to copy from, and all replicas stay.
+fn replicas_to_keep(partition: &ObservedPartition, members: &Members, staying: &BTreeSet<NodeId>) -> Vec<NodeId> {
+    let exists = |id: &NodeId| staying.contains(id) || members.brokers.iter().any(|broker| broker.id == *id);
+    let has_source = partition.in_sync.iter().any(exists);
+    partition.replicas.iter().copied().filter(|id| !has_source || exists(id)).collect()
 }
 
 /// Creates the topic as a freshly started broker would.
@@ -179,8 +190,9 @@ fn spread(
     let mut led: BTreeMap<NodeId, usize> = BTreeMap::new();
     let mut targets = BTreeMap::new();
     for partition in own {
-        let is_short = partition.replicas.len() < wanted && !moving.contains(&partition.name);
-        let leader = match is_short.then(|| placement.resize(&partition.replicas, wanted)).flatten() {
+        let kept = replicas_to_keep(partition, members, staying);
+        let is_short = kept.len() < wanted.max(partition.replicas.len()) && !moving.contains(&partition.name);
+        let leader = match is_short.then(|| placement.resize(&kept, wanted.max(kept.len()))).flatten() {
             Some(mut replicas) => {
                 replicas.sort_by_key(|replica| led.get(replica).copied().unwrap_or(0));
                 let leader = replicas.first().copied();

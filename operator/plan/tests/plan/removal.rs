@@ -308,3 +308,16 @@ fn maintenance_spares_the_nodes_of_a_deleted_pool_as_long_as_they_are_needed() {
     namespace.converge(&mut kafka, &mut both[..1]);
     assert_eq!((least(&namespace), &kafka.status["readyBrokers"]), (json!(2), &json!("3/3")));
 }
+
+#[test]
+fn a_forced_scale_down_leaves_no_internal_replica_on_a_removed_broker() {
+    let (mut namespace, mut kafka, mut pools) = mixed(3);
+    namespace.partitions = vec![ObservedPartition { in_sync_min: 2, ..partition("__transaction_state-0", &[0, 1, 2]) }];
+    pools[0].spec["replicas"] = json!(1);
+    kafka.metadata.annotations =
+        Some([("strimzi.io/skip-broker-scaledown-check".to_owned(), "true".to_owned())].into());
+    namespace.may_lose = true;
+    namespace.converge(&mut kafka, &mut pools);
+    let found = &namespace.partitions[0];
+    assert_eq!((found.replicas.as_slice(), found.in_sync_min), ([NodeId(0)].as_slice(), 1));
+}
