@@ -69,6 +69,7 @@ pub(crate) fn decide(
     };
     let has_votes = cluster.departing.iter().any(|node| node.is_controller)
         || cluster.pools.iter().any(|pool| pool.is_controller && pool.wanted < pool.nodes.len());
+    let mut reachable = Some(&access);
     let needed = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
         (Some(Ok(assignments)), Some(Ok(members))) => {
             departure(assignments, members).decide(is_forced, &mut removal, findings)
@@ -77,7 +78,11 @@ pub(crate) fn decide(
         (Some(Err(_)), Some(Ok(members))) if is_forced => {
             departure(&unknown, members).decide(true, &mut removal, findings)
         }
-        (_, Some(Err(_))) if is_forced && !has_votes => BTreeSet::new(),
+        (_, Some(Err(_))) if is_forced && !has_votes => {
+            // Unregistering would fail, and delay the pool's other changes, which may be what repairs the brokers.
+            reachable = None;
+            BTreeSet::new()
+        }
         (Some(Err(why)), _) | (_, Some(Err(why))) => {
             let what = format!("the brokers say which partitions it holds: {why}");
             removal.waits.push(Wait::Removal(first.clone(), what));
@@ -87,9 +92,9 @@ pub(crate) fn decide(
         }
         _ => leaving.keys().copied().collect(),
     };
-    take_from_pools(cluster, &needed, &access, inquiry.world, &mut removal);
+    take_from_pools(cluster, &needed, reachable, inquiry.world, &mut removal);
     for (pool, nodes) in &deleted {
-        release(cluster, pool, nodes, &needed, &access, inquiry, &mut removal);
+        release(cluster, pool, nodes, &needed, reachable, inquiry, &mut removal);
     }
     removal.again_at = (!removal.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
     removal
@@ -249,7 +254,7 @@ fn stand_still<'a>(
 fn take_from_pools(
     cluster: &mut Cluster,
     needed: &BTreeSet<NodeId>,
-    access: &Access,
+    access: Option<&Access>,
     world: &World,
     removal: &mut Removal,
 ) {
@@ -267,6 +272,10 @@ fn take_from_pools(
             if delete_claims(name, owner, node, world, removal) {
                 break;
             }
+            let Some(access) = access else {
+                removal.waits.push(wait_to_unregister(node));
+                break;
+            };
             forget(node, &config, access, removal);
             pool.nodes.pop();
         }
@@ -279,7 +288,7 @@ fn release(
     pool: &str,
     nodes: &[Node],
     needed: &BTreeSet<NodeId>,
-    access: &Access,
+    access: Option<&Access>,
     inquiry: &Inquiry<'_>,
     removal: &mut Removal,
 ) {
@@ -319,6 +328,11 @@ fn release(
         removal.held.insert(config);
         return;
     }
+    let Some(access) = access else {
+        removal.waits.extend(nodes.iter().map(wait_to_unregister));
+        removal.held.insert(config);
+        return;
+    };
     nodes.iter().for_each(|node| forget(node, &config, access, removal));
 }
 
@@ -340,6 +354,11 @@ fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, removal
         removal.actions.extend(claims);
     }
     has_any
+}
+
+/// Returns the wait of a stopped node while no broker answers.
+fn wait_to_unregister(node: &Node) -> Wait {
+    Wait::Removal(node.pod.clone(), "a broker answers and can unregister it".to_owned())
 }
 
 /// Unregisters a node.

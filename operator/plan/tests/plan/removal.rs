@@ -321,3 +321,22 @@ fn a_forced_scale_down_leaves_no_internal_replica_on_a_removed_broker() {
     let found = &namespace.partitions[0];
     assert_eq!((found.replicas.as_slice(), found.in_sync_min), ([NodeId(0)].as_slice(), 1));
 }
+
+#[test]
+fn a_node_that_was_forced_out_is_unregistered_only_once_brokers_answer() {
+    let mut pools = [pool("b", 2, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    pools[0].spec["replicas"] = json!(1);
+    kafka.metadata.annotations =
+        Some([("strimzi.io/skip-broker-scaledown-check".to_owned(), "true".to_owned())].into());
+    namespace.may_lose = true;
+    namespace.silence = Some("they sleep".to_owned());
+    for _ in 0..4 {
+        let plan = namespace.reconcile(&mut kafka, &mut pools);
+        assert!(!plan.actions.iter().any(|action| matches!(action, Action::Unregister { .. })), "{plan}");
+    }
+    assert_eq!(pods(&namespace).len(), 2);
+    namespace.silence = None;
+    namespace.converge(&mut kafka, &mut pools);
+    assert_eq!(namespace.brokers.len(), 1);
+}
