@@ -10,6 +10,7 @@ use super::{authority, interval_ms, watched_namespace};
 use crate::document::Place;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::UserController;
+use crate::names;
 use crate::settings::{IGNORED_USERS, KeyPattern, Settings};
 use crate::users;
 
@@ -29,7 +30,7 @@ pub(crate) fn read(
     Some(UserController {
         namespace: watched_namespace(kafka, &section, "users", settings, findings),
         interval_ms: interval_ms(&section),
-        secret_prefix: section.field("secretPrefix").text().unwrap_or_default().to_owned(),
+        secret_prefix: secret_prefix(&section.field("secretPrefix"), findings),
         ignored: ignored(spec, settings, findings),
         super_users: super_users(authorization),
         has_authorization: !authorization.is_null(),
@@ -39,6 +40,16 @@ pub(crate) fn read(
         has_external_ca: clients_ca.cert_manager.is_some(),
         maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), said),
     })
+}
+
+/// Reads the prefix of the names of users' Secrets.
+fn secret_prefix(place: &Place<'_>, findings: &mut Findings) -> String {
+    let prefix = place.text().unwrap_or_default();
+    if !names::is_valid(&format!("{prefix}a")) {
+        let why = format!("must be the start of a valid Secret name, such as kafka- (got {prefix:?})");
+        findings.refuse(&Subject::Kafka, place.path(), why);
+    }
+    prefix.to_owned()
 }
 
 /// Reads the pattern of ignored users. In Strimzi it is an environment variable of the user operator's container.

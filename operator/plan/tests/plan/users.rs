@@ -430,3 +430,11 @@ fn a_password_is_set_again_when_a_change_that_failed_halfway_is_taken_back() {
     cluster.settle(&mut alice);
     assert_eq!((cluster.passwords["alice"].as_str(), state(&alice.status).as_str()), (RANDOM, "Ready"));
 }
+
+#[test]
+fn a_prefix_that_no_secret_can_have_is_refused() {
+    let mut kafka = crate::support::smallest();
+    kafka.spec["entityOperator"] = json!({"userOperator": {"secretPrefix": "Team/"}});
+    let status = crate::support::Namespace::default().plan(&kafka, &[]).status;
+    assert!(status.to_string().contains("secretPrefix must be the start of a valid Secret name"), "{status:#}");
+}
