@@ -87,7 +87,8 @@ pub fn changes(present: &Quotas, wanted: &Quotas) -> QuotaChanges {
 /// Decides how the default quotas of users change.
 pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) -> Defaults {
     let world = inquiry.world;
-    let mut configs = world.of_kind(ObjectKind::ConfigMap);
+    let mut configs =
+        world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| world::has_our_labels(config, &cluster.name));
     let is_recorded = configs.any(|(_, config)| world::annotation(config, names::DEFAULT_QUOTAS).is_some());
     let wanted = &cluster.default_quotas;
     let unchanged = Defaults { may_be_set: is_recorded || !wanted.is_empty(), ..Defaults::default() };

@@ -52,3 +52,15 @@ fn default_quotas_are_set_repaired_and_removed_without_a_restart() {
     namespace.silence = Some("nobody should ask".to_owned());
     assert_eq!(namespace.plan(&kafka, &[]).status, kafka.status);
 }
+
+#[test]
+fn the_default_quotas_of_another_cluster_remove_none_that_were_set_by_hand() {
+    let (mut namespace, kafka) = built(&smallest());
+    namespace.default_quotas.insert("request_percentage".to_owned(), 10.0);
+    let annotations = json!({"ottla.io/default-quotas": "true"});
+    let body =
+        json!({"metadata": {"name": "other", "labels": {"strimzi.io/cluster": "other"}, "annotations": annotations}});
+    namespace.world.insert(ottla_plan::Object { key: ottla_plan::ObjectKind::ConfigMap.named("other"), body });
+    let plan = namespace.plan(&kafka, &[]);
+    assert!(!plan.actions.iter().any(|action| matches!(action, Action::SetDefaultQuotas { .. })), "{plan}");
+}
