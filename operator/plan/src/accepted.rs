@@ -1,4 +1,5 @@
-//! The last accepted version of a Kafka resource and its pools. Certificates and users follow it while a later version is refused.
+//! The last accepted version of a Kafka resource and its pools. Certificates, topics and users follow it while a later
+//! version is refused.
 //!
 //! It is an entry of the operator's Secret, because a spec may contain passwords. See decision 0040.
 

@@ -114,14 +114,16 @@ pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) ->
     if !is_standing(kafka, inquiry) {
         return Plan::default();
     }
-    let document = Document::new("spec", &kafka.spec);
+    let accepted = accepted::recall(kafka, inquiry).map(|(accepted, _)| accepted);
+    let in_force = accepted.as_ref().unwrap_or(kafka);
+    let document = Document::new("spec", &in_force.spec);
     let mut actions = racks::decide(kafka.name(), inquiry, &mut Findings::default());
     actions.extend(hosts::decide(kafka.name(), inquiry, &mut Findings::default()));
     Plan {
         actions,
         access: Some(access::to_cluster(kafka.name(), kafka.namespace(), inquiry)),
-        topics: validate::topics(kafka, &document.place(), settings, &mut Findings::default()),
-        users: users(kafka, inquiry, settings),
+        topics: validate::topics(in_force, &document.place(), settings, &mut Findings::default()),
+        users: users(kafka, accepted.as_ref(), settings),
         ..Plan::default()
     }
 }
@@ -137,12 +139,12 @@ fn is_standing(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
 
 /// Returns the user controller according to the last accepted spec. If that is unknown, users are served but none is
 /// removed.
-fn users(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) -> Option<UserController> {
+fn users(kafka: &Kafka, accepted: Option<&Kafka>, settings: &Settings) -> Option<UserController> {
     let read = |kafka: &Kafka| {
         validate::users(kafka, &Document::new("spec", &kafka.spec).place(), settings, &mut Findings::default())
     };
-    match accepted::recall(kafka, inquiry) {
-        Some((accepted, _)) => read(&accepted),
+    match accepted {
+        Some(accepted) => read(accepted),
         None => Some(UserController {
             ignored: KeyPattern::read(".*").expect("it is a regular expression"),
             ..read(kafka)?
@@ -191,6 +193,9 @@ mod tests {
         let expected = served(&kafka(&json!(1)), &world);
         assert!(expected.0.as_ref().is_some_and(|access| access.credentials.is_some()) && expected.1.is_some());
         assert_eq!(served(&kafka(&json!("many")), &world), expected);
+        let mut moved = kafka(&json!("many"));
+        moved.spec["entityOperator"]["topicOperator"]["watchedNamespace"] = json!("third");
+        assert_eq!(served(&moved, &world), expected, "topics follow the last accepted spec");
         let mut paused = kafka(&json!(1));
         paused.metadata.annotations = Some(names::keys([(names::PAUSE, "true")]));
         assert_eq!(served(&paused, &world), expected);
