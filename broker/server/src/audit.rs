@@ -116,7 +116,7 @@ impl AuditLog {
 
 impl Audit for AuditLog {
     fn note(&self, judged: &AuditEvent<'_>) {
-        let (asker, shared) = (&judged.asker, &self.shared);
+        let (asker, shared) = (&judged.requester, &self.shared);
         match (judged.verdict.is_allowed(), judged.purpose) {
             _ if judged.verdict == Verdict::Open => {}
             (true, Purpose::Access | Purpose::Choice) => {
