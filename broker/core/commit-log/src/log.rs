@@ -244,7 +244,7 @@ impl<F: Files> Log<F> {
     pub(crate) fn noted(&self, error: FileError) -> FileError {
         match (error.act, &error.fault) {
             (FileOperation::Sync, _) | (_, FileFault::NotFound | FileFault::Locked | FileFault::Io(_)) => {
-                self.fail(&error)
+                self.fail(&error);
             }
             (_, FileFault::Full | FileFault::Descriptors) => {}
         }
