@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::job::Job;
 use crate::place;
 
-/// Unlike a variable, an argument does not reach release builds or the cargo calls of tests. `.ci/run` passes the same one.
+/// Unlike a variable, an argument does not reach release builds or the cargo calls of tests.
 const WITH_CLIPPY: [&str; 2] = ["--config", "build.rustc-workspace-wrapper='clippy-driver'"];
 
 /// The result of compiling.
