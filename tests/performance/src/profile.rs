@@ -62,7 +62,8 @@ impl Meter {
         if let (Some((mut perf, folder)), Some(profiles)) = (self.recording, &mut report.profiles) {
             kill_process(Pid::from_child(&perf), Signal::INT).context("stop perf")?;
             perf.wait().context("wait for perf")?;
-            let script = Command::new("perf").args(["script", "--fields=ip,sym"]).current_dir(&folder).output()?;
+            let arguments = ["script", "--input=samples", "--fields=ip,sym", "--no-inline"];
+            let script = Command::new("perf").args(arguments).current_dir(&folder).output().context("start perf")?;
             ensure!(script.status.success(), "perf recorded nothing; it needs root, or kernel.perf_event_paranoid=1");
             profiles.push((figure, Profile::of(&String::from_utf8_lossy(&script.stdout))));
         }
@@ -78,7 +79,7 @@ fn record(processes: &[u32]) -> Result<(Child, TempDir)> {
     let folder = tempfile::tempdir().context("make a folder for the profile")?;
     let ids: Vec<String> = processes.iter().map(u32::to_string).collect();
     let mut perf = Command::new("perf");
-    perf.args(["record", "--quiet", "--freq=4999", "-g", "--no-buildid", "--pid", &ids.join(",")]);
+    perf.args(["record", "--quiet", "--freq=4999", "-g", "--no-buildid", "--output=samples", "--pid", &ids.join(",")]);
     let perf = perf.current_dir(&folder).stdin(Stdio::null()).spawn();
     let perf = perf.context("start perf; Debian has it in the package linux-perf")?;
     std::thread::sleep(Duration::from_millis(500)); // until it has attached to all threads
