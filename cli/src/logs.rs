@@ -47,7 +47,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     while arguments.follow && goes_on {
         std::thread::sleep(POLL_INTERVAL);
         let position = file.stream_position()?;
-        let length = std::fs::metadata(path).map_or(position, |facts| facts.len());
+        let length = std::fs::metadata(path).map_or(position, |file_info| file_info.len());
         if length < position {
             // The log was rotated.
             file = File::open(path).with_context(|| format!("read {path}"))?;

@@ -52,8 +52,8 @@ impl Output {
     }
 
     /// Reports a change that was made: as a sentence, or as one line of JSON.
-    pub(crate) fn done(self, sentence: &str, facts: &Value) {
-        print_line(&if self.is_json() { facts.to_string() } else { sentence.to_owned() });
+    pub(crate) fn done(self, sentence: &str, details: &Value) {
+        print_line(&if self.is_json() { details.to_string() } else { sentence.to_owned() });
     }
 
     /// Prints a remark to standard error, unless the output is JSON.

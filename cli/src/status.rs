@@ -60,13 +60,13 @@ fn text(view: &View, is_running: bool) -> String {
         let accesses = view.accesses.iter().map(|access| [access.name().to_owned(), of_run(readiness(access).0)]);
         parts.push(table(["ACCESS", "STATUS"], accesses));
     }
-    parts.extend(troubles(view, is_running));
+    parts.extend(problem_reports(view, is_running));
     parts.join("\n\n")
 }
 
 /// Returns the errors and the warnings, as one paragraph each.
-fn troubles(view: &View, is_running: bool) -> Vec<String> {
-    let mut troubles = Vec::new();
+fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
+    let mut problem_reports = Vec::new();
     if is_running {
         let of_kafkas = view.kafkas.iter().filter_map(|kafka| Some((kafka.name(), readiness(kafka).1?)));
         let of_pools = view.pools.iter().filter_map(|pool| Some((pool.name(), readiness(pool).1?)));
@@ -75,11 +75,11 @@ fn troubles(view: &View, is_running: bool) -> Vec<String> {
         let of_users = view.users.iter().filter_map(|user| Some((user.name(), readiness(user).1?)));
         let of_accesses = view.accesses.iter().filter_map(|access| Some((access.name(), readiness(access).1?)));
         let all = of_kafkas.chain(of_pools).chain(of_topics).chain(of_users).chain(of_accesses).chain(of_nodes);
-        troubles = all.map(|(name, trouble)| format!("{name}: {trouble}")).collect();
+        problem_reports = all.map(|(name, trouble)| format!("{name}: {trouble}")).collect();
     }
-    troubles.extend(view.complaints.iter().cloned());
+    problem_reports.extend(view.complaints.iter().cloned());
     let warnings = clusters::warnings(view);
-    [troubles, warnings].into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n")).collect()
+    [problem_reports, warnings].into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n")).collect()
 }
 
 /// Formats rows as aligned columns without borders.

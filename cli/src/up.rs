@@ -22,7 +22,7 @@ use crate::console::{print_error, print_line};
 /// How often the state of the clusters is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a node must be failing before it is reported.
-const TROUBLE_MIN: Duration = Duration::from_secs(2);
+const FAILING_MIN: Duration = Duration::from_secs(2);
 /// How long there may be no output before the pending steps are reported.
 const SILENCE: Duration = Duration::from_secs(10);
 
@@ -174,21 +174,22 @@ struct Reporter {
     /// The lines that were already reported or are suppressed.
     lines: BTreeSet<String>,
     /// When each node began to fail, and whether that was reported. A node that restarts immediately is not reported.
-    troubles: BTreeMap<String, (Instant, bool)>,
+    failing_since: BTreeMap<String, (Instant, bool)>,
     /// Whether the start is over: everything became ready or failed.
     is_over: bool,
 }
 
 impl Reporter {
     fn new(began: Instant) -> Reporter {
-        Reporter { began, last_output: began, lines: BTreeSet::new(), troubles: BTreeMap::new(), is_over: false }
+        Reporter { began, last_output: began, lines: BTreeSet::new(), failing_since: BTreeMap::new(), is_over: false }
     }
 
     fn report(&mut self, view: &View) {
-        self.troubles.retain(|name, _| view.nodes.iter().any(|node| node.name == *name && !node.is_ready));
+        self.failing_since.retain(|name, _| view.nodes.iter().any(|node| node.name == *name && !node.is_ready));
         for (name, trouble) in view.nodes.iter().filter_map(|node| Some((&node.name, node.trouble.as_ref()?))) {
-            let (since, is_reported) = self.troubles.entry(name.clone()).or_insert_with(|| (Instant::now(), false));
-            if TROUBLE_MIN < since.elapsed() && !std::mem::replace(is_reported, true) {
+            let (since, is_reported) =
+                self.failing_since.entry(name.clone()).or_insert_with(|| (Instant::now(), false));
+            if FAILING_MIN < since.elapsed() && !std::mem::replace(is_reported, true) {
                 print_error(&format!("  ✗ {name}: {trouble}"));
             }
         }

@@ -42,7 +42,7 @@ pub struct ConsumerSettings {
     pub batch_bytes_max: usize,
     /// How long a partition may be unreadable before [`Consumer::next`] returns an error. It should exceed the duration
     /// of a leader change.
-    pub trouble_max: Duration,
+    pub retry_timeout: Duration,
 }
 
 impl Default for ConsumerSettings {
@@ -55,7 +55,7 @@ impl Default for ConsumerSettings {
             fetch_bytes_max: 8 * 1024 * 1024,
             // By default a batch is at most 1 MiB, but a few compressed bytes can expand to gigabytes.
             batch_bytes_max: 100 * 1024 * 1024,
-            trouble_max: Duration::from_secs(30),
+            retry_timeout: Duration::from_secs(30),
         }
     }
 }

@@ -86,7 +86,7 @@ async fn a_leader_that_hangs_is_left_for_the_next_one_before_it_answers() {
             let leader = cluster.partitions(TOPIC).unwrap()[0].leader;
             // A client with a shorter timeout retries.
             let connection = Settings { timeout: Duration::from_secs(3), ..Settings::default() };
-            let settings = ConsumerSettings { connection, trouble_max: DEADLINE, ..ConsumerSettings::default() };
+            let settings = ConsumerSettings { connection, retry_timeout: DEADLINE, ..ConsumerSettings::default() };
             let mut other = Consumer::read_topic(&bootstrap, settings, TOPIC, Edge::End).await.unwrap();
             let ends = other.end_offsets().await.unwrap();
             cluster.pause_node(leader).unwrap();

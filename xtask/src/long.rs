@@ -291,9 +291,9 @@ fn note(finding: &Finding, commit: &str) -> Result<()> {
     let Finding { name, seeds, figures, .. } = finding;
     let line = format!("| {date} | {name} | {commit} | {seeds} | {outcome}{figures} |\n");
     let path = place::checkout().join("docs").join("runs.md");
-    let mut told = std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
-    told.push_str(&line);
-    std::fs::write(&path, told).with_context(|| format!("write {}", path.display()))?;
+    let mut summary = std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
+    summary.push_str(&line);
+    std::fs::write(&path, summary).with_context(|| format!("write {}", path.display()))?;
     print!("{line}");
     Ok(())
 }

@@ -14,9 +14,9 @@ const LINES_SHOWN: usize = 25;
 pub fn output(command: &mut Command) -> Result<String> {
     let finished = command.stdin(Stdio::null()).output().with_context(|| format!("start {}", shown(command)))?;
     if !finished.status.success() {
-        let mut said = String::from_utf8_lossy(&finished.stdout).into_owned();
-        said.push_str(&String::from_utf8_lossy(&finished.stderr));
-        bail!("{} failed ({}):\n{}", shown(command), finished.status, last_lines(&said));
+        let mut printed = String::from_utf8_lossy(&finished.stdout).into_owned();
+        printed.push_str(&String::from_utf8_lossy(&finished.stderr));
+        bail!("{} failed ({}):\n{}", shown(command), finished.status, last_lines(&printed));
     }
     Ok(String::from_utf8_lossy(&finished.stdout).into_owned())
 }
@@ -51,9 +51,9 @@ pub fn feed(command: &mut Command, input: &str) -> Result<String> {
     Ok(String::from_utf8_lossy(&finished.stdout).into_owned())
 }
 
-/// Runs a long `command`, saves its output in `log`, and passes each line to `heard` as it arrives.
-pub fn run_logged(command: &mut Command, log: &Path, mut heard: impl FnMut(&str)) -> Result<()> {
-    let mut kept = std::fs::File::create(log).with_context(|| format!("create {}", log.display()))?;
+/// Runs a long `command`, saves its output in `log`, and passes each line to `on_line` as it arrives.
+pub fn run_logged(command: &mut Command, log: &Path, mut on_line: impl FnMut(&str)) -> Result<()> {
+    let mut log_file = std::fs::File::create(log).with_context(|| format!("create {}", log.display()))?;
     let (reading, writing) = std::io::pipe().context("make a pipe")?;
     let mut child = command
         .stdin(Stdio::null())
@@ -66,13 +66,13 @@ pub fn run_logged(command: &mut Command, log: &Path, mut heard: impl FnMut(&str)
     for line in BufReader::new(reading).split(b'\n') {
         let line = line.with_context(|| format!("read what {} writes", shown(command)))?;
         let line = String::from_utf8_lossy(&line);
-        writeln!(kept, "{line}").with_context(|| format!("write {}", log.display()))?;
-        heard(&line);
+        writeln!(log_file, "{line}").with_context(|| format!("write {}", log.display()))?;
+        on_line(&line);
     }
     let status = child.wait().with_context(|| format!("wait for {}", shown(command)))?;
     if !status.success() {
-        let said = std::fs::read_to_string(log).unwrap_or_default();
-        bail!("{} failed ({status}), all of it is in {}:\n{}", shown(command), log.display(), last_lines(&said));
+        let output = std::fs::read_to_string(log).unwrap_or_default();
+        bail!("{} failed ({status}), all of it is in {}:\n{}", shown(command), log.display(), last_lines(&output));
     }
     Ok(())
 }
@@ -87,9 +87,9 @@ pub fn find(program: &str) -> Option<std::path::PathBuf> {
         .find(|candidate| candidate.is_file())
 }
 
-/// Returns the last lines of `said`, at most a screenful.
-pub fn last_lines(said: &str) -> String {
-    let lines: Vec<&str> = said.lines().collect();
+/// Returns the last lines of `output`, at most a screenful.
+pub fn last_lines(output: &str) -> String {
+    let lines: Vec<&str> = output.lines().collect();
     lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n")
 }
 

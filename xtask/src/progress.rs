@@ -12,7 +12,7 @@ const SIGN_OF_LIFE: Duration = Duration::from_secs(30);
 pub struct Step {
     name: String,
     began: Instant,
-    told: Instant,
+    reported_at: Instant,
     bar: Option<ProgressBar>,
 }
 
@@ -29,7 +29,7 @@ pub fn step(name: impl Into<String>) -> Step {
     if bar.is_none() {
         eprintln!("    {name} ...");
     }
-    Step { name, began: Instant::now(), told: Instant::now(), bar }
+    Step { name, began: Instant::now(), reported_at: Instant::now(), bar }
 }
 
 impl Step {
@@ -37,8 +37,8 @@ impl Step {
     pub fn note(&mut self, note: impl Into<String>) {
         match &self.bar {
             Some(bar) => bar.set_message(note.into()),
-            None if self.told.elapsed() >= SIGN_OF_LIFE => {
-                self.told = Instant::now();
+            None if self.reported_at.elapsed() >= SIGN_OF_LIFE => {
+                self.reported_at = Instant::now();
                 eprintln!("    {} ... {} ({} s)", self.name, note.into(), self.began.elapsed().as_secs());
             }
             None => {}

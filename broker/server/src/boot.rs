@@ -257,8 +257,8 @@ async fn open(
 
 /// Returns the total size of a directory's volume, and the bytes available to an unprivileged process.
 fn volume(directory: &Path) -> Option<(u64, u64)> {
-    let facts = rustix::fs::statvfs(directory).ok()?;
-    Some((facts.f_frsize * facts.f_blocks, facts.f_frsize * facts.f_bavail))
+    let stats = rustix::fs::statvfs(directory).ok()?;
+    Some((stats.f_frsize * stats.f_blocks, stats.f_frsize * stats.f_bavail))
 }
 
 /// Returns every listener with the address to bind.

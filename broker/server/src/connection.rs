@@ -215,7 +215,7 @@ async fn wait<T>(stream: &Stream, answer: impl Future<Output = T>, idle_max: Dur
 }
 
 /// The polling interval for detecting the disconnect of a peer that has already sent its next request.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const DISCONNECT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Completes when the peer disconnects.
 ///
@@ -223,12 +223,12 @@ const LOOK_AGAIN: Duration = Duration::from_secs(1);
 async fn hang_up(stream: &Stream) {
     if stream.has_read_ahead() {
         // Requests that were read ahead get the same time as those that are still in the socket.
-        tokio::time::sleep(LOOK_AGAIN).await;
+        tokio::time::sleep(DISCONNECT_POLL_INTERVAL).await;
     }
     let stream = stream.socket();
     while let Ok(1..) = stream.peek(&mut [0]).await {
         // The next request hides the end of the stream, so check the state of the socket instead.
-        tokio::time::sleep(LOOK_AGAIN).await;
+        tokio::time::sleep(DISCONNECT_POLL_INTERVAL).await;
         if stream.ready(Interest::READABLE).await.map_or(true, |ready| ready.is_read_closed()) {
             return;
         }

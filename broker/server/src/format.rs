@@ -36,9 +36,9 @@ pub fn run(options: &Format) -> Result<Vec<String>> {
         bail!("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
     }
     let mut release = None;
-    if let Some(told) = &options.release_version {
-        let level = ottla_node::metadata_version_of(told)
-            .ok_or_else(|| anyhow!("`{told}` is not a known release; use a value such as 4.4 or 4.4-IV2"))?;
+    if let Some(requested) = &options.release_version {
+        let level = ottla_node::metadata_version_of(requested)
+            .ok_or_else(|| anyhow!("`{requested}` is not a known release; use a value such as 4.4 or 4.4-IV2"))?;
         features.push((METADATA_VERSION.to_owned(), level));
         release = Some(level);
     }

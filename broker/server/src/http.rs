@@ -29,7 +29,7 @@ const CONNECTIONS_MAX: usize = 16;
 /// The time limit for receiving the headers of a request.
 const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
 /// How long a probe waits for the node; Kubernetes waits a second by default.
-const LOOK_MAX: Duration = Duration::from_millis(300);
+const PROBE_WAIT_MAX: Duration = Duration::from_millis(300);
 /// A node that has not responded for this long is reported as not ready. It stays alive, because a restart would not
 /// fix its disk.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
@@ -39,14 +39,14 @@ const METRICS_MAX: Duration = Duration::from_secs(3);
 /// The source of the responses. Both methods may block on the node's locks.
 pub(crate) trait Answers: Send + Sync + 'static {
     /// Returns the state of the process.
-    fn standing(&self) -> Standing;
+    fn process_state(&self) -> ProcessState;
     /// Returns the metrics in Prometheus' text format.
     fn metrics(&self) -> String;
 }
 
 /// The state of the process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum ProcessState {
     /// Clients are served.
     Ready,
     /// Clients are not served, because the process is starting or stopping. Holds its current activity.
@@ -78,11 +78,11 @@ impl Health {
             .context("start the runtime for health")?;
         let (end, ended) = oneshot::channel::<()>();
         let serve = move || {
-            let desk = Arc::new(QueryCache::new(answers));
+            let cache = Arc::new(QueryCache::new(answers));
             runtime.block_on(async {
                 match TcpListener::from_std(socket) {
                     Ok(listener) => tokio::select! {
-                        () = serve(listener, desk) => {}
+                        () = serve(listener, cache) => {}
                         // Stopped, or dropped because startup failed.
                         _ = ended => {}
                     },
@@ -109,26 +109,26 @@ impl Health {
 /// Runs at most one query of each kind against the node at a time, and caches the last state.
 struct QueryCache {
     answers: Arc<dyn Answers>,
-    last: Mutex<(Instant, Standing)>,
+    last: Mutex<(Instant, ProcessState)>,
     looking: Arc<Semaphore>,
     measuring: Arc<Semaphore>,
 }
 
 impl QueryCache {
     fn new(answers: Arc<dyn Answers>) -> QueryCache {
-        let last = Mutex::new((Instant::now(), Standing::Busy("starting")));
+        let last = Mutex::new((Instant::now(), ProcessState::Busy("starting")));
         let one = || Arc::new(Semaphore::new(1));
         QueryCache { answers, last, looking: one(), measuring: one() }
     }
 
     /// Returns the node's last known state and its age.
-    async fn standing(self: &Arc<Self>) -> (Standing, Duration) {
-        let desk = Arc::clone(self);
+    async fn process_state(self: &Arc<Self>) -> (ProcessState, Duration) {
+        let cache = Arc::clone(self);
         let look = async {
             let Ok(place) = Arc::clone(&self.looking).acquire_owned().await else { return };
             let looked = tokio::task::spawn_blocking(move || {
-                let standing = desk.answers.standing();
-                *desk.last.lock() = (Instant::now(), standing);
+                let process_state = cache.answers.process_state();
+                *cache.last.lock() = (Instant::now(), process_state);
                 drop(place);
             });
             if let Err(error) = looked.await {
@@ -136,9 +136,9 @@ impl QueryCache {
             }
         };
         // After a timeout, respond with the cached state.
-        let _ = tokio::time::timeout(LOOK_MAX, look).await;
-        let (at, standing) = self.last.lock().clone();
-        (standing, at.elapsed())
+        let _ = tokio::time::timeout(PROBE_WAIT_MAX, look).await;
+        let (at, process_state) = self.last.lock().clone();
+        (process_state, at.elapsed())
     }
 
     async fn metrics(self: &Arc<Self>) -> Option<String> {
@@ -157,7 +157,7 @@ impl QueryCache {
 }
 
 /// Serves until the task is dropped.
-async fn serve(listener: TcpListener, desk: Arc<QueryCache>) {
+async fn serve(listener: TcpListener, cache: Arc<QueryCache>) {
     let mut open = VecDeque::<tokio::task::JoinHandle<()>>::new();
     loop {
         let (stream, peer) = match listener.accept().await {
@@ -176,14 +176,14 @@ async fn serve(listener: TcpListener, desk: Arc<QueryCache>) {
             // Wait for its socket to be closed, so that a flood cannot use up the file descriptors.
             let _ = oldest.await;
         }
-        open.push_back(tokio::spawn(connection(stream, peer, Arc::clone(&desk))));
+        open.push_back(tokio::spawn(connection(stream, peer, Arc::clone(&cache))));
     }
 }
 
-async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, desk: Arc<QueryCache>) {
+async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, cache: Arc<QueryCache>) {
     let service = service_fn(move |request| {
-        let desk = Arc::clone(&desk);
-        async move { Ok::<_, Infallible>(respond(&request, &desk).await) }
+        let cache = Arc::clone(&cache);
+        async move { Ok::<_, Infallible>(respond(&request, &cache).await) }
     });
     let connection = hyper::server::conn::http1::Builder::new()
         .timer(TokioTimer::new())
@@ -195,19 +195,19 @@ async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, desk: Arc<Q
     }
 }
 
-async fn respond<B>(request: &Request<B>, desk: &Arc<QueryCache>) -> Response<Full<Bytes>> {
+async fn respond<B>(request: &Request<B>, cache: &Arc<QueryCache>) -> Response<Full<Bytes>> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         let mut response = plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD");
         response.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
         return response;
     }
     match request.uri().path() {
-        "/healthz" => answer(health(desk.standing().await.0)),
+        "/healthz" => answer(health(cache.process_state().await.0)),
         "/readyz" => {
-            let (standing, age) = desk.standing().await;
-            answer(readiness(standing, age))
+            let (process_state, age) = cache.process_state().await;
+            answer(readiness(process_state, age))
         }
-        "/metrics" => match desk.metrics().await {
+        "/metrics" => match cache.metrics().await {
             Some(page) => reply(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", Bytes::from(page)),
             None => answer(Err("the node did not report its metrics in time; it may be waiting for a disk".to_owned())),
         },
@@ -216,20 +216,20 @@ async fn respond<B>(request: &Request<B>, desk: &Arc<QueryCache>) -> Response<Fu
 }
 
 /// Succeeds unless the process should be restarted.
-fn health(standing: Standing) -> Result<(), String> {
-    match standing {
-        Standing::Ready | Standing::Busy(_) => Ok(()),
-        Standing::Failed(why) => Err(why),
+fn health(process_state: ProcessState) -> Result<(), String> {
+    match process_state {
+        ProcessState::Ready | ProcessState::Busy(_) => Ok(()),
+        ProcessState::Failed(why) => Err(why),
     }
 }
 
 /// Succeeds if clients are being served.
-fn readiness(standing: Standing, age: Duration) -> Result<(), String> {
-    match standing {
-        Standing::Ready if age <= SILENCE_MAX => Ok(()),
-        Standing::Ready => Err(format!("the node has not answered for {} seconds", age.as_secs())),
-        Standing::Busy(what) => Err(what.to_owned()),
-        Standing::Failed(why) => Err(why),
+fn readiness(process_state: ProcessState, age: Duration) -> Result<(), String> {
+    match process_state {
+        ProcessState::Ready if age <= SILENCE_MAX => Ok(()),
+        ProcessState::Ready => Err(format!("the node has not answered for {} seconds", age.as_secs())),
+        ProcessState::Busy(what) => Err(what.to_owned()),
+        ProcessState::Failed(why) => Err(why),
     }
 }
 
@@ -261,9 +261,9 @@ mod tests {
     /// Blocks until the test supplies an answer.
     struct Told<T>(Mutex<Receiver<T>>, &'static str);
 
-    impl Answers for Told<Standing> {
-        fn standing(&self) -> Standing {
-            self.0.lock().recv().unwrap_or(Standing::Ready)
+    impl Answers for Told<ProcessState> {
+        fn process_state(&self) -> ProcessState {
+            self.0.lock().recv().unwrap_or(ProcessState::Ready)
         }
         fn metrics(&self) -> String {
             self.1.to_owned()
@@ -271,8 +271,8 @@ mod tests {
     }
 
     impl Answers for Told<String> {
-        fn standing(&self) -> Standing {
-            Standing::Ready
+        fn process_state(&self) -> ProcessState {
+            ProcessState::Ready
         }
         fn metrics(&self) -> String {
             self.0.lock().recv().unwrap_or_default()
@@ -315,21 +315,21 @@ mod tests {
 
     #[test]
     fn each_path_answers_and_nothing_can_be_changed() {
-        let (health, address, tell) = health::<Standing>();
-        let busy = || Standing::Busy("starting: it does something");
-        let failed = || Standing::Failed("the disk is gone".to_owned());
-        for (standing, head, status, body) in [
+        let (health, address, tell) = health::<ProcessState>();
+        let busy = || ProcessState::Busy("starting: it does something");
+        let failed = || ProcessState::Failed("the disk is gone".to_owned());
+        for (process_state, head, status, body) in [
             (Some(busy()), "GET /healthz", OK, "ok\n"),
             (Some(busy()), "GET /readyz", NOT, "starting: it does something\n"),
-            (Some(Standing::Ready), "GET /healthz", OK, "ok\n"),
-            (Some(Standing::Ready), "GET /readyz", OK, "ok\n"),
+            (Some(ProcessState::Ready), "GET /healthz", OK, "ok\n"),
+            (Some(ProcessState::Ready), "GET /readyz", OK, "ok\n"),
             (Some(failed()), "GET /healthz", NOT, "the disk is gone\n"),
             (Some(failed()), "GET /readyz", NOT, "the disk is gone\n"),
             (None, "GET /metrics", OK, "ottla_up 1\n"),
             (None, "GET /", "404 Not Found", "not found; try /healthz, /readyz or /metrics\n"),
             (None, "POST /metrics", "405 Method Not Allowed", "only GET and HEAD\n"),
         ] {
-            standing.into_iter().for_each(|standing| tell.send(standing).unwrap());
+            process_state.into_iter().for_each(|process_state| tell.send(process_state).unwrap());
             check(address, head, status, body);
         }
         health.stop();
@@ -338,16 +338,16 @@ mod tests {
 
     #[test]
     fn a_node_that_does_not_respond_keeps_its_last_state() {
-        let (health, address, tell) = health::<Standing>();
+        let (health, address, tell) = health::<ProcessState>();
         check(address, "GET /healthz", OK, "ok\n");
         check(address, "GET /readyz", NOT, "starting\n");
         // The first query is still blocked, and consumes this answer.
-        tell.send(Standing::Ready).unwrap();
-        tell.send(Standing::Ready).unwrap();
+        tell.send(ProcessState::Ready).unwrap();
+        tell.send(ProcessState::Ready).unwrap();
         check(address, "GET /readyz", OK, "ok\n");
         check(address, "GET /readyz", OK, "ok\n");
         health.stop();
-        let silent = readiness(Standing::Ready, SILENCE_MAX + Duration::from_secs(1));
+        let silent = readiness(ProcessState::Ready, SILENCE_MAX + Duration::from_secs(1));
         assert_eq!(silent.unwrap_err(), "the node has not answered for 11 seconds");
     }
 

@@ -23,7 +23,7 @@ use crate::stream::Stream;
 /// The time limit for a login. An unfinished login counts against the connection limits.
 const LOGIN_MAX: Duration = Duration::from_secs(10);
 /// How long a rejected client may take to read the error.
-const FAREWELL_MAX: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A client that is logging in or re-authenticating.
 pub(crate) struct Client<'a> {
@@ -104,7 +104,7 @@ impl Client<'_> {
                 tokio::time::sleep(delay).await;
                 if let Some(answer) = answer {
                     // The client may have disconnected already.
-                    let _ = tokio::time::timeout(FAREWELL_MAX, send(self.stream, &shell.disks, answer)).await;
+                    let _ = tokio::time::timeout(CLOSE_TIMEOUT, send(self.stream, &shell.disks, answer)).await;
                 }
                 Err(Some(why))
             }

@@ -26,7 +26,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use crate::http::{Answers, Standing};
+use crate::http::{Answers, ProcessState};
 use crate::listener::Served;
 use crate::shell::Shell;
 
@@ -84,25 +84,25 @@ impl Exposition {
 }
 
 impl Answers for Exposition {
-    fn standing(&self) -> Standing {
+    fn process_state(&self) -> ProcessState {
         let Some(open) = self.open.get() else {
-            return Standing::Busy("starting: opening the log directories and recovering their logs");
+            return ProcessState::Busy("starting: opening the log directories and recovering their logs");
         };
         if let Some(failure) = open.shell.node.failure() {
-            return Standing::Failed(failure);
+            return ProcessState::Failed(failure);
         }
         match open.shell.node.stage() {
             Stage::Running if open.shell.node.controller.is_joining() => {
-                Standing::Busy("starting: joining the metadata quorum")
+                ProcessState::Busy("starting: joining the metadata quorum")
             }
-            Stage::Running => Standing::Ready,
+            Stage::Running => ProcessState::Ready,
             Stage::NotRunning | Stage::Starting => {
-                Standing::Busy("starting: registering with the controller and catching up with the metadata")
+                ProcessState::Busy("starting: registering with the controller and catching up with the metadata")
             }
             Stage::PendingControlledShutdown => {
-                Standing::Busy("stopping: waiting for the controller to approve the shutdown")
+                ProcessState::Busy("stopping: waiting for the controller to approve the shutdown")
             }
-            Stage::ShuttingDown => Standing::Busy("stopping: closing the logs"),
+            Stage::ShuttingDown => ProcessState::Busy("stopping: closing the logs"),
         }
     }
 

@@ -68,8 +68,8 @@ impl TcpNetwork {
         let Some(tls) = tls else { return Ok(Stream::Plain(socket.into())) };
         let host = ServerName::try_from(to.host.clone()).context("the host is neither a name nor an address")?;
         let socket = Socket::new(socket, Reading::Ahead(ReadAhead::default()));
-        let shaken = TlsConnector::from(tls).connect(host, socket).await;
-        let stream = shaken.map_err(|error| anyhow::Error::msg(explain(&error)))?;
+        let handshake = TlsConnector::from(tls).connect(host, socket).await;
+        let stream = handshake.map_err(|error| anyhow::Error::msg(explain(&error)))?;
         Ok(Stream::Tls(Box::new(TlsStream::Client(stream))))
     }
 
@@ -164,13 +164,13 @@ impl Session {
 }
 
 async fn exchange(stream: &mut Stream, frame: &[u8]) -> Result<Vec<u8>> {
-    let told = |error: std::io::Error| anyhow::Error::msg(explain(&error));
-    stream.write_all(frame).await.map_err(told)?;
-    stream.flush().await.map_err(told)?;
-    let length = stream.read_u32().await.map_err(told)? as usize;
+    let explained = |error: std::io::Error| anyhow::Error::msg(explain(&error));
+    stream.write_all(frame).await.map_err(explained)?;
+    stream.flush().await.map_err(explained)?;
+    let length = stream.read_u32().await.map_err(explained)? as usize;
     ensure!(length <= ANSWER_BYTES_MAX, "a response must have at most {ANSWER_BYTES_MAX} bytes (got {length})");
     let mut answer = Vec::with_capacity(length.min(FIRST_BYTES_MAX));
-    stream.take(length as u64).read_to_end(&mut answer).await.map_err(told)?;
+    stream.take(length as u64).read_to_end(&mut answer).await.map_err(explained)?;
     ensure!(answer.len() == length, "the response ended after {} of {length} bytes", answer.len());
     Ok(answer)
 }

@@ -131,10 +131,10 @@ fn serve(options: &Serve) -> Result<()> {
 /// Completes when standard input is closed, which means that the parent process is gone. Never completes unless
 /// `is_awaited`.
 async fn input_ends(is_awaited: bool) {
-    let (tell, ended) = oneshot::channel();
+    let (sender, ended) = oneshot::channel();
     let watch = move || {
         let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
-        let _ = tell.send(());
+        let _ = sender.send(());
     };
     let watcher = is_awaited.then(|| std::thread::Builder::new().name("input".to_owned()).spawn(watch));
     match watcher {

@@ -30,15 +30,15 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
 /// # Errors
 /// If the file cannot be read.
 pub(crate) async fn read(file: &Path, what: &str) -> Result<String> {
-    let mut is_told = false;
+    let mut is_logged = false;
     loop {
         let text = std::fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
         if !text.trim().is_empty() {
             return Ok(text.trim().to_owned());
         }
-        if !is_told {
+        if !is_logged {
             tracing::info!(file = %file.display(), "waiting for {what}");
-            is_told = true;
+            is_logged = true;
         }
         tokio::time::sleep(INTERVAL).await;
     }

@@ -15,7 +15,7 @@ use tokio::runtime::Handle;
 pub(crate) const RESERVE: usize = 2;
 
 /// Spare threads are parked again after this many consecutive checks at which they were not needed.
-const CALM_LOOKS: u32 = 100;
+const IDLE_CHECKS: u32 = 100;
 
 /// The handle that wakes and parks the spare threads.
 #[derive(Debug)]
@@ -26,8 +26,8 @@ pub(crate) struct Reserve {
     /// How many of them are serving connections, or about to.
     serving: usize,
     /// How many of them were parked at the last check.
-    resting: usize,
-    calm_looks: u32,
+    parked: usize,
+    idle_checks: u32,
 }
 
 /// Where the spare threads are parked.
@@ -41,17 +41,17 @@ struct Rest {
 struct Who {
     /// The number of wake-ups that no thread has consumed yet.
     called: usize,
-    resting: usize,
+    parked: usize,
 }
 
 impl Rest {
     /// Blocks the thread until it is woken.
     fn wait(&self) {
         let mut who = self.who.lock();
-        who.resting += 1;
+        who.parked += 1;
         self.is_called.wait_while(&mut who, |who| who.called == 0);
         who.called -= 1;
-        who.resting -= 1;
+        who.parked -= 1;
     }
 
     fn call(&self, count: usize) {
@@ -70,7 +70,7 @@ impl Reserve {
             let _end = end;
             std::future::pending::<()>().await;
         });
-        Reserve { rest, size, serving: size, resting: 0, calm_looks: CALM_LOOKS }
+        Reserve { rest, size, serving: size, parked: 0, idle_checks: IDLE_CHECKS }
     }
 
     /// Keeps one spare thread serving for each blocked thread; call this at every check. Returns whether a thread was
@@ -81,8 +81,8 @@ impl Reserve {
             self.rest.call(wanted - self.serving);
             self.serving = wanted;
         }
-        self.calm_looks = if wanted < self.serving { self.calm_looks + 1 } else { 0 };
-        if CALM_LOOKS < self.calm_looks {
+        self.idle_checks = if wanted < self.serving { self.idle_checks + 1 } else { 0 };
+        if IDLE_CHECKS < self.idle_checks {
             for _ in wanted..self.serving {
                 let rest = Arc::clone(&self.rest);
                 runtime.spawn(async move {
@@ -94,13 +94,13 @@ impl Reserve {
             }
             self.serving = wanted;
         }
-        let before = std::mem::replace(&mut self.resting, self.rest.who.lock().resting);
-        before < self.resting
+        let before = std::mem::replace(&mut self.parked, self.rest.who.lock().parked);
+        before < self.parked
     }
 
     /// Returns whether all spare threads were parked at the last check.
-    pub(crate) fn rests(&self) -> bool {
-        self.resting == self.size
+    pub(crate) fn is_parked(&self) -> bool {
+        self.parked == self.size
     }
 }
 
@@ -158,7 +158,7 @@ mod tests {
             let clients: Vec<_> = rounds.iter().map(|round| scope.spawn(move || client(round))).collect();
             let mut reserve = Reserve::new(runtime.handle());
             for _ in 0..50 {
-                while !reserve.rests() {
+                while !reserve.is_parked() {
                     if reserve.replace(0, runtime.handle()) {
                         runtime.spawn(async {});
                     }
@@ -174,7 +174,7 @@ mod tests {
                     }
                     std::thread::yield_now();
                 }
-                while reserve.resting != 0 {
+                while reserve.parked != 0 {
                     reserve.replace(RESERVE, runtime.handle());
                     std::thread::yield_now();
                 }

@@ -42,8 +42,8 @@ pub(crate) fn properties(options: &Serve) -> Result<Properties> {
 pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
     let (config, warnings) = configure(&properties(options)?)?;
     // Do not warn about the defaults of `--dev`.
-    let is_asked = |key: &str| !options.dev || options.overrides.iter().any(|(name, _)| name == key);
-    let asked = warnings.iter().filter(|warning| is_asked(&warning.key));
+    let is_requested = |key: &str| !options.dev || options.overrides.iter().any(|(name, _)| name == key);
+    let asked = warnings.iter().filter(|warning| is_requested(&warning.key));
     Ok((config, asked.map(ToString::to_string).collect()))
 }
 

@@ -15,7 +15,7 @@ use tokio_rustls::TlsStream;
 use crate::socket::{ReadAhead, Reading, Socket};
 
 /// How long to wait for `close_notify` to be sent to a peer that does not read.
-const FAREWELL_MAX: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A connection.
 #[derive(Debug)]
@@ -60,7 +60,7 @@ impl Stream {
     pub(crate) async fn close(self) {
         if let Stream::Tls(mut stream) = self {
             // The peer may have disconnected already.
-            let _ = tokio::time::timeout(FAREWELL_MAX, stream.shutdown()).await;
+            let _ = tokio::time::timeout(CLOSE_TIMEOUT, stream.shutdown()).await;
         }
     }
 }

@@ -61,7 +61,7 @@ pub(crate) struct Threads {
     disks: Vec<DiskThreads>,
     /// The thread that ensures that sockets are polled.
     watcher: OnceLock<Thread>,
-    is_watcher_resting: AtomicBool,
+    is_watcher_parked: AtomicBool,
 }
 
 /// The threads that use one disk.
@@ -124,7 +124,7 @@ impl Threads {
             at_one_disk_max: at_disks_max.saturating_sub(1).max(1),
             disks,
             watcher: OnceLock::new(),
-            is_watcher_resting: AtomicBool::new(false),
+            is_watcher_parked: AtomicBool::new(false),
         });
         let (watched, reserve) = (Arc::downgrade(&threads), Reserve::new(&threads.handle));
         let watch = move || Threads::watch(&watched, reserve);
@@ -145,14 +145,14 @@ impl Threads {
                 // A new task wakes an idle worker, which then takes over polling the sockets.
                 this.handle.spawn(async {});
             }
-            if 0 < this.at_disks.load(Ordering::SeqCst) || !reserve.rests() {
+            if 0 < this.at_disks.load(Ordering::SeqCst) || !reserve.is_parked() {
                 continue;
             }
-            this.is_watcher_resting.store(true, Ordering::SeqCst);
+            this.is_watcher_parked.store(true, Ordering::SeqCst);
             // Check again: a worker that started disk I/O before the flag was set has not woken the watcher.
-            let must_rest = this.at_disks.load(Ordering::SeqCst) == 0;
+            let must_park = this.at_disks.load(Ordering::SeqCst) == 0;
             drop(this);
-            if must_rest {
+            if must_park {
                 std::thread::park(); // until one comes to a disk, or there are no threads to watch
             }
         }
@@ -185,8 +185,8 @@ impl Threads {
     }
 
     fn wake_watcher(&self) {
-        if self.is_watcher_resting.load(Ordering::SeqCst)
-            && self.is_watcher_resting.swap(false, Ordering::SeqCst)
+        if self.is_watcher_parked.load(Ordering::SeqCst)
+            && self.is_watcher_parked.swap(false, Ordering::SeqCst)
             && let Some(watcher) = self.watcher.get()
         {
             watcher.unpark();

@@ -26,7 +26,7 @@ impl Admin {
         let wanted: BTreeMap<_, _> = partitions.into_iter().map(|name| (name.clone(), query)).collect();
         let topics: Vec<&str> = by_topic(&wanted).into_keys().collect();
         self.leaders.refresh(&topics, Missing::StaysMissing).await?;
-        let settings = ConsumerSettings { trouble_max: self.leaders.settings().timeout, ..Default::default() };
+        let settings = ConsumerSettings { retry_timeout: self.leaders.settings().timeout, ..Default::default() };
         let mut found = offsets::find(&mut self.leaders, wanted, &settings).await?;
         found.retain(|_, offset| 0 <= offset.0);
         Ok(found)

@@ -55,7 +55,7 @@ pub(super) async fn call(
     Ok(offsets)
 }
 
-/// Looks up these offsets at the current leaders. Retries failures for `trouble_max`.
+/// Looks up these offsets at the current leaders. Retries failures for `retry_timeout`.
 pub(crate) async fn find(
     leaders: &mut Leaders,
     mut wanted: BTreeMap<PartitionName, OffsetQuery>,
@@ -79,7 +79,7 @@ pub(crate) async fn find(
             }
         }
         let Some((name, error)) = failure else { return Ok(found) };
-        if !error.is_retriable() || settings.trouble_max <= started.elapsed() {
+        if !error.is_retriable() || settings.retry_timeout <= started.elapsed() {
             return Err(ClientError::of_partition("read", &name, Some(started), error));
         }
         backoff.wait().await;

@@ -156,8 +156,8 @@ impl Reader {
     async fn process(&mut self, round: Round) {
         self.leaders.take_back(round.leader, round.connection);
         // Skip partitions that have since moved to another leader.
-        let is_asked = |partition: &Partition| partition.state == State::Asked(round.leader);
-        let asked = self.partitions.iter().filter(|(_, partition)| is_asked(partition));
+        let is_in_flight = |partition: &Partition| partition.state == State::Asked(round.leader);
+        let asked = self.partitions.iter().filter(|(_, partition)| is_in_flight(partition));
         let asked: Vec<PartitionName> = asked.map(|(name, _)| name.clone()).collect();
         match round.answer {
             Err(error) => self.fail(asked, error).await,
@@ -244,16 +244,16 @@ impl Reader {
         }
     }
 
-    /// Marks partitions for a retry. Reports the error if it is permanent or has lasted for `trouble_max`.
+    /// Marks partitions for a retry. Reports the error if it is permanent or has lasted for `retry_timeout`.
     async fn fail(&mut self, names: Vec<PartitionName>, error: ClientError) {
         let mut reported = None;
         for name in names {
             let is_final = !error.is_retriable();
-            let trouble_max = self.settings.trouble_max;
+            let retry_timeout = self.settings.retry_timeout;
             let partition = self.partition(&name);
             partition.state = State::Failed;
             let since = *partition.failing.get_or_insert_with(Instant::now);
-            if is_final || trouble_max <= since.elapsed() {
+            if is_final || retry_timeout <= since.elapsed() {
                 partition.failing = None;
                 reported.get_or_insert((name, since));
             }
@@ -282,7 +282,7 @@ async fn round(
     settings: ConsumerSettings,
     turn: usize,
 ) -> Round {
-    connection.wait_until_unmuted(settings.trouble_max).await;
+    connection.wait_until_unmuted(settings.retry_timeout).await;
     let answer = if edges.is_empty() {
         fetch::call(&mut connection, &positions, &settings, turn).await.map(Answer::Fetched)
     } else {

@@ -23,7 +23,7 @@ use crate::metadata::Missing;
 
 /// The number of heartbeats after which the group leader checks for changed partition counts. That is 30 seconds by
 /// default. The Java client's five minutes are too long for someone waiting for a new topic.
-const BEATS_BETWEEN_REFRESHES: u32 = 10;
+const HEARTBEATS_PER_REFRESH: u32 = 10;
 
 /// The state of a member, which the `GroupConsumer` follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,14 +100,14 @@ impl Member {
         }
     }
 
-    /// Joins the group, retrying on failure. Reports an error if it is permanent or has lasted for `trouble_max`.
+    /// Joins the group, retrying on failure. Reports an error if it is permanent or has lasted for `retry_timeout`.
     async fn join_persistently(&mut self) {
         let mut since = Instant::now();
         let mut backoff = Backoff::new();
         while let Err(error) = self.join().await {
             self.coordinator.learn(&error);
             if !may_join_again(&error)
-                && (!error.is_retriable() || self.settings.consumer.trouble_max <= since.elapsed())
+                && (!error.is_retriable() || self.settings.consumer.retry_timeout <= since.elapsed())
             {
                 // This fails only if the `GroupConsumer` is gone, and then the task is about to be aborted.
                 let _ = self.failures.send(error).await;
@@ -156,7 +156,7 @@ impl Member {
     }
 
     /// Tells the `GroupConsumer` to release its partitions, if it reads any.
-    fn ask_for_release(&mut self) {
+    fn request_release(&mut self) {
         self.role.send_if_modified(|role| {
             let is_reading = matches!(role, Role::Reading(_));
             if is_reading {
@@ -181,31 +181,31 @@ impl Member {
 
     /// Sends heartbeats and carries out commands, until the partitions are released or the member leaves.
     async fn stay(&mut self, commands: &mut mpsc::Receiver<Command>) -> Next {
-        let mut beats = tokio::time::interval(self.settings.heartbeat);
-        beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut beats_since_refresh = 0;
+        let mut heartbeats = tokio::time::interval(self.settings.heartbeat);
+        heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut heartbeats_since_refresh = 0;
         loop {
             tokio::select! {
                 Some(command) = commands.recv() => match self.execute(command).await {
                     Next::GoOn => {}
                     next => return next,
                 },
-                _ = beats.tick() => {
-                    let mut must_join = self.must_join_after_beat().await;
-                    beats_since_refresh += 1;
-                    if BEATS_BETWEEN_REFRESHES <= beats_since_refresh {
+                _ = heartbeats.tick() => {
+                    let mut must_join = self.must_join_after_heartbeat().await;
+                    heartbeats_since_refresh += 1;
+                    if HEARTBEATS_PER_REFRESH <= heartbeats_since_refresh {
                         must_join |= self.has_other_partitions().await;
-                        beats_since_refresh = 0;
+                        heartbeats_since_refresh = 0;
                     }
                     if must_join {
-                        self.ask_for_release();
+                        self.request_release();
                     }
                 }
             }
         }
     }
 
-    async fn must_join_after_beat(&mut self) -> bool {
+    async fn must_join_after_heartbeat(&mut self) -> bool {
         let Err(error) = self.coordinator.heartbeat().await else { return false };
         self.coordinator.learn(&error);
         tracing::debug!(%error, "heartbeat");
@@ -250,7 +250,7 @@ impl Member {
                 Next::Join
             }
             Command::Rewind => {
-                self.ask_for_release();
+                self.request_release();
                 Next::GoOn
             }
             Command::Leave(answer) => {

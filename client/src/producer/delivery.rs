@@ -183,9 +183,9 @@ impl<'a> Delivery<'a> {
     fn process(&mut self, sent: Sent) -> Result<(), ClientError> {
         self.leaders.take_back(sent.leader, sent.connection);
         // A partition may since have been sent to another leader, and may even be acknowledged.
-        let is_asked = |queue: &Queue| queue.state == State::Asked(sent.leader);
+        let is_in_flight = |queue: &Queue| queue.state == State::Asked(sent.leader);
         let mut batches = sent.batches;
-        batches.retain(|partition, _| self.waiting.get(partition).is_some_and(is_asked));
+        batches.retain(|partition, _| self.waiting.get(partition).is_some_and(is_in_flight));
         let mut answers = match sent.answer {
             Ok(answers) => answers,
             Err(error) => return self.fail(batches.into_keys().collect(), error),

@@ -35,7 +35,7 @@ pub(crate) fn write_folder(path: &Path, files: &[(String, Vec<u8>)]) -> io::Resu
 
 /// Opens a file for appending. A file larger than `bytes_max` is first rotated to `*.old`, replacing the previous one.
 pub(crate) fn append(path: &Path, bytes_max: u64) -> io::Result<File> {
-    if std::fs::metadata(path).is_ok_and(|facts| bytes_max < facts.len()) {
+    if std::fs::metadata(path).is_ok_and(|file_info| bytes_max < file_info.len()) {
         std::fs::rename(path, path.with_extension("old"))?;
     }
     OpenOptions::new().append(true).create(true).mode(0o600).open(path)

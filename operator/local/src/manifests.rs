@@ -210,9 +210,9 @@ fn is_manifest(path: &Path) -> bool {
 pub(crate) fn fingerprint(paths: &[PathBuf]) -> String {
     let mut text = String::new();
     for file in files(paths).unwrap_or_default() {
-        let facts = std::fs::metadata(&file).ok();
-        let time = facts.as_ref().and_then(|facts| facts.modified().ok()).unwrap_or(SystemTime::UNIX_EPOCH);
-        let _ = writeln!(text, "{} {:?} {time:?}", file.display(), facts.map(|facts| facts.len()));
+        let file_info = std::fs::metadata(&file).ok();
+        let time = file_info.as_ref().and_then(|file_info| file_info.modified().ok()).unwrap_or(SystemTime::UNIX_EPOCH);
+        let _ = writeln!(text, "{} {:?} {time:?}", file.display(), file_info.map(|file_info| file_info.len()));
     }
     text
 }

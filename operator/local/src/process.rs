@@ -8,7 +8,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_plan::{Liveness, Standing, WantedNode};
+use ottla_plan::{Liveness, NodeState, WantedNode};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -56,7 +56,7 @@ pub(crate) struct Recipe {
 pub(crate) struct Process {
     recipe: watch::Sender<Recipe>,
     folder: PathBuf,
-    standing: watch::Receiver<Standing>,
+    node_state: watch::Receiver<NodeState>,
     stop: Option<oneshot::Sender<Stop>>,
     task: JoinHandle<()>,
 }
@@ -65,15 +65,16 @@ impl Process {
     /// Starts a node whose files are in `folder`. Notifies `changed` whenever the node's standing changes.
     pub(crate) fn start(program: Program, folder: PathBuf, recipe: Recipe, changed: Arc<Notify>) -> Process {
         let (recipe, recipes) = watch::channel(recipe);
-        let (standings, standing) = watch::channel(Standing { since: now(), ..Standing::default() });
+        let (node_states, node_state) = watch::channel(NodeState { since: now(), ..NodeState::default() });
         let (stop, stopped) = oneshot::channel();
-        let keeper = Keeper { program, folder: folder.clone(), recipes, standings, changed: Arc::clone(&changed) };
+        let runner =
+            NodeRunner { program, folder: folder.clone(), recipes, node_states, changed: Arc::clone(&changed) };
         let task = tokio::spawn(async move {
-            keeper.keep(stopped).await;
+            runner.keep(stopped).await;
             // Wake the supervisor, so that it cleans up after the node.
             changed.notify_one();
         });
-        Process { recipe, folder, standing, stop: Some(stop), task }
+        Process { recipe, folder, node_state, stop: Some(stop), task }
     }
 
     /// Updates the files of a running node. The node reloads certificates by itself, and reads everything else at its
@@ -110,8 +111,8 @@ impl Process {
     }
 
     /// Returns the node's observed state.
-    pub(crate) fn standing(&self) -> Standing {
-        self.standing.borrow().clone()
+    pub(crate) fn node_state(&self) -> NodeState {
+        self.node_state.borrow().clone()
     }
 }
 
@@ -125,11 +126,11 @@ pub(crate) enum Stop {
 }
 
 /// Keeps one node running.
-struct Keeper {
+struct NodeRunner {
     program: Program,
     folder: PathBuf,
     recipes: watch::Receiver<Recipe>,
-    standings: watch::Sender<Standing>,
+    node_states: watch::Sender<NodeState>,
     changed: Arc<Notify>,
 }
 
@@ -139,7 +140,7 @@ enum End {
     Trouble(String),
 }
 
-impl Keeper {
+impl NodeRunner {
     async fn keep(self, mut stopped: oneshot::Receiver<Stop>) {
         let mut pause = PAUSE_MIN;
         loop {
@@ -148,11 +149,11 @@ impl Keeper {
                 Ok(End::Trouble(trouble)) => trouble,
                 Err(error) => error.to_string(),
             };
-            if self.standings.borrow().is_ready {
+            if self.node_states.borrow().is_ready {
                 pause = PAUSE_MIN;
             }
             tracing::debug!("{}: {trouble}", self.recipes.borrow().node.pod);
-            self.show(|standing| (standing.is_ready, standing.trouble) = (false, Some(trouble)));
+            self.show(|node_state| (node_state.is_ready, node_state.trouble) = (false, Some(trouble)));
             tokio::select! {
                 _ = &mut stopped => return,
                 () = sleep(pause) => pause = (pause * 2).min(PAUSE_MAX),
@@ -163,7 +164,7 @@ impl Keeper {
     /// Starts the node once and supervises it until it ends.
     async fn run(&self, stopped: &mut oneshot::Receiver<Stop>) -> std::io::Result<End> {
         // Clear the error of the previous attempt.
-        self.show(|standing| standing.trouble = None);
+        self.show(|node_state| node_state.trouble = None);
         let recipe = self.recipes.borrow().clone();
         write_files(&self.folder, &recipe)?;
         for volume in &recipe.node.volumes {
@@ -177,7 +178,7 @@ impl Keeper {
         if !formatted.success() {
             return Ok(End::Trouble(self.describe("its disks could not be formatted", &log)));
         }
-        self.show(|standing| standing.is_formatted = true);
+        self.show(|node_state| node_state.is_formatted = true);
         let mut command = self.command(&log)?;
         command.arg("--config").arg(&config).args(["--metrics", &recipe.node.health, "--stop-with-stdin"]);
         if recipe.rack.is_some() {
@@ -223,10 +224,10 @@ impl Keeper {
         loop {
             let is_ready = is_healthy(health, "/readyz", WHILE_READY).await;
             refusals = if is_ready { 0 } else { refusals + 1 };
-            let was_ready = self.standings.borrow().is_ready;
+            let was_ready = self.node_states.borrow().is_ready;
             let is_ready = is_ready || (was_ready && refusals < FAILURES_MAX);
             if is_ready != was_ready {
-                self.show(|standing| standing.is_ready = is_ready);
+                self.show(|node_state| node_state.is_ready = is_ready);
             }
             if next_liveness_probe <= Instant::now() {
                 next_liveness_probe = Instant::now() + Duration::from_secs(liveness.period_s);
@@ -242,12 +243,12 @@ impl Keeper {
         }
     }
 
-    fn show(&self, change: impl FnOnce(&mut Standing)) {
-        self.standings.send_modify(|standing| {
-            let was_ready = standing.is_ready;
-            change(standing);
-            if was_ready != standing.is_ready {
-                standing.since = now();
+    fn show(&self, change: impl FnOnce(&mut NodeState)) {
+        self.node_states.send_modify(|node_state| {
+            let was_ready = node_state.is_ready;
+            change(node_state);
+            if was_ready != node_state.is_ready {
+                node_state.since = now();
             }
         });
         self.changed.notify_one();
@@ -294,17 +295,17 @@ mod tests {
     use super::*;
 
     /// Returns the keeper of a node that is only probed and never started.
-    fn keeper(health: &str, liveness: Liveness) -> Keeper {
+    fn keeper(health: &str, liveness: Liveness) -> NodeRunner {
         let node = json!({
             "pod": "", "cluster": "", "stateful_set": "", "configuration": "", "certificates": {},
             "certificates_folder": "", "format": [], "options": [], "environment": {}, "volumes": [],
             "health": health, "liveness": liveness, "rack_label": null, "document": {},
         });
-        Keeper {
+        NodeRunner {
             program: Program { path: PathBuf::new(), arguments: Vec::new() },
             folder: PathBuf::new(),
             recipes: watch::channel(Recipe { node: serde_json::from_value(node).unwrap(), rack: None }).1,
-            standings: watch::channel(Standing::default()).0,
+            node_states: watch::channel(NodeState::default()).0,
             changed: Arc::default(),
         }
     }

@@ -398,15 +398,15 @@ impl Supervisor {
             let body = node.objects.get(&ObjectKind::Pod.named(name))?;
             let roles = [("controller", names::CONTROLLER_ROLE), ("broker", names::BROKER_ROLE)];
             let roles = roles.into_iter().filter(|(_, label)| world::label(&body, label) == Some("true"));
-            let standing = process.standing();
+            let node_state = process.node_state();
             Some(Node {
                 namespace: namespace.clone(),
                 cluster: world::label(&body, names::CLUSTER).unwrap_or_default().to_owned(),
                 name: name.clone(),
                 roles: roles.map(|(role, _)| role.to_owned()).collect(),
-                is_ready: standing.is_ready,
-                since: standing.since.0,
-                trouble: standing.trouble,
+                is_ready: node_state.is_ready,
+                since: node_state.since.0,
+                trouble: node_state.trouble,
                 health: node.nodes.get(name).map(|node| node.health.clone()).unwrap_or_default(),
                 log: process.log().display().to_string(),
             })

@@ -9,7 +9,7 @@ use crate::certificate::Certificate;
 use crate::fault::Fault;
 use crate::issue::{Identity, Wanted};
 use crate::name::Name;
-use crate::renewal::Upkeep;
+use crate::renewal::RenewalSettings;
 use crate::replacement::Phase;
 use crate::secret::Secret;
 use crate::term;
@@ -49,14 +49,14 @@ impl Authority {
         secret: &Secret,
         name: &str,
         wanted: &Wanted,
-        upkeep: &Upkeep,
+        renewal_settings: &RenewalSettings,
         now: Timestamp,
     ) -> Option<Due> {
         if secret.data.is_empty() {
             return Some(Due::Missing);
         }
         match Identity::read(self.role, secret, name) {
-            Ok(held) => self.decide_reissue(&held, wanted, upkeep, now),
+            Ok(held) => self.decide_reissue(&held, wanted, renewal_settings, now),
             Err(fault) => Some(Due::Unusable(fault)),
         }
     }
@@ -66,48 +66,60 @@ impl Authority {
     /// Only an approaching expiry waits for a maintenance window. While some pods do not trust a new key yet,
     /// certificates signed by the previous key are accepted, and an approaching expiry waits as long as possible,
     /// because the next phase replaces all certificates anyway.
-    pub fn decide_reissue(&self, held: &Identity, wanted: &Wanted, upkeep: &Upkeep, now: Timestamp) -> Option<Due> {
+    pub fn decide_reissue(
+        &self,
+        held: &Identity,
+        wanted: &Wanted,
+        renewal_settings: &RenewalSettings,
+        now: Timestamp,
+    ) -> Option<Due> {
         let certificate = &held.chain[0];
         if certificate.names != wanted.names {
             let missing = wanted.names.difference(&certificate.names).cloned().collect();
             let surplus = certificate.names.difference(&wanted.names).cloned().collect();
             return Some(Due::Names { missing, surplus });
         }
-        if !self.vouches_for(certificate) {
+        if !self.is_issuer_of(certificate) {
             return Some(Due::Issuer);
         }
         if self.phase() != Phase::Trust && held.generation != self.certificate_generation {
             return Some(Due::Generation);
         }
-        self.decide_expiry(certificate.expires, upkeep, now)
+        self.decide_expiry(certificate.expires, renewal_settings, now)
     }
 
     /// Decides whether the certificate of a user must be reissued.
     ///
     /// A renewal of the CA certificate with the same key is not a reason: brokers still accept the user's certificate,
     /// and a new one would have to be distributed to the clients.
-    pub fn decide_user(&self, held: &Identity, name: &str, upkeep: &Upkeep, now: Timestamp) -> Option<Due> {
+    pub fn decide_user(
+        &self,
+        held: &Identity,
+        name: &str,
+        renewal_settings: &RenewalSettings,
+        now: Timestamp,
+    ) -> Option<Due> {
         let certificate = &held.chain[0];
         if certificate.subject != format!("CN={name}") {
             return Some(Due::Subject(certificate.subject.clone()));
         }
-        if !self.vouches_for(certificate) {
+        if !self.is_issuer_of(certificate) {
             return Some(Due::Issuer);
         }
-        self.decide_expiry(certificate.expires, upkeep, now)
+        self.decide_expiry(certificate.expires, renewal_settings, now)
     }
 
     /// Returns whether a certificate was signed by the current key, or by a previous key while some nodes do not trust
     /// the current one.
-    fn vouches_for(&self, certificate: &Certificate) -> bool {
+    fn is_issuer_of(&self, certificate: &Certificate) -> bool {
         let issuers = if self.phase() == Phase::Trust { usize::MAX } else { 1 };
         self.trusted().take(issuers).any(|issuer| certificate.is_signed_by(issuer))
     }
 
-    fn decide_expiry(&self, expires: Timestamp, upkeep: &Upkeep, now: Timestamp) -> Option<Due> {
+    fn decide_expiry(&self, expires: Timestamp, renewal_settings: &RenewalSettings, now: Timestamp) -> Option<Due> {
         let is_due = match self.phase() == Phase::Trust {
-            true => upkeep.term.is_urgent(expires, now) && self.previous(now).is_some(),
-            false => upkeep.term.is_due(expires, now) && upkeep.may_renew(expires, now),
+            true => renewal_settings.term.is_urgent(expires, now) && self.previous(now).is_some(),
+            false => renewal_settings.term.is_due(expires, now) && renewal_settings.may_renew(expires, now),
         };
         (expires <= now || is_due).then_some(Due::Expires(expires))
     }

@@ -20,16 +20,16 @@
 //! `external` is for an authority whose key is held externally, for example by a cert-manager issuer.
 //!
 //! ```no_run
-//! use ottla_pki::{Authority, KeySize, Policy, PrivateKey, Renewal, Role, Secret, Term, Upkeep};
+//! use ottla_pki::{Authority, KeySize, Policy, PrivateKey, Renewal, Role, Secret, Term, RenewalSettings};
 //! use ottla_vocabulary::time::Timestamp;
 //!
 //! let now = Timestamp(1_800_000_000_000);
-//! let upkeep = Upkeep { term: Term::new(365, 30)?, policy: Policy::RenewCertificate, window_open: true };
+//! let renewal_settings = RenewalSettings { term: Term::new(365, 30)?, policy: Policy::RenewCertificate, window_open: true };
 //! let stored = (Secret::named("my-cluster-cluster-ca-cert"), Secret::named("my-cluster-cluster-ca"));
 //! let authority = Authority::read(Role::Cluster, &stored.0, &stored.1, Vec::new())?;
-//! let renewal = authority.decide_renewal(&upkeep, now);
+//! let renewal = authority.decide_renewal(&renewal_settings, now);
 //! assert_eq!(renewal, Renewal::Create);
-//! let authority = authority.execute(&renewal, upkeep.term, now, || PrivateKey::generate(KeySize::Authority))?;
+//! let authority = authority.execute(&renewal, renewal_settings.term, now, || PrivateKey::generate(KeySize::Authority))?;
 //! assert!(authority.certificate_secret().data.contains_key("ca.crt"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -59,7 +59,7 @@ pub use issue::{Identity, ORGANIZATION, Signer, Wanted};
 pub use key::{KeySize, PrivateKey};
 pub use name::{InvalidName, Name};
 pub use password::random_password;
-pub use renewal::{Cause, Policy, Renewal, Upkeep, Wait};
+pub use renewal::{Cause, Policy, Renewal, RenewalSettings, Wait};
 pub use replacement::{Carried, Phase};
 pub use secret::{FORCE_RENEW, FORCE_REPLACE, Secret};
 pub use term::{InvalidTerm, Term};

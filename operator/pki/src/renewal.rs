@@ -26,7 +26,7 @@ pub enum Policy {
 
 /// When and how certificates are renewed: the settings of `clusterCa` or `clientsCa`, and the maintenance window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Upkeep {
+pub struct RenewalSettings {
     /// How long certificates are valid, and when they are renewed.
     pub term: Term,
     /// Whether an expiring authority gets a new key.
@@ -74,7 +74,7 @@ pub enum Wait {
     EarlierReplacement,
 }
 
-impl Upkeep {
+impl RenewalSettings {
     /// Returns whether a certificate that expires at `expires` may be renewed now. Close to expiry, maintenance windows
     /// are ignored, so that a window that never opens cannot let certificates expire.
     pub(crate) fn may_renew(&self, expires: Timestamp, now: Timestamp) -> bool {
@@ -86,7 +86,7 @@ impl Authority {
     /// Decides whether the authority needs a new certificate or key.
     ///
     /// Lost or expired certificates are replaced at once: the cluster is already impaired, and waiting would prolong that.
-    pub fn decide_renewal(&self, upkeep: &Upkeep, now: Timestamp) -> Renewal {
+    pub fn decide_renewal(&self, renewal_settings: &RenewalSettings, now: Timestamp) -> Renewal {
         let (current, key) = match (self.chain.first(), &self.key) {
             (Some(current), Some(key)) => (current, key),
             (Some(_), None) => return Renewal::ReplaceKey(Cause::KeyMissing),
@@ -96,12 +96,13 @@ impl Authority {
         if !current.belongs_to(key) {
             return Renewal::RenewCertificate(Cause::Interrupted);
         }
-        let is_due = upkeep.term.is_due(current.expires, now);
+        let is_due = renewal_settings.term.is_due(current.expires, now);
         let cause = if is_due { Cause::Expires(current.expires) } else { Cause::Requested };
-        let replaces = self.force_replace || (is_due && !self.force_renew && upkeep.policy == Policy::ReplaceKey);
+        let replaces =
+            self.force_replace || (is_due && !self.force_renew && renewal_settings.policy == Policy::ReplaceKey);
         if !is_due && !self.force_renew && !self.force_replace {
             Renewal::Unneeded
-        } else if !upkeep.may_renew(current.expires, now) {
+        } else if !renewal_settings.may_renew(current.expires, now) {
             Renewal::Postponed(cause, Wait::MaintenanceWindow)
         } else if !replaces || (is_due && self.phase() != Phase::Settled) {
             // The certificate must not expire while an earlier replacement is stuck. Replacing the key can wait.

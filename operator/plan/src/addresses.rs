@@ -192,7 +192,7 @@ fn of_broker(
     let name = names::broker_service(&cluster.name, &pool.name, &listener.name, listener.port, node.id);
     let source = listener.kind.route().unwrap_or(ObjectKind::Service).named(name);
     let present = world.get(&source);
-    let told = listener.advertised.get(&node.id).cloned().unwrap_or_default();
+    let announced = listener.advertised.get(&node.id).cloned().unwrap_or_default();
     let entrance = listener.exposure.brokers.get(&node.id);
     let host_of_user = || entrance.and_then(|entrance| entrance.host.clone());
     let (host, port) = match listener.kind {
@@ -207,7 +207,7 @@ fn of_broker(
             (host_of_user().or_else(|| present.and_then(admitted_host)), Some(ROUTER_PORT))
         }
     };
-    match (told.host.or(host), told.port.or(port)) {
+    match (announced.host.or(host), announced.port.or(port)) {
         (Some(host), Some(port)) => Ok(Address { host, port }),
         _ => Err(source),
     }
@@ -225,8 +225,9 @@ fn last(cluster: &Cluster, pool: &Pool, node: &Node, listener: &Listener, world:
     let mut texts = entries.filter(|(file, _)| file.starts_with(&format!("{}.", node.pod)));
     texts.find_map(|(_, text)| {
         let properties = Properties::parse(text.as_str()?).ok()?;
-        let mut told = properties.get("advertised.listeners")?.split(',').filter_map(|one| Endpoint::parse(one).ok());
-        let endpoint = told.find(|endpoint| endpoint.name == listener.identifier())?;
+        let mut advertised =
+            properties.get("advertised.listeners")?.split(',').filter_map(|one| Endpoint::parse(one).ok());
+        let endpoint = advertised.find(|endpoint| endpoint.name == listener.identifier())?;
         Some(Address { host: endpoint.host, port: endpoint.port })
     })
 }
@@ -256,8 +257,8 @@ fn find_bootstrap(cluster: &Cluster, listener: &Listener, world: &World) -> Vec<
         ListenerType::LoadBalancer => one(service.and_then(balancer), listener.port),
         ListenerType::NodePort => {
             let Some(port) = service.and_then(node_port) else { return Vec::new() };
-            let told = listener.addresses.values().map(|address| address.host.clone());
-            let hosts = told.chain(hosts::known(&cluster.name, listener, world)).filter(|host| !host.is_empty());
+            let advertised = listener.addresses.values().map(|address| address.host.clone());
+            let hosts = advertised.chain(hosts::known(&cluster.name, listener, world)).filter(|host| !host.is_empty());
             hosts.collect::<BTreeSet<_>>().into_iter().map(|host| Address { host, port }).collect()
         }
         ListenerType::Ingress | ListenerType::Route | ListenerType::TlsRoute => {
@@ -356,9 +357,9 @@ fn held(cluster: &Cluster, world: &World) -> BTreeSet<ObjectKey> {
 /// Returns the broker's own host and the bootstrap hosts of a listener. Clients verify them against the broker's
 /// certificate.
 pub(crate) fn hosts(cluster: &Cluster, listener: &Listener, node: &Node) -> BTreeSet<String> {
-    let told = listener.advertised.get(&node.id).and_then(|told| told.host.clone());
+    let announced = listener.advertised.get(&node.id).and_then(|announced| announced.host.clone());
     let own = listener.addresses.get(&node.pod).map(|address| address.host.clone());
-    let own = told.or(own).unwrap_or_else(|| pod_host(cluster, listener, &node.pod));
+    let own = announced.or(own).unwrap_or_else(|| pod_host(cluster, listener, &node.pod));
     let bootstrap = listener.bootstrap.iter().map(|address| address.host.clone());
     bootstrap.chain([own]).filter(|host| !host.is_empty()).collect()
 }

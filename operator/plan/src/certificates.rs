@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use ottla_pki::{
-    Authority, Carried, Cause, Certificate, FORCE_RENEW, FORCE_REPLACE, KeySize, Renewal, Role, Secret, Upkeep,
+    Authority, Carried, Cause, Certificate, FORCE_RENEW, FORCE_REPLACE, KeySize, Renewal, RenewalSettings, Role, Secret,
 };
 use ottla_vocabulary::Timestamp;
 
@@ -87,7 +87,7 @@ pub(crate) fn decide(
             None => keep(cluster, role, carried, inquiry, now, findings, &mut certificates),
         };
         if let CaState::Whole(authority) = &known {
-            warn_of_parting(cluster, role, authority, &pods, now, findings);
+            warn_of_trust_expiry(cluster, role, authority, &pods, now, findings);
             certificates.replacing.extend(authority.trusts_other_keys().then_some(role));
         }
         known
@@ -151,7 +151,7 @@ pub(crate) fn carried_by_pods<'a>(cluster: &str, role: Role, world: &'a World) -
 fn close_without_authority(
     cluster: &mut Cluster,
     clients_ca: &CaState,
-    complaint: &str,
+    problem: &str,
     inquiry: &Inquiry<'_>,
     findings: &mut Findings,
 ) {
@@ -169,7 +169,7 @@ fn close_without_authority(
         if !is_open {
             let path = listener.path.field("authentication").field("type");
             let message = format!(
-                "listener {} is not opened: {path} is tls, and the certificates of users cannot be checked: {complaint}",
+                "listener {} is not opened: {path} is tls, and the certificates of users cannot be checked: {problem}",
                 listener.name
             );
             findings.warn(&Subject::Kafka, Reason::ListenerNotOpened, message);
@@ -179,7 +179,7 @@ fn close_without_authority(
 }
 
 /// Warns before the previous certificate of an authority expires while some pods have not loaded the new one.
-fn warn_of_parting(
+fn warn_of_trust_expiry(
     cluster: &Cluster,
     role: Role,
     authority: &Authority,
@@ -235,7 +235,7 @@ fn keep(
         plan(names.map(Secret::named), certificates);
         return CaState::Nothing;
     };
-    let renewal = authority.decide_renewal(&upkeep(cluster, role, now), now);
+    let renewal = authority.decide_renewal(&renewal_settings(cluster, role, now), now);
     let needs_key = matches!(renewal, Renewal::Create | Renewal::ReplaceKey(_));
     let new_key =
         if needs_key { inquiry.private_key(&names[0], algorithm::size(cluster, KeySize::Authority)) } else { None };
@@ -320,10 +320,10 @@ impl Certificates {
 }
 
 /// Returns the renewal settings that apply now.
-fn upkeep(cluster: &Cluster, role: Role, now: Timestamp) -> Upkeep {
+fn renewal_settings(cluster: &Cluster, role: Role, now: Timestamp) -> RenewalSettings {
     let authority = cluster.authority(role);
     let window_open = window::allows_maintenance(&cluster.maintenance, now);
-    Upkeep { term: authority.term, policy: authority.policy, window_open }
+    RenewalSettings { term: authority.term, policy: authority.policy, window_open }
 }
 
 /// Returns the message for a CA that cannot be used.

@@ -67,13 +67,13 @@ pub(crate) fn of_pod<'a>(listener: &Listener, pod: &'a Value) -> Option<&'a str>
 
 /// Returns whether any broker has yet to get its address.
 pub(crate) fn is_awaited(cluster: &Cluster, world: &World) -> bool {
-    let is_told = |listener: &Listener, node: &Node| {
-        listener.advertised.get(&node.id).is_some_and(|told| told.host.is_some())
+    let is_advertised = |listener: &Listener, node: &Node| {
+        listener.advertised.get(&node.id).is_some_and(|announced| announced.host.is_some())
             || world.named(ObjectKind::Pod, &node.pod).is_some_and(|pod| of_pod(listener, pod).is_some())
     };
     let brokers = || cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
     let mut listeners = cluster.listeners.iter().filter(|listener| listener.kind == ListenerType::NodePort);
-    listeners.any(|listener| brokers().any(|node| !is_told(listener, node)))
+    listeners.any(|listener| brokers().any(|node| !is_advertised(listener, node)))
 }
 
 /// Returns the addresses that the pods of a cluster were given for a listener.

@@ -207,8 +207,8 @@ fn decide_for_pods(
     let is_outdated = founder.is_some() && founder == cluster.founding.outdated.as_deref();
     let outdated = is_outdated.then(|| cluster.founding.founder.clone());
     restarts.extend(outdated.clone());
-    let circumstances = roll::Inputs { pending, restarts, occupied, new_keys: loaded.restarts, outdated, now };
-    let roll = roll::decide_step(cluster, &plan.objects, &circumstances, inquiry);
+    let inputs = roll::Inputs { pending, restarts, occupied, new_keys: loaded.restarts, outdated, now };
+    let roll = roll::decide_step(cluster, &plan.objects, &inputs, inquiry);
     // A pod that restarts gets all of these changes at its next start.
     let restarted = roll.step.as_ref().map(Action::target);
     let racks = racks::decide(&cluster.name, inquiry, findings);

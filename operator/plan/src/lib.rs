@@ -84,7 +84,7 @@ pub use object::{Object, ObjectKey, ObjectKind};
 pub use plan::{Action, Plan, Wait};
 pub use progress::{Failure, Progress};
 pub use question::{Answer, Question};
-pub use render::{Liveness, Standing, WantedNode, WantedVolume};
+pub use render::{Liveness, NodeState, WantedNode, WantedVolume};
 pub use settings::Settings;
 pub use status::{REFUSED, not_ready};
 pub use world::World;

@@ -16,7 +16,7 @@ use crate::question::Inquiry;
 use crate::world::{self, World};
 
 /// Returns whether a user asks for new disks.
-pub(crate) fn are_asked_for(pod: &Value) -> bool {
+pub(crate) fn are_requested(pod: &Value) -> bool {
     world::annotation(pod, names::DELETE_POD_AND_CLAIMS) == Some("true")
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn check_copies(
     // A removed volume has already been drained, so its claim does not count.
     let is_kept = |name: &str| pool.storage.ids().iter().any(|id| names::claim(&names::volume(*id), &node.pod) == name);
     let mut claims = claims(node, inquiry.world).filter(|(name, _)| is_kept(name));
-    if !are_asked_for(pod) && !claims.any(|(_, claim)| world::is_terminating(claim)) {
+    if !are_requested(pod) && !claims.any(|(_, claim)| world::is_terminating(claim)) {
         return Ok(());
     }
     let wait = |what: String| Err(Some(Wait::Disks(node.pod.clone(), what)));

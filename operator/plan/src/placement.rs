@@ -56,12 +56,12 @@ impl<'a> Placement<'a> {
     pub fn resize(&mut self, replicas: &[NodeId], count: usize) -> Option<Vec<NodeId>> {
         let mut resized = replicas.to_vec();
         while count.max(1) < resized.len() {
-            let needlessness = |place: &usize| match self.racks.get(&resized[*place]) {
+            let redundancy = |place: &usize| match self.racks.get(&resized[*place]) {
                 None => (true, 0, *place),
                 Some(rack) => (false, self.count_in_rack(&resized, rack), *place),
             };
             let unregistered = resized.iter().position(|id| !self.racks.contains_key(id) && !self.fenced.contains(id));
-            let place = unregistered.or_else(|| (1..resized.len()).max_by_key(needlessness))?;
+            let place = unregistered.or_else(|| (1..resized.len()).max_by_key(redundancy))?;
             let removed = resized.remove(place);
             self.loads.entry(removed).and_modify(|load| *load = load.saturating_sub(1));
         }

@@ -125,7 +125,7 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
                 None => {}
                 Some(Ok(found)) => {
                     let started_with = annotated(pod, names::STARTED_WITH).unwrap_or_default();
-                    tell(node, &access, &wanted, &started_with, found, &mut changes);
+                    send_settings(node, &access, &wanted, &started_with, found, &mut changes);
                 }
                 Some(Err(why)) => {
                     changes.is_unanswered = true;
@@ -145,7 +145,7 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
 }
 
 /// Sends a broker the settings that differ from the wanted values.
-fn tell(
+fn send_settings(
     node: &Node,
     access: &Access,
     wanted: &Settings,

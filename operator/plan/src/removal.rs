@@ -169,7 +169,7 @@ impl Departure<'_> {
         let brokers = self.cluster.pools.iter().filter(|pool| pool.is_broker);
         let staying: BTreeSet<NodeId> =
             brokers.flat_map(|pool| &pool.nodes[..pool.wanted]).map(|node| node.id).collect();
-        let Moves { targets, homeless, stranded } =
+        let Moves { targets, unplaceable, stranded } =
             moves::decide(self.assignments, self.leaving, &staying, self.members);
         for (broker, partitions) in targets {
             let (pod, access) = (self.leaving[&broker].clone(), self.access.clone());
@@ -185,7 +185,7 @@ impl Departure<'_> {
                 );
                 findings.warn(&Subject::Kafka, Reason::ScaleDown, message);
             }
-            let Some(partition) = homeless.get(broker) else {
+            let Some(partition) = unplaceable.get(broker) else {
                 removal
                     .waits
                     .push(Wait::Removal(pod.clone(), format!("{count} partitions have moved to other brokers")));

@@ -165,11 +165,11 @@ fn relocate(
     if from.iter().any(|directory| !directory.is_cordoned) {
         return Err(Some("its broker has cordoned it".to_owned()));
     }
-    let Moves { left, targets, homeless } = moves::decide(&from, &to);
+    let Moves { left, targets, unplaceable } = moves::decide(&from, &to);
     if left == 0 {
         return Ok(());
     }
-    if let Some((partition, bytes)) = homeless {
+    if let Some((partition, bytes)) = unplaceable {
         let message = format!(
             "a volume of pod {} is not removed: partition {partition} has {} MiB, and no other volume of the pod has room for it. \
              Make one larger{}",

@@ -109,18 +109,13 @@ struct Due<'a> {
 
 /// Decides the next restart. A pool is skipped if its StatefulSet or one of its dependencies is in `pending`, because
 /// its pods would be recreated from objects that are about to change. Other pending objects delay nothing.
-pub(crate) fn decide_step(
-    cluster: &Cluster,
-    objects: &[Object],
-    circumstances: &Inputs,
-    inquiry: &Inquiry<'_>,
-) -> Roll {
+pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs, inquiry: &Inquiry<'_>) -> Roll {
     let world = inquiry.world;
     let mut roll = Roll::default();
     let mut due = Vec::new();
     for pool in &cluster.pools {
         if let Some(set) = stateful_set(cluster, pool, objects) {
-            due.extend(look_at_pool(pool, set, objects, circumstances, world, &mut roll));
+            due.extend(examine_pool(pool, set, objects, inputs, world, &mut roll));
         }
     }
     // One at a time. Nodes that are down come first, because restarting them costs no availability. Controllers come
@@ -133,9 +128,9 @@ pub(crate) fn decide_step(
     for next in due {
         let is_running = !world::is_ready(next.pod)
             && !is_stuck(next.pod)
-            && circumstances.outdated.as_deref() != Some(next.node.pod.as_str());
+            && inputs.outdated.as_deref() != Some(next.node.pod.as_str());
         if let Some(again_at) = idle_since.map(|since| Timestamp(since.0 + RECOVERY_MS)).filter(|_| is_running)
-            && circumstances.now < again_at
+            && inputs.now < again_at
         {
             roll.again_at = Some(again_at);
             continue;
@@ -143,7 +138,7 @@ pub(crate) fn decide_step(
         let is_available = check_availability(cluster, &next, is_running, &roll.waits, inquiry);
         match is_available.and_then(|()| new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry)) {
             Ok(()) => {
-                if new_disks::are_asked_for(next.pod) {
+                if new_disks::are_requested(next.pod) {
                     roll.claims = new_disks::delete_claims(next.node, world, |_| true);
                     // The restart follows once the claims are seen terminating.
                     if !roll.claims.is_empty() {
@@ -164,15 +159,15 @@ pub(crate) fn decide_step(
 }
 
 /// Returns the pods of a pool that need a restart, and adds the waits to `roll`.
-fn look_at_pool<'a>(
+fn examine_pool<'a>(
     pool: &'a Pool,
     wanted: &Object,
     objects: &[Object],
-    circumstances: &Inputs,
+    inputs: &Inputs,
     world: &'a World,
     roll: &mut Roll,
 ) -> Vec<Due<'a>> {
-    let Inputs { pending, now, .. } = circumstances;
+    let Inputs { pending, now, .. } = inputs;
     let mut pods = pool.nodes.iter().map(|node| ObjectKind::Pod.named(&node.pod));
     let is_changing = pending.contains(&wanted.key)
         || needs(objects, &wanted.key).iter().any(|key| pending.contains(key))
@@ -204,17 +199,17 @@ fn look_at_pool<'a>(
         let is_lacking = add_volume::lacks_volume(pool, pod);
         let is_next = !(is_lacking && is_behind);
         is_behind |= is_lacking;
-        let must_restart = circumstances.restarts.contains(&node.pod);
-        let reasons = restart_reasons(&wanted.body, pod, must_restart, circumstances.new_keys.get(&node.pod).copied());
-        if reasons.is_empty() || is_changing || !is_next || circumstances.occupied.contains(&node.pod) {
+        let must_restart = inputs.restarts.contains(&node.pod);
+        let reasons = restart_reasons(&wanted.body, pod, must_restart, inputs.new_keys.get(&node.pod).copied());
+        if reasons.is_empty() || is_changing || !is_next || inputs.occupied.contains(&node.pod) {
             continue;
         }
         match turn {
             Some(turn)
                 if world::is_ready(pod)
                     && !must_restart
-                    && !asks_for_restart(pod)
-                    && !new_disks::are_asked_for(pod) =>
+                    && !requests_restart(pod)
+                    && !new_disks::are_requested(pod) =>
             {
                 roll.restart_at = Some(turn);
             }
@@ -240,12 +235,12 @@ pub(crate) fn propagate_requests(cluster: &Cluster, world: &World) -> Vec<Action
     let mut actions = Vec::new();
     for pool in &cluster.pools {
         let set = ObjectKind::StatefulSet.named(names::pool(&cluster.name, &pool.name));
-        if !world.get(&set).is_some_and(asks_for_restart) {
+        if !world.get(&set).is_some_and(requests_restart) {
             continue;
         }
         let pods = pool.nodes.iter().map(|node| ObjectKind::Pod.named(&node.pod));
         let pods: Vec<ObjectKey> =
-            pods.filter(|key| world.get(key).is_some_and(|pod| !asks_for_restart(pod))).collect();
+            pods.filter(|key| world.get(key).is_some_and(|pod| !requests_restart(pod))).collect();
         match pods.is_empty() {
             true => actions.push(Action::Annotate { key: set, annotation, value: None }),
             false => {
@@ -262,7 +257,7 @@ fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Op
     objects.iter().find(|object| object.key == key)
 }
 
-fn asks_for_restart(object: &Value) -> bool {
+fn requests_restart(object: &Value) -> bool {
     world::annotation(object, names::MANUAL_ROLLING_UPDATE) == Some("true")
 }
 
@@ -396,10 +391,10 @@ fn restart_reasons(
         reasons.push(RestartReason::PodHasOldRevision);
     }
     reasons.extend(new_key);
-    if asks_for_restart(pod) {
+    if requests_restart(pod) {
         reasons.push(RestartReason::ManualRollingUpdate);
     }
-    if new_disks::are_asked_for(pod) {
+    if new_disks::are_requested(pod) {
         reasons.push(RestartReason::NewDisks);
     }
     reasons
@@ -411,15 +406,15 @@ fn why_not_ready(pod: &Value) -> String {
     let conditions = status["conditions"].as_array().into_iter().flatten();
     let unscheduled = conditions.into_iter().find(|c| c["type"] == "PodScheduled" && c["status"] == "False");
     if let Some(condition) = unscheduled {
-        return said(&condition["reason"], &condition["message"]);
+        return reason_text(&condition["reason"], &condition["message"]);
     }
     let containers = ["initContainerStatuses", "containerStatuses"];
     let mut containers = containers.iter().filter_map(|name| status[*name].as_array()).flatten();
     let waiting = containers.find_map(|container| container["state"].get("waiting"));
-    waiting.map(|waiting| said(&waiting["reason"], &waiting["message"])).unwrap_or_default()
+    waiting.map(|waiting| reason_text(&waiting["reason"], &waiting["message"])).unwrap_or_default()
 }
 
-fn said(reason: &Value, message: &Value) -> String {
+fn reason_text(reason: &Value, message: &Value) -> String {
     let parts: Vec<&str> = [reason, message].iter().filter_map(|part| part.as_str()).collect();
     parts.join(": ")
 }

@@ -292,7 +292,7 @@ pub(crate) fn with_conditions<K: Marker>(
 /// Adds failed steps to a status. A failure that the cluster can tolerate for a while, such as a claim that cannot
 /// grow, is a warning. Any other makes the resource not ready.
 pub(crate) fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Timestamp) -> Value {
-    let (mut grave, mut warnings) = (Vec::new(), Vec::new());
+    let (mut errors, mut warnings) = (Vec::new(), Vec::new());
     for failure in failures {
         let Some(reason) = &failure.reason else { continue };
         let delayed: Vec<String> = failure.delayed.iter().map(ToString::to_string).collect();
@@ -302,13 +302,13 @@ pub(crate) fn with_failures(planned: &Value, old: &Value, failures: &[Failure], 
             ObjectKind::PersistentVolumeClaim => warnings.push(("PvcResizingWarning", message)),
             // The pod keeps running unchanged.
             kind if kind.is_optional() || kind == ObjectKind::Pod => warnings.push((REFUSED, message)),
-            _ => grave.push(message),
+            _ => errors.push(message),
         }
     }
-    let status = match grave.is_empty() {
+    let status = match errors.is_empty() {
         true => planned.clone(),
         false => {
-            let mut status = not_ready(planned, old, REFUSED, &grave.join("; "), now);
+            let mut status = not_ready(planned, old, REFUSED, &errors.join("; "), now);
             if status["phase"].is_string() {
                 status["phase"] = json!("Blocked");
             }

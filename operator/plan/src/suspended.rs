@@ -44,7 +44,7 @@ pub(crate) fn decide_renewal(
     now: Timestamp,
     findings: &mut Findings,
 ) -> Option<Renewal> {
-    if !is_standing(kafka, inquiry) {
+    if !is_deployed(kafka, inquiry) {
         return None;
     }
     let (accepted, pools) = accepted::recall(kafka, inquiry)?;
@@ -111,7 +111,7 @@ pub(crate) fn report_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp
 /// Returns a plan that sets only the labels and annotations that pods need to start. If the cluster exists, the plan
 /// includes the access to its brokers and its topic and user controllers.
 pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) -> Plan {
-    if !is_standing(kafka, inquiry) {
+    if !is_deployed(kafka, inquiry) {
         return Plan::default();
     }
     let accepted = accepted::recall(kafka, inquiry).map(|(accepted, _)| accepted);
@@ -129,7 +129,7 @@ pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) ->
 }
 
 /// Returns whether this operator has created the bootstrap Service for this very resource.
-fn is_standing(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
+fn is_deployed(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
     let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
     let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
     // Strimzi's Service has the same name and the same owner.

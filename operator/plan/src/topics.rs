@@ -122,11 +122,12 @@ pub fn plan_topic(
     now: Timestamp,
 ) -> TopicPlan {
     let topic = TopicName::new(topic_name(resource)).ok();
-    let control = match (has_say(resource, siblings), observed.map(|topic| topic.id).or_else(|| topic_id(resource))) {
-        (true, Some(id)) => Control::Take(id),
-        (true, None) => Control::Keep,
-        (false, _) => Control::Release,
-    };
+    let control =
+        match (controls_topic(resource, siblings), observed.map(|topic| topic.id).or_else(|| topic_id(resource))) {
+            (true, Some(id)) => Control::Take(id),
+            (true, None) => Control::Keep,
+            (false, _) => Control::Release,
+        };
     // A foreign finalizer holds the resource. The topic's fate is decided once the resource is gone.
     if resource.metadata.deletion_timestamp.is_some() {
         return TopicPlan { topic, control, ..TopicPlan::default() };
@@ -177,7 +178,7 @@ pub fn deletes_topic(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
         is_related && topic_name(other) == topic_name(last) && other.metadata.deletion_timestamp.is_none()
     };
     // Deleting an internal topic would reset all groups or transactions.
-    !is_internal(last) && has_say(last, others) && !others.iter().any(inherits)
+    !is_internal(last) && controls_topic(last, others) && !others.iter().any(inherits)
 }
 
 fn is_internal(resource: &KafkaTopic) -> bool {
@@ -185,7 +186,7 @@ fn is_internal(resource: &KafkaTopic) -> bool {
 }
 
 /// Returns whether the resource controls the topic that it names.
-fn has_say(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> bool {
+fn controls_topic(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> bool {
     // If the name is not a string, or has changed since the topic was created, it is unclear which topic is meant.
     let is_certain =
         matches!(resource.spec["topicName"], Value::Null | Value::String(_)) && changed_name(resource).is_none();
@@ -246,8 +247,8 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
         .collect();
     for (key, text) in self::settings(resource) {
         // An unknown key is left to the brokers, which may run another version.
-        if let Some(Err(complaint)) = catalogue::topic_key(&key).map(|row| row.parse(&text)) {
-            odd.push(format!("{} is refused by brokers: {complaint}", path_of(&key)));
+        if let Some(Err(problem)) = catalogue::topic_key(&key).map(|row| row.parse(&text)) {
+            odd.push(format!("{} is refused by brokers: {problem}", path_of(&key)));
         }
     }
     if resource.spec["partitions"].as_i64().is_some_and(|count| i64::from(i32::MAX) < count) {

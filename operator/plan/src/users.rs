@@ -299,8 +299,8 @@ fn credentials(
         );
         return Err(refusal(Reason::ForeignObject, message));
     }
-    if let Some(complaint) = &contents.complaint {
-        let message = format!("the certificate in {key} is due, and cannot be renewed: {complaint}");
+    if let Some(problem) = &contents.complaint {
+        let message = format!("the certificate in {key} is due, and cannot be renewed: {problem}");
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
     }
     let wanted = secret::render(resource, &asked.template, &contents, &stored, around);

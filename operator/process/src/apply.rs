@@ -96,7 +96,7 @@ async fn execute(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan,
         | Action::Replicate { .. }
         | Action::Relocate { .. }
         | Action::RemoveVoter { .. }
-        | Action::Unregister { .. } => carry_out_on_brokers(context, kafka, action).await?,
+        | Action::Unregister { .. } => execute_on_brokers(context, kafka, action).await?,
         Action::RestartPod { pod, uid, reasons } => {
             let key = ObjectKind::Pod.named(pod);
             let delete = DeleteParams::default().preconditions(unchanged(&key, uid, world));
@@ -113,7 +113,7 @@ async fn execute(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan,
 }
 
 /// Carries out an action that goes to the brokers, and publishes an event about it.
-async fn carry_out_on_brokers(context: &Context, kafka: &Kafka, action: &Action) -> Result<(), Error> {
+async fn execute_on_brokers(context: &Context, kafka: &Kafka, action: &Action) -> Result<(), Error> {
     let done = ottla_administration::execute(action).await.expect("the action goes to the brokers");
     let summary = || action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
     let (reason, verb, note) = match action {

@@ -21,16 +21,16 @@ const REPLACE: &str = "kubectl apply --server-side --force-conflicts --filename 
 
 /// Waits until the custom resources can be watched.
 pub(crate) async fn definitions(client: &Client) {
-    let mut told: Option<(String, Instant)> = None;
+    let mut logged: Option<(String, Instant)> = None;
     loop {
-        let obstacle = match obstacle(client).await {
+        let watch_blocker = match watch_blocker(client).await {
             Ok(None) => break,
-            Ok(Some(obstacle)) => obstacle,
+            Ok(Some(watch_blocker)) => watch_blocker,
             Err(error) => format!("API discovery failed: {error}"),
         };
-        if !told.as_ref().is_some_and(|(last, at)| *last == obstacle && at.elapsed() < REMINDER) {
-            tracing::warn!("waiting: {obstacle}");
-            told = Some((obstacle, Instant::now()));
+        if !logged.as_ref().is_some_and(|(last, at)| *last == watch_blocker && at.elapsed() < REMINDER) {
+            tracing::warn!("waiting: {watch_blocker}");
+            logged = Some((watch_blocker, Instant::now()));
         }
         sleep(RETRY).await;
     }
@@ -54,7 +54,7 @@ pub(crate) async fn assigns_users(client: &Client) -> kube::Result<bool> {
 }
 
 /// Returns why the custom resources cannot be watched, or `None` if they can.
-async fn obstacle(client: &Client) -> kube::Result<Option<String>> {
+async fn watch_blocker(client: &Client) -> kube::Result<Option<String>> {
     let served: BTreeSet<String> = match client.list_api_group_resources(&format!("{GROUP}/{STORED_VERSION}")).await {
         Ok(list) => list.resources.into_iter().map(|resource| resource.name).collect(),
         Err(error) if kubernetes::is_absent(&error) => BTreeSet::new(),
@@ -143,12 +143,13 @@ mod tests {
     async fn definitions_that_are_missing_or_too_old_are_told_apart() {
         let all = &["kafkas", "kafkas/status", "kafkanodepools", "kafkatopics", "kafkausers"];
         let whole = server(json!([group(GROUP, &["v1"])]), all).await;
-        assert_eq!(obstacle(&whole).await.unwrap(), None);
+        assert_eq!(watch_blocker(&whole).await.unwrap(), None);
         definitions(&whole).await;
 
-        let none = obstacle(&server(json!([]), &[]).await).await.unwrap().unwrap();
+        let none = watch_blocker(&server(json!([]), &[]).await).await.unwrap().unwrap();
         assert!(none.contains("Kafka, KafkaNodePool, KafkaTopic, KafkaUser are not installed"), "{none}");
-        let old = obstacle(&server(json!([group(GROUP, &["v1beta2", "v1alpha1"])]), &[]).await).await.unwrap().unwrap();
+        let old =
+            watch_blocker(&server(json!([group(GROUP, &["v1beta2", "v1alpha1"])]), &[]).await).await.unwrap().unwrap();
         assert!(old.contains("serve v1beta2, v1alpha1") && old.contains("kubectl apply --server-side"), "{old}");
     }
 

@@ -40,7 +40,7 @@ struct Seen {
 
 /// The outcome of one attempt to acquire or renew the lease.
 #[derive(Debug, PartialEq, Eq)]
-enum Standing {
+enum LeaseState {
     Leads,
     StandsBy,
 }
@@ -75,11 +75,11 @@ impl Candidate {
         loop {
             let began = Instant::now();
             match in_time(self.election.renew_deadline, self.attempt()).await {
-                Ok(Standing::Leads) => {
+                Ok(LeaseState::Leads) => {
                     self.renewed = began;
                     return;
                 }
-                Ok(Standing::StandsBy) => {}
+                Ok(LeaseState::StandsBy) => {}
                 Err(error) => tracing::warn!(%error, lease = %self.election.lease, "failed to acquire the lease"),
             }
             sleep(self.election.retry).await;
@@ -101,8 +101,8 @@ impl Candidate {
             // Use half the deadline, so that a hung connection leaves time for another attempt.
             let attempt = in_time(self.election.renew_deadline / 2, self.attempt());
             match timeout_at(deadline, attempt).await {
-                Ok(Ok(Standing::Leads)) => self.renewed = began,
-                Ok(Ok(Standing::StandsBy)) => return,
+                Ok(Ok(LeaseState::Leads)) => self.renewed = began,
+                Ok(Ok(LeaseState::StandsBy)) => return,
                 Ok(Err(error)) => tracing::warn!(%error, lease = %self.election.lease, "the lease was not renewed"),
                 Err(_) => return,
             }
@@ -120,12 +120,12 @@ impl Candidate {
     }
 
     /// Reads the lease, and acquires or renews it if allowed.
-    async fn attempt(&mut self) -> kube::Result<Standing> {
+    async fn attempt(&mut self) -> kube::Result<LeaseState> {
         self.look().await?;
         let now = Instant::now();
         let identity = &self.election.identity;
         if self.seen.as_ref().is_some_and(|seen| !seen.can_acquire(identity, now)) {
-            return Ok(Standing::StandsBy);
+            return Ok(LeaseState::StandsBy);
         }
         let before = self.seen.as_ref().map(|seen| &seen.lease);
         // A process that was restarted in the same pod finds its own name in the lease, but still has a predecessor.
@@ -133,13 +133,13 @@ impl Candidate {
             self.predecessor = before.and_then(|lease| lease.metadata.resource_version.clone());
         }
         match self.write(self.claim(before)).await {
-            Ok(()) => Ok(Standing::Leads),
+            Ok(()) => Ok(LeaseState::Leads),
             // Usually another candidate wrote first. But the conflict may also come from a renewal of our own that
             // arrived after its timeout, or from a new label on the lease, and then this process is still the holder.
             Err(kube::Error::Api(status)) if status.code == 409 => {
                 self.look().await?;
                 let is_ours = self.seen.as_ref().is_some_and(|seen| seen.holder() == Some(&self.election.identity));
-                if is_ours { Err(kube::Error::Api(status)) } else { Ok(Standing::StandsBy) }
+                if is_ours { Err(kube::Error::Api(status)) } else { Ok(LeaseState::StandsBy) }
             }
             Err(error) => Err(error),
         }
@@ -347,7 +347,7 @@ mod tests {
             let mut candidate = Candidate::stand(&client, &election).await.unwrap();
             candidate.elected().await;
             assert_eq!(candidate.predecessor(), Some("41"), "held by {holder:?}");
-            assert_eq!(candidate.attempt().await.unwrap(), Standing::Leads);
+            assert_eq!(candidate.attempt().await.unwrap(), LeaseState::Leads);
             assert_eq!(candidate.predecessor(), Some("41"), "its own renewals are no predecessor");
             keeping.abort();
         }
@@ -355,7 +355,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_write_conflict_ends_the_leadership_only_if_the_lease_has_another_holder() {
-        for (holder, expected) in [("me", None), ("other", Some(Standing::StandsBy))] {
+        for (holder, expected) in [("me", None), ("other", Some(LeaseState::StandsBy))] {
             let ((listener, client), election) = (server().await, election());
             let current = Arc::new(Mutex::new("me"));
             let answer = service_fn(move |request: Request<Incoming>| {

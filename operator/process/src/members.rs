@@ -213,7 +213,7 @@ impl<K: Marker, M: Default> Members<K, M> {
                 // The resource was recreated, or moved to another cluster.
                 self.leave(&group, &key.1, Arc::clone(&old), now);
             }
-            self.disclaim(&old, now);
+            self.release_claim(&old, now);
         }
         self.groups.entry(group_of(&compact)).or_default().members.set(&key.1, now);
         if let Some(topic) = compact.topic() {
@@ -228,7 +228,7 @@ impl<K: Marker, M: Default> Members<K, M> {
     /// Removes a deleted resource. `last` is its final state, if known.
     fn remove(&mut self, key: &Key, last: Option<CompactResource<K>>, now: Instant) {
         let Some(old) = self.known.remove(key) else { return };
-        self.disclaim(&old, now);
+        self.release_claim(&old, now);
         let last = last.map_or_else(|| Arc::clone(&old), Arc::new);
         self.leave(&group_of(&old), &key.1, last, now);
     }
@@ -239,7 +239,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         group.gone.push((now + GRACE, last));
     }
 
-    fn disclaim(&mut self, old: &CompactResource<K>, now: Instant) {
+    fn release_claim(&mut self, old: &CompactResource<K>, now: Instant) {
         let Some(topic) = old.topic() else { return };
         let claim = (old.namespace().to_owned(), topic.to_owned());
         if let Some(names) = self.claims.get_mut(&claim) {
@@ -262,10 +262,10 @@ impl<K: Marker, M: Default> Members<K, M> {
 
     /// Returns the resources that claim a topic.
     fn claimants(&self, claim: &Key) -> Vec<Arc<CompactResource<K>>> {
-        let namesake = self.known.get(claim).filter(|compact| compact.topic() == Some(&claim.1));
+        let same_name = self.known.get(claim).filter(|compact| compact.topic() == Some(&claim.1));
         let others = self.claims.get(claim).into_iter().flatten();
         let others = others.filter_map(|name| self.known.get(&(claim.0.clone(), name.clone())));
-        namesake.into_iter().chain(others).cloned().collect()
+        same_name.into_iter().chain(others).cloned().collect()
     }
 
     fn member(&self, namespace: &str, name: &str) -> Option<Member<K>> {

@@ -261,10 +261,10 @@ impl Topics {
             }
         }
         let uid = |seen: &CompactTopic| seen.meta().uid.clone().unwrap_or_default();
-        let (left, dealt): (Vec<_>, Vec<_>) =
+        let (left, handled): (Vec<_>, Vec<_>) =
             gone.iter().cloned().partition(|seen| refused.contains(uid(seen).as_str()));
-        let dealt: Vec<String> = dealt.iter().map(|seen| uid(seen)).collect();
-        let released = dealt.iter().map(|uid| (uid.as_str(), "", Control::Release));
+        let handled: Vec<String> = handled.iter().map(|seen| uid(seen)).collect();
+        let released = handled.iter().map(|uid| (uid.as_str(), "", Control::Release));
         if let Err(error) = record.write(&self.context, released).await {
             // They are checked once more when the record is next read.
             tracing::warn!(namespace = key.0, cluster = key.1, %error, "deleted topics stay in the record");

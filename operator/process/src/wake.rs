@@ -113,11 +113,11 @@ where
 pub(crate) fn log_errors<T: Send>(
     watch: impl Stream<Item = Result<T, watcher::Error>> + Send,
 ) -> impl Stream<Item = Result<T, watcher::Error>> + Send {
-    watch.filter_map(|heard| {
-        if let Err(error) = &heard {
+    watch.filter_map(|event| {
+        if let Err(error) = &event {
             tracing::warn!(%error, "a watch failed; restarting it");
         }
-        std::future::ready(heard.ok().map(Ok))
+        std::future::ready(event.ok().map(Ok))
     })
 }
 

@@ -34,7 +34,7 @@ const UNREAD_MAX: Duration = Duration::from_secs(600);
 
 /// The longest time that Secrets and routes are cached after a pass has read them. Neither is watched, Secrets because
 /// the permission to watch them exposes all of them.
-const SECRETS_KEPT_MAX: Duration = Duration::from_secs(100);
+const SECRET_TTL_MAX: Duration = Duration::from_secs(100);
 
 /// The cached clusters of one namespace, or of all.
 pub(crate) struct Watched {
@@ -43,7 +43,7 @@ pub(crate) struct Watched {
     failures: Failures,
     /// How long Secrets and routes are cached. This is shorter than the full reconciliation interval, so each full
     /// reconciliation sees annotations that users have set.
-    secrets_kept: Duration,
+    secret_ttl: Duration,
     passes: Mutex<BTreeMap<Key, Pass>>,
 }
 
@@ -65,8 +65,8 @@ impl Watched {
         failures: Failures,
         full_interval: Duration,
     ) -> Watched {
-        let secrets_kept = SECRETS_KEPT_MAX.min(full_interval / 6 * 5);
-        Watched { pools, objects, failures, secrets_kept, passes: Mutex::default() }
+        let secret_ttl = SECRET_TTL_MAX.min(full_interval / 6 * 5);
+        Watched { pools, objects, failures, secret_ttl, passes: Mutex::default() }
     }
 
     /// Returns a Kafka resource with its pools and objects, if the cache can be trusted. It is not trusted again until
@@ -75,7 +75,7 @@ impl Watched {
         let (expected, secrets) = {
             let mut passes = self.passes();
             let last = passes.get_mut(&key(kafka))?;
-            last.secrets.take_if(|(read_at, _)| self.secrets_kept <= read_at.elapsed());
+            last.secrets.take_if(|(read_at, _)| self.secret_ttl <= read_at.elapsed());
             let secrets = last.secrets.iter().flat_map(|(_, secrets)| secrets).cloned().collect::<Vec<_>>();
             (last.left.take().filter(|_| last.read_at.elapsed() < UNREAD_MAX)?, secrets)
         };
@@ -301,7 +301,7 @@ mod tests {
         watched.read(&kafka);
         watched.expect(&kafka, &plan, &world);
         assert_eq!(names_seen().as_deref(), Some("x s"));
-        tokio::time::advance(SECRETS_KEPT_MAX).await;
+        tokio::time::advance(SECRET_TTL_MAX).await;
         assert_eq!(names_seen().as_deref(), Some("x"));
         let action = Action::Apply(object(ObjectKind::Secret, "s"));
         watched.read(&kafka);

@@ -86,8 +86,8 @@ impl Clients {
     pub fn read_all(&self, topic: &str, group: &str, count: usize) -> Result<Vec<Record>> {
         let mut command = Client::Franz.command()?;
         command.args(["consume", &self.bootstrap, topic, group, &count.to_string()]);
-        let said = program::output(&mut self.names.seen_by(&command))?;
-        said.lines().map(|line| serde_json::from_str(line).with_context(|| format!("understand {line}"))).collect()
+        let printed = program::output(&mut self.names.seen_by(&command))?;
+        printed.lines().map(|line| serde_json::from_str(line).with_context(|| format!("understand {line}"))).collect()
     }
 
     /// Starts a member of `group`.

@@ -23,7 +23,7 @@ pub const PARTITIONS: usize = 6;
 /// Everything is ready within seconds; a machine that compiles meanwhile may need minutes.
 const TIMEOUT: Duration = Duration::from_secs(180);
 /// The polling interval.
-const GLANCE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The demo's cluster on a Kubernetes.
 pub struct Cluster {
@@ -107,7 +107,7 @@ impl Cluster {
             if Instant::now() > deadline {
                 return Err(anyhow::anyhow!(self.diagnosis("the pods of an earlier cluster do not end")));
             }
-            sleep(GLANCE);
+            sleep(POLL_INTERVAL);
         }
         self.ask(&[&delete[..], &["pvc", "--selector", &format!("strimzi.io/cluster={CLUSTER}")]].concat())?;
         Ok(())
@@ -156,7 +156,7 @@ impl Cluster {
             if Instant::now() > deadline {
                 bail!("{}", self.diagnosis(&format!("the pod {name} does not come back")));
             }
-            sleep(GLANCE);
+            sleep(POLL_INTERVAL);
         }
     }
 
@@ -174,7 +174,7 @@ impl Cluster {
 
     /// Returns `what` with diagnostics from Kubernetes.
     fn diagnosis(&self, what: &str) -> String {
-        let mut story = what.to_owned();
+        let mut message = what.to_owned();
         for question in [
             &["get", "kafka,kafkanodepool,kafkatopic,statefulset,pod,pvc"][..],
             &["get", "kafka", CLUSTER, "--ignore-not-found", "--output=jsonpath={.status.conditions}"],
@@ -183,9 +183,9 @@ impl Cluster {
             &["logs", "--selector", &broker_selector(), "--tail=20"],
         ] {
             let answer = self.ask(question).unwrap_or_else(|error| format!("{error:#}"));
-            story.push_str(&format!("\n── kubectl {}\n{}", question.join(" "), program::last_lines(&answer)));
+            message.push_str(&format!("\n── kubectl {}\n{}", question.join(" "), program::last_lines(&answer)));
         }
-        story
+        message
     }
 }
 

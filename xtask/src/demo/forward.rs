@@ -15,7 +15,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 pub struct Forward {
     ended: Arc<AtomicBool>,
     current: Arc<Mutex<Option<Child>>>,
-    keeper: Option<JoinHandle<()>>,
+    worker: Option<JoinHandle<()>>,
 }
 
 impl Forward {
@@ -23,7 +23,7 @@ impl Forward {
     pub fn start(access: Access, namespace: &'static str, pod: String, port: u16) -> Self {
         let ended = Arc::new(AtomicBool::new(false));
         let current = Arc::new(Mutex::new(None));
-        let keeper = std::thread::spawn({
+        let worker = std::thread::spawn({
             let (ended, current) = (Arc::clone(&ended), Arc::clone(&current));
             move || {
                 while !ended.load(Ordering::SeqCst) {
@@ -37,7 +37,7 @@ impl Forward {
                 }
             }
         });
-        Self { ended, current, keeper: Some(keeper) }
+        Self { ended, current, worker: Some(worker) }
     }
 }
 
@@ -48,8 +48,8 @@ fn is_running(current: &Mutex<Option<Child>>) -> bool {
 impl Drop for Forward {
     fn drop(&mut self) {
         self.ended.store(true, Ordering::SeqCst);
-        if let Some(keeper) = self.keeper.take() {
-            let _ = keeper.join();
+        if let Some(worker) = self.worker.take() {
+            let _ = worker.join();
         }
         if let Some(mut child) = self.current.lock().expect("nobody panics with it").take() {
             let _ = child.kill();

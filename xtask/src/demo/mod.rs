@@ -1,7 +1,7 @@
 //! `cargo xtask demo`: sets up a bare machine, produces and consumes a public data set, and kills the broker in
 //! between. It uses what a user would: helm, kubectl and unchanged Kafka clients.
 //!
-//! [`tell`] runs the steps, using [`cluster`] for Kubernetes, [`clients`] to produce and consume, [`data`] for the
+//! [`run_steps`] runs the steps, using [`cluster`] for Kubernetes, [`clients`] to produce and consume, [`data`] for the
 //! records and [`report`] to compare them.
 
 mod clients;
@@ -28,7 +28,7 @@ const GROUP: &str = "demo";
 /// Consumers recover from anything that happens here within two session timeouts of 10 s.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// A tenth of the records is produced only after the broker was killed.
-const KEPT_BACK: usize = 10;
+const HELD_BACK: usize = 10;
 
 /// The arguments of `cargo xtask demo`.
 #[derive(clap::Args)]
@@ -78,7 +78,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     cluster.install(&place, &operator, &broker)?;
     step.done_with(&operator.reference());
 
-    tell(&cluster, &data::read(&folder)?)?;
+    run_steps(&cluster, &data::read(&folder)?)?;
 
     if arguments.down {
         return kubernetes::down();
@@ -103,7 +103,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
 }
 
 /// Runs the steps of the demo.
-fn tell(cluster: &Cluster, sets: &[DataSet]) -> Result<()> {
+fn run_steps(cluster: &Cluster, sets: &[DataSet]) -> Result<()> {
     let topics: Vec<&str> = sets.iter().map(|set| set.topic).collect();
     let bootstrap = create(cluster, &topics)?;
     let (names, _forward) = cluster.names(&bootstrap)?;
@@ -123,7 +123,7 @@ fn tell(cluster: &Cluster, sets: &[DataSet]) -> Result<()> {
         .iter()
         .zip([Producer::JavaConsole, Producer::Librdkafka, Producer::Kafkajs])
         .map(|(set, producer)| {
-            let (now, later) = set.records.split_at(set.records.len() - set.records.len() / KEPT_BACK);
+            let (now, later) = set.records.split_at(set.records.len() - set.records.len() / HELD_BACK);
             (producer, set, now, later)
         })
         .collect();

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::program;
 
 /// The polling interval.
-const GLANCE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A process to run.
 #[derive(Clone, Debug)]
@@ -130,7 +130,7 @@ impl Processes {
                 send(record.pid, signal);
             }
             while names.iter().any(|name| self.alive(name).is_some()) && Instant::now() < deadline {
-                sleep(GLANCE);
+                sleep(POLL_INTERVAL);
             }
         }
         for name in names {
@@ -152,27 +152,27 @@ impl Processes {
         mut ready: impl FnMut() -> Result<Option<T>>,
     ) -> Result<T> {
         let deadline = Instant::now() + timeout;
-        let mut obstacle = None;
+        let mut last_error = None;
         loop {
             match ready() {
                 Ok(Some(found)) => return Ok(found),
                 Ok(None) => {}
-                Err(error) => obstacle = Some(error),
+                Err(error) => last_error = Some(error),
             }
             if let Some(dead) = processes.iter().find(|name| self.alive(name).is_none()) {
                 bail!("{dead} ended while waiting for {what}. {}", self.last_words(dead));
             }
             if Instant::now() >= deadline {
-                let mut story = format!("{what}: not after {} s.", timeout.as_secs());
-                if let Some(obstacle) = obstacle {
-                    story.push_str(&format!("\nThe last attempt: {obstacle:#}"));
+                let mut message = format!("{what}: not after {} s.", timeout.as_secs());
+                if let Some(last_error) = last_error {
+                    message.push_str(&format!("\nThe last attempt: {last_error:#}"));
                 }
                 for name in processes {
-                    story.push_str(&format!("\n{}", self.last_words(name)));
+                    message.push_str(&format!("\n{}", self.last_words(name)));
                 }
-                bail!("{story}");
+                bail!("{message}");
             }
-            sleep(GLANCE);
+            sleep(POLL_INTERVAL);
         }
     }
 
@@ -184,8 +184,8 @@ impl Processes {
     /// Returns the end of a process's log, with its path.
     fn last_words(&self, name: &str) -> String {
         let log = self.log(name);
-        let said = fs::read(&log).unwrap_or_default();
-        format!("The last lines of {}:\n{}", log.display(), program::last_lines(&String::from_utf8_lossy(&said)))
+        let output = fs::read(&log).unwrap_or_default();
+        format!("The last lines of {}:\n{}", log.display(), program::last_lines(&String::from_utf8_lossy(&output)))
     }
 
     fn record(&self, name: &str) -> PathBuf {

@@ -87,19 +87,19 @@ fn bring_up(layout: &Layout, nodes: u8) -> Result<Access> {
     let _lock = state::lock(layout)?;
     let found = State::read(layout);
     let now = State::now(nodes.max(found.as_ref().map_or(0, |found| found.nodes)))?;
-    let mendable = found.as_ref().is_some_and(|found| found.fits(&now));
-    let leftovers = layout.run.exists() && !mendable;
+    let is_repairable = found.as_ref().is_some_and(|found| found.fits(&now));
+    let leftovers = layout.run.exists() && !is_repairable;
     if leftovers {
         let step = progress::step("remove what an earlier cluster left");
         down::remove(layout)?;
         step.done();
     }
-    let nodes = if mendable { now.nodes } else { nodes };
-    if found.is_some_and(|found| mendable && found.nodes < nodes) {
+    let nodes = if is_repairable { now.nodes } else { nodes };
+    if found.is_some_and(|found| is_repairable && found.nodes < nodes) {
         println!("Images that were loaded before are not on the new nodes: load them again.");
     }
     match start(layout, nodes) {
-        Err(error) if mendable => {
+        Err(error) if is_repairable => {
             eprintln!("  ✗ the cluster that was there does not come up again:\n{error:#}\n    It is made anew.");
             down::remove(layout)?;
             start(layout, nodes)
@@ -130,7 +130,7 @@ fn start(layout: &Layout, nodes: u8) -> Result<Access> {
         step.done();
     }
     let step = progress::step("control plane");
-    control_plane::start(layout, &processes).with_context(|| strangers(layout, &processes))?;
+    control_plane::start(layout, &processes).with_context(|| port_conflict_hint(layout, &processes))?;
     step.done();
 
     let access = Access::local(layout)?;
@@ -198,7 +198,7 @@ fn wait_for_names(processes: &Processes) -> Result<()> {
 }
 
 /// Returns a hint for the most common failure: another program listens on one of our ports.
-fn strangers(layout: &Layout, processes: &Processes) -> String {
+fn port_conflict_hint(layout: &Layout, processes: &Processes) -> String {
     let ports = [
         ("etcd", "127.0.0.1".to_owned(), layout.etcd_ports().0),
         ("apiserver", layout.api_address(), layout.api_port()),

@@ -31,9 +31,9 @@ fn judge(file: &str, text: &str, exists: impl Fn(&Path) -> bool) -> Vec<String> 
     let mut findings = Vec::new();
     let mut is_shell = false;
     for (number, line) in text.lines().enumerate() {
-        let mut look = |path: &Path, said: &str| {
+        let mut look = |path: &Path, written: &str| {
             if !exists(path) {
-                findings.push(format!("{file}:{}: there is no {said}", number + 1));
+                findings.push(format!("{file}:{}: there is no {written}", number + 1));
             }
         };
         if let Some(language) = line.strip_prefix("```") {

@@ -42,12 +42,9 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>
 
 /// Builds the response to an unknown version.
 pub(crate) fn unknown_version(context: &Context<'_>) -> Result<Encoded, Failure> {
-    let facts = ApiKey::ApiVersions.facts();
-    let own = ApiVersion {
-        api_key: ApiKey::ApiVersions.key(),
-        min_version: facts.version_min,
-        max_version: facts.version_max,
-    };
+    let info = ApiKey::ApiVersions.facts();
+    let own =
+        ApiVersion { api_key: ApiKey::ApiVersions.key(), min_version: info.version_min, max_version: info.version_max };
     let answer = ApiVersionsResponse {
         error_code: ErrorCode::UnsupportedVersion.code(),
         api_keys: vec![own].into(),

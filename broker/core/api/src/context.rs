@@ -68,7 +68,7 @@ pub(crate) struct Context<'a> {
 }
 
 /// Kafka's value for an authorized-operations field that was not requested.
-pub(crate) const OPERATIONS_NOT_ASKED: i32 = i32::MIN;
+pub(crate) const OPERATIONS_OMITTED: i32 = i32::MIN;
 
 impl<'a> Context<'a> {
     /// Returns the API version of the request.
@@ -128,7 +128,7 @@ impl<'a> Context<'a> {
 
     /// Returns whether the peer may perform the operation on at least one topic.
     pub(crate) fn allows_on_any_topic(&self, operation: Operation) -> bool {
-        let by_rules = || self.view.authorizer.judge_any_topic(self.grounds(), &self.requester(), operation);
+        let by_rules = || self.view.authorizer.judge_any_topic(self.authorizer_state(), &self.requester(), operation);
         let Some(verdict) = self.verdict(operation, None, by_rules) else { return false };
         self.note(Purpose::Access, operation, Resource::Topic("*"), verdict)
     }
@@ -168,7 +168,7 @@ impl<'a> Context<'a> {
     }
 
     fn judge(&self, purpose: Purpose, operation: Operation, resource: Resource<'_>) -> bool {
-        let by_rules = || self.view.authorizer.judge(self.grounds(), &self.requester(), operation, resource);
+        let by_rules = || self.view.authorizer.judge(self.authorizer_state(), &self.requester(), operation, resource);
         let Some(mut verdict) = self.verdict(operation, Some(resource), by_rules) else { return false };
         // ClusterAction is not honoured on client listeners, even if it was granted by mistake.
         let is_for_nodes = operation == Operation::ClusterAction && purpose != Purpose::Description;
@@ -183,7 +183,7 @@ impl<'a> Context<'a> {
         verdict.is_allowed()
     }
 
-    fn grounds(&self) -> AuthorizerState<'a> {
+    fn authorizer_state(&self) -> AuthorizerState<'a> {
         AuthorizerState { image: self.view.image, config: self.view.config }
     }
 

@@ -10,7 +10,7 @@ use ottla_wire::{DescribeClusterRequest, DescribeClusterResponse, ErrorCode};
 
 use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, OPERATIONS_NOT_ASKED};
+use crate::context::{Context, OPERATIONS_OMITTED};
 use crate::metadata::{any_live_broker, cluster_operations};
 use crate::response::Encoded;
 use crate::topics;
@@ -94,7 +94,7 @@ fn describe<'a>(context: &Context<'a>, request: &DescribeClusterRequest) -> Desc
         cluster_authorized_operations: if request.include_cluster_authorized_operations {
             cluster_operations(context)
         } else {
-            OPERATIONS_NOT_ASKED
+            OPERATIONS_OMITTED
         },
     }
 }

@@ -46,7 +46,7 @@ pub(crate) fn handle<'a, F: Files>(
         let works = works.collect();
         topics.push(TopicWork { name, id: known.map(|found| found.id).unwrap_or_default(), partitions: works });
     }
-    apis.ask_partitions(context, topics, |partition, ()| partition.producers(describe), answer)
+    apis.run_on_partitions(context, topics, |partition, ()| partition.producers(describe), answer)
 }
 
 fn describe(id: ProducerId, entry: &ProducerEntry) -> ProducerState {

@@ -13,7 +13,7 @@ use ottla_wire::{Budget, DescribeTopicPartitionsRequest, DescribeTopicPartitions
 
 use crate::answer::Failure;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, OPERATIONS_NOT_ASKED};
+use crate::context::{Context, OPERATIONS_OMITTED};
 use crate::metadata::{ids, offline};
 use crate::response::Encoded;
 use crate::topics;
@@ -23,9 +23,9 @@ pub(crate) fn handle<'a>(
     request: &DescribeTopicPartitionsRequest<'a>,
     budget: &mut Budget,
 ) -> Result<Encoded, Failure> {
-    let asks_all = request.topics.is_empty();
+    let wants_all = request.topics.is_empty();
     let mut names: BTreeSet<Cow<'a, str>> = BTreeSet::new();
-    if asks_all {
+    if wants_all {
         let all = context.view.image.topics.iter().map(|topic| topic.name.as_str());
         names.extend(all.filter(|name| may_see(context, name)).map(Cow::Borrowed));
     } else {
@@ -36,7 +36,7 @@ pub(crate) fn handle<'a>(
         Some(cursor) => (cursor.topic_name.as_ref(), cursor.partition_index),
         None => ("", 0),
     };
-    if from_partition < 0 || (request.cursor.is_some() && !asks_all && !names.contains(from_topic)) {
+    if from_partition < 0 || (request.cursor.is_some() && !wants_all && !names.contains(from_topic)) {
         let code = ErrorCode::InvalidRequest;
         return refuse(context, code, &names);
     }
@@ -95,7 +95,7 @@ fn failed<'a>(code: ErrorCode, name: &Cow<'a, str>) -> DescribeTopicPartitionsRe
         error_code: code.code(),
         name: Some(name.clone()),
         is_internal: valid.is_ok_and(|name| name.is_internal()),
-        topic_authorized_operations: OPERATIONS_NOT_ASKED,
+        topic_authorized_operations: OPERATIONS_OMITTED,
         ..DescribeTopicPartitionsResponseTopic::default()
     }
 }

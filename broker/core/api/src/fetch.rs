@@ -66,7 +66,7 @@ pub(crate) fn handle<F: Files>(
     request: &FetchRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    let asked = asked_partitions(context, request, budget)?;
+    let asked = requested_partitions(context, request, budget)?;
     let forgotten = forgotten(context, request, budget)?;
     let fetch = Fetch::of(context, request);
     let fields = SessionFields { id: request.session_id, epoch: request.session_epoch };
@@ -127,7 +127,7 @@ pub(crate) fn replica_id(version: i16, request: &FetchRequest<'_>) -> i32 {
 
 impl Fetch {
     fn of(context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
-        let says_epoch = REPLICA_STATE <= context.version();
+        let has_epoch = REPLICA_STATE <= context.version();
         let replica = replica_id(context.version(), request);
         let bytes_max = u32::try_from(request.max_bytes).unwrap_or(0);
         let bytes_max = bytes_max.min(context.view.config.network.fetch_bytes_max);
@@ -135,7 +135,7 @@ impl Fetch {
         let quota = (replica < 0).then(|| context.quota(Kind::Fetch)).flatten();
         let bytes_max = quota.map_or(bytes_max, |quota| bytes_max.min(quota.burst() as u32));
         // An unregistered follower sends -1, which matches no broker epoch.
-        let epoch = says_epoch.then_some(BrokerEpoch(request.replica_state.replica_epoch));
+        let epoch = has_epoch.then_some(BrokerEpoch(request.replica_state.replica_epoch));
         let follower = (0 <= replica).then_some(Follower { node: NodeId(replica), epoch });
         let isolation = match follower {
             Some(_) => Isolation::Replicate,
@@ -144,7 +144,7 @@ impl Fetch {
         let is_rack_aware = context.view.config.replication.rack_aware;
         let scope = Scope { isolation, any_replica: follower.is_none() && ANY_REPLICA <= context.version() };
         Fetch {
-            limits: Limits { scope, bytes_max, follower, tells_committed: is_rack_aware },
+            limits: Limits { scope, bytes_max, follower, reports_committed: is_rack_aware },
             bytes_min: u64::try_from(request.min_bytes).unwrap_or(0).min(u64::from(bytes_max)),
             wait_max: millis(request.max_wait_ms),
             rack: Some(request.rack_id.to_string())
@@ -247,7 +247,7 @@ pub(crate) fn handle_metadata<F: Files>(
     request: &FetchRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    let asked = asked_partitions(context, request, budget)?;
+    let asked = requested_partitions(context, request, budget)?;
     let fetch = Fetch::of(context, request);
     if let Some(code) = refusal(context, Sender::of_fetch(fetch.replica()), request.cluster_id.as_deref()) {
         return refuse(context, code).map(now::<F>);
@@ -268,12 +268,12 @@ pub(crate) fn handle_metadata<F: Files>(
                 (read_metadata(controller, config, replica, of, bytes_max, now), controller.leader_endpoint())
             });
             let Some((read, leader)) = read.await else { return Answer::Close(Close::NoController) };
-            let has_news = has_news(&read.read) || known < read.read.high_watermark;
+            let has_update = has_update(&read.read) || known < read.read.high_watermark;
             // Only replicas read uncommitted records.
             let end = if fetch.is_follower() { asked.offset } else { Offset(i64::MAX) };
-            let news = controller.log_changed(end, known.max(read.read.high_watermark));
-            let may_wait = !has_news && runtime.now().instant < deadline;
-            if may_wait && before(runtime.sleep_until(deadline), news).await.is_some() {
+            let changed = controller.log_changed(end, known.max(read.read.high_watermark));
+            let may_wait = !has_update && runtime.now().instant < deadline;
+            if may_wait && before(runtime.sleep_until(deadline), changed).await.is_some() {
                 continue;
             }
             let known = apis.known();
@@ -320,12 +320,12 @@ fn read_metadata<F: Files>(
 }
 
 /// Returns whether the response must be sent immediately.
-fn has_news(read: &Read) -> bool {
+fn has_update(read: &Read) -> bool {
     read.code != ErrorCode::None || 0 < read.length || read.diverging.is_some() || read.snapshot.is_some()
 }
 
 /// Returns the requested partitions. Of a partition that is listed twice, the first entry is used; Kafka uses the last.
-fn asked_partitions(
+fn requested_partitions(
     context: &Context<'_>,
     request: &FetchRequest<'_>,
     budget: &mut Budget,

@@ -102,8 +102,8 @@ impl<F: Files> Apis<F> {
         let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
         let mut answer = self.answer(&context, Body::new(body.frame, begin));
         // A produce checks no rights after it has waited, so its records need not be copied.
-        let may_ask_later = matches!(answer, MaybeReady::Later(_)) && context.head.api != ApiKey::Produce;
-        if !may_ask_later && !inquiry.has_open_questions() {
+        let may_defer = matches!(answer, MaybeReady::Later(_)) && context.head.api != ApiKey::Produce;
+        if !may_defer && !inquiry.has_open_questions() {
             return answer;
         }
         let Some(frame) = self.undecided.hold_request(body.frame) else {

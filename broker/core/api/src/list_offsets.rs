@@ -68,7 +68,7 @@ pub(crate) fn handle<'a, F: Files>(
     }
     let isolation = Isolation::of(request.isolation_level);
     let look_up = move |partition: &Partition<F>, (known, spec)| partition.list_offset(isolation, known, spec);
-    apis.ask_partitions(context, topics, look_up, answer)
+    apis.run_on_partitions(context, topics, look_up, answer)
 }
 
 /// Interprets a requested timestamp. Negative values have special meanings, each from a certain version on; any other

@@ -19,7 +19,7 @@ use ottla_wire::{Array, Budget, ErrorCode, MetadataRequest, MetadataResponse};
 use crate::answer::{Answered, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, OPERATIONS_NOT_ASKED};
+use crate::context::{Context, OPERATIONS_OMITTED};
 use crate::{auto_create, topics};
 
 /// The maximum number of topics that one request creates. The client's retry creates the rest.
@@ -58,7 +58,7 @@ pub(crate) fn handle<'a, F: Files>(
         }
     }
     let cluster_operations =
-        if request.include_cluster_authorized_operations { cluster_operations(context) } else { OPERATIONS_NOT_ASKED };
+        if request.include_cluster_authorized_operations { cluster_operations(context) } else { OPERATIONS_OMITTED };
     let brokers = topics::live_brokers(context).map(|broker| MetadataResponseBroker {
         node_id: broker.node.0,
         host: Cow::Borrowed(broker.host),
@@ -116,7 +116,7 @@ fn look_up<'a>(
             Err(ErrorCode::UnknownTopicOrPartition) => {
                 let code = on_missing(context, request, &name, missing);
                 let operations =
-                    if with_operations { context.operations_on(Resource::Topic(&name)) } else { OPERATIONS_NOT_ASKED };
+                    if with_operations { context.operations_on(Resource::Topic(&name)) } else { OPERATIONS_OMITTED };
                 let failed = failed(version, code, Some(name), TopicId::default());
                 MetadataResponseTopic { topic_authorized_operations: operations, ..failed }
             }
@@ -158,7 +158,7 @@ fn failed<'a>(version: i16, code: ErrorCode, name: Option<Cow<'a, str>>, id: Top
         name: if version < 12 { Some(name.unwrap_or_default()) } else { name },
         topic_id: id.0,
         is_internal,
-        topic_authorized_operations: OPERATIONS_NOT_ASKED,
+        topic_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponseTopic::default()
     }
 }
@@ -193,7 +193,7 @@ fn describe<'a>(context: &Context<'a>, topic: &'a Topic, with_operations: bool) 
         topic_authorized_operations: if with_operations {
             context.operations_on(Resource::Topic(name))
         } else {
-            OPERATIONS_NOT_ASKED
+            OPERATIONS_OMITTED
         },
     }
 }

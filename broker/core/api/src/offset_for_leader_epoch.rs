@@ -51,7 +51,7 @@ pub(crate) fn handle<'a, F: Files>(
             partitions,
         });
     }
-    apis.ask_partitions(context, topics, |partition, (known, epoch)| partition.epoch_end(known, epoch), answer)
+    apis.run_on_partitions(context, topics, |partition, (known, epoch)| partition.epoch_end(known, epoch), answer)
 }
 
 /// The largest epoch up to the requested one, and its end offset; `None` if the requested epoch precedes all known

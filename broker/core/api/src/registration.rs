@@ -26,8 +26,8 @@ pub(crate) fn register<F: Files>(
     request: &BrokerRegistrationRequest<'_>,
 ) -> Result<Decided<F>, Failure> {
     reply(controller, context, NodeId(request.broker_id), registered, |controller| {
-        let says_previous_epoch = 3 <= context.version();
-        controller.register(context.view.config, request, says_previous_epoch, context.now)
+        let has_previous_epoch = 3 <= context.version();
+        controller.register(context.view.config, request, has_previous_epoch, context.now)
     })
 }
 
@@ -46,12 +46,12 @@ pub(crate) fn heartbeat<F: Files>(
     context: &Context<'_>,
     request: &BrokerHeartbeatRequest<'_>,
 ) -> Result<Decided<F>, Failure> {
-    reply(controller, context, NodeId(request.broker_id), heard, |controller| {
-        let heard = controller.heartbeat(context.view.config, request, context.now);
-        if heard.0.is_ok() {
+    reply(controller, context, NodeId(request.broker_id), heartbeat_result, |controller| {
+        let heartbeat_result = controller.heartbeat(context.view.config, request, context.now);
+        if heartbeat_result.0.is_ok() {
             controller.on_heartbeat_connection(context.peer.address, NodeId(request.broker_id));
         }
-        heard
+        heartbeat_result
     })
 }
 
@@ -89,7 +89,7 @@ fn reply<F: Files, T: 'static, M: Message<'static> + 'static>(
     context: &Context<'_>,
     sender: NodeId,
     response: fn(Result<T, Refusal>) -> M,
-    ask: impl FnOnce(&mut Controller<F>) -> Replied<T>,
+    call: impl FnOnce(&mut Controller<F>) -> Replied<T>,
 ) -> Result<Decided<F>, Failure> {
     let head = context.head;
     if !context.allows_as_node(sender) {
@@ -99,7 +99,7 @@ fn reply<F: Files, T: 'static, M: Message<'static> + 'static>(
     if !controller.is_active() {
         return Err(Failure::NoController);
     }
-    let (decided, commit_point) = ask(controller);
+    let (decided, commit_point) = call(controller);
     let reply = head.encode(&response(decided))?;
     let timeout = context.view.config.network.request_timeout;
     Ok(Decided::once(commit_point, timeout, reply, move |code| head.encode(&response(Err(Refusal::of(code))))))
@@ -124,7 +124,7 @@ fn controller_registered(decided: Result<(), Refusal>) -> ControllerRegistration
 }
 
 /// Builds the BrokerHeartbeat response.
-fn heard(decided: Result<HeartbeatReply, Refusal>) -> BrokerHeartbeatResponse {
+fn heartbeat_result(decided: Result<HeartbeatReply, Refusal>) -> BrokerHeartbeatResponse {
     match decided {
         Ok(reply) => BrokerHeartbeatResponse {
             is_caught_up: reply.is_caught_up,

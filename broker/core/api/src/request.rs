@@ -92,7 +92,7 @@ fn read<'a, M: Message<'a>>(context: &Context<'a>, reader: &mut Reader<'a>) -> R
     M::read(reader, context.version())
 }
 
-/// Dispatches the APIs that are answered from the context alone, and passes all others to [`ask`].
+/// Dispatches the APIs that are answered from the context alone, and passes all others to [`dispatch_to_node`].
 pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
     if let Some(refusal) = delegation_tokens::refusal(context) {
         return refusal.map(now::<F>);
@@ -113,13 +113,13 @@ pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, m
         ApiKey::DescribeDelegationToken => delegation_tokens::describe(context, &read(context, reader)?, budget),
         ApiKey::SaslHandshake => sasl::refuse_handshake(context, &read(context, reader)?),
         ApiKey::SaslAuthenticate => sasl::refuse_authenticate(context, &read(context, reader)?),
-        _ => return ask(apis, context, body),
+        _ => return dispatch_to_node(apis, context, body),
     };
     encoded.map(now::<F>)
 }
 
 /// Dispatches the APIs that call the node, and hands all others to the controller.
-fn ask<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
         ApiKey::Metadata => metadata::handle(apis, context, &read(context, reader)?, budget),

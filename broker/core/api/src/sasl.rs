@@ -457,10 +457,8 @@ fn refuse(mechanism: SaslMechanism, is_renewal: bool, user: Option<String>, erro
         (SaslError::Token(_), SaslMechanism::OAuthBearer) => r#"{"status":"invalid_token"}"#.to_owned(),
         (_, SaslMechanism::Plain) => "Authentication failed: Invalid username or password".to_owned(),
         _ => {
-            let occasion = if is_renewal { "re-authentication" } else { "authentication" };
-            format!(
-                "Authentication failed during {occasion} due to invalid credentials with SASL mechanism {mechanism}"
-            )
+            let phase = if is_renewal { "re-authentication" } else { "authentication" };
+            format!("Authentication failed during {phase} due to invalid credentials with SASL mechanism {mechanism}")
         }
     };
     let user = user.map(|user| format!(" as {user}")).unwrap_or_default();

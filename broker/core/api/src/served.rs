@@ -88,10 +88,10 @@ pub const SERVED: &[ApiKey] = &[
 
 /// Returns whether a listener with this role serves the API in any version.
 pub fn is_served(api: ApiKey, role: ListenerRole) -> bool {
-    let facts = api.facts();
+    let info = api.facts();
     let here = match role {
-        ListenerRole::Broker => facts.on_broker,
-        ListenerRole::Controller => facts.on_controller,
+        ListenerRole::Broker => info.on_broker,
+        ListenerRole::Controller => info.on_controller,
     };
     here && SERVED.contains(&api)
 }

@@ -54,7 +54,7 @@ fn decide<F: Files>(
     controller: &mut Controller<F>,
     context: &Context<'_>,
     encode: Encode,
-    ask: impl FnOnce(&mut Controller<F>) -> Replied<()>,
+    call: impl FnOnce(&mut Controller<F>) -> Replied<()>,
 ) -> Result<Decided<F>, Failure> {
     let head = context.head;
     if !context.allows(Operation::Alter, Resource::Cluster) {
@@ -63,7 +63,7 @@ fn decide<F: Files>(
     if !controller.is_active() {
         return Err(Failure::NoController);
     }
-    let (decided, commit_point) = ask(controller);
+    let (decided, commit_point) = call(controller);
     let reply = encode(head, decided.err())?;
     let timeout = context.view.config.network.request_timeout;
     Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, Some(Refusal::of(code)))))

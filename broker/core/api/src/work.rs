@@ -56,7 +56,7 @@ type AnswerOf<R> = fn(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Fa
 
 impl<F: Files> Apis<F> {
     /// Runs each partition's job, and answers with all results.
-    pub(crate) fn ask_partitions<T: Send + 'static, U: Send + 'static>(
+    pub(crate) fn run_on_partitions<T: Send + 'static, U: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,
         topics: Vec<TopicWork<'_, Job<T>>>,

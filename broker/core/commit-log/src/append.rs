@@ -163,18 +163,18 @@ impl<F: Files> Log<F> {
         slices: &[IoSlice<'_>],
         now: Now,
     ) -> Result<bool, AppendError> {
-        let facts: Vec<BatchSummary> = found.iter().map(|(header, _)| BatchSummary::of(header)).collect();
+        let summaries: Vec<BatchSummary> = found.iter().map(|(header, _)| BatchSummary::of(header)).collect();
         let bytes: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
         let (first, last) = (&found[0].0, &found[found.len() - 1].0);
         let whole = BatchSummary {
             bytes: bytes as u32,
             last_offset: last.last_offset(),
-            max_timestamp: facts.iter().map(|batch| batch.max_timestamp).max().unwrap_or(Timestamp::NONE),
+            max_timestamp: summaries.iter().map(|batch| batch.max_timestamp).max().unwrap_or(Timestamp::NONE),
         };
         let rolled = self.roll_before(&whole, first.base_offset, now).map_err(|error| self.noted(error))?;
         let former_epochs = self.assign_epochs(found)?;
         let aborted = self.producers.aborted_by(found);
-        if let Err(fault) = self.write_batches(slices, &facts, &aborted) {
+        if let Err(fault) = self.write_batches(slices, &summaries, &aborted) {
             self.restore_epochs(former_epochs);
             return Err(AppendError::Storage(match fault {
                 AppendFault::Refused(error) => self.noted(error),
@@ -197,16 +197,16 @@ impl<F: Files> Log<F> {
     fn write_batches(
         &mut self,
         slices: &[IoSlice<'_>],
-        facts: &[BatchSummary],
+        summaries: &[BatchSummary],
         aborted: &[AbortedTransaction],
     ) -> Result<(), AppendFault> {
         let (place, active) = self.active();
         if aborted.is_empty() {
-            return active.append(place, slices, facts);
+            return active.append(place, slices, summaries);
         }
         let (index, length) = active.open_transaction_index(place)?;
         let written = match transaction_index::append_all(&index, length, aborted) {
-            Ok(()) => active.append(place, slices, facts),
+            Ok(()) => active.append(place, slices, summaries),
             // The file could not be opened, so there is nothing to truncate.
             Err(error) if error.fault == FileFault::Descriptors => return Err(error.into()),
             Err(error) => Err(error.into()),

@@ -75,14 +75,14 @@ impl EpochHistory {
     /// Records that an epoch starts at an offset, and returns whether the history changed. Removes conflicting entries,
     /// whose records were never written or have been truncated.
     pub fn assign(&mut self, epoch: LeaderEpoch, start: Offset) -> bool {
-        let is_news = !self.continues(epoch, start);
-        if is_news {
+        let is_new = !self.continues(epoch, start);
+        if is_new {
             let contradicts = |entry: &EpochStart| entry.epoch >= epoch || entry.start >= start;
             let keep = self.entries.iter().rposition(|entry| !contradicts(entry)).map_or(0, |last| last + 1);
             self.entries.truncate(keep);
             self.entries.push(EpochStart { epoch, start });
         }
-        is_news
+        is_new
     }
 
     /// Returns the epoch of the record at this offset.

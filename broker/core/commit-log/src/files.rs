@@ -280,12 +280,13 @@ pub enum Durability {
 /// # Errors
 /// On an I/O error, or if the file is longer than `length_max`, which bounds the allocation.
 pub fn read_whole<F: Files>(files: &F, path: &Path, length_max: u64) -> Result<Option<Vec<u8>>, FileError> {
-    let Some(facts) = files.facts(path)? else { return Ok(None) };
-    if facts.length > length_max {
-        let fault = FileFault::Io(format!("the file has {} bytes, more than the limit of {length_max}", facts.length));
+    let Some(metadata) = files.facts(path)? else { return Ok(None) };
+    if metadata.length > length_max {
+        let fault =
+            FileFault::Io(format!("the file has {} bytes, more than the limit of {length_max}", metadata.length));
         return Err(FileError::new(FileOperation::Read, path, fault));
     }
-    let mut bytes = vec![0; usize::try_from(facts.length).unwrap_or(usize::MAX)];
+    let mut bytes = vec![0; usize::try_from(metadata.length).unwrap_or(usize::MAX)];
     match files.file(path).read_at(0, &mut bytes) {
         Ok(read) => {
             bytes.truncate(read);

@@ -191,8 +191,8 @@ impl<F: Files> Log<F> {
             descriptor.sync()?;
         }
         self.files.sync_folder(&self.folder)?;
-        for doomed in std::mem::take(&mut self.doomed) {
-            self.files.remove(&doomed.path)?;
+        for to_delete in std::mem::take(&mut self.to_delete) {
+            self.files.remove(&to_delete.path)?;
         }
         Ok(self.log_end)
     }

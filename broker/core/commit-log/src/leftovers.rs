@@ -96,7 +96,7 @@ fn finish_swaps<F: Files>(
 }
 
 fn next_offset<F: Files>(files: &F, path: &Path, base: Offset) -> Result<Offset, FileError> {
-    let length = files.facts(path)?.map_or(0, |facts| facts.length);
+    let length = files.facts(path)?.map_or(0, |metadata| metadata.length);
     let mut walk = Walk::new(files.file(path), 0, length, SCAN_BYTES);
     let mut next = base;
     while let Some(batch) = walk.next_valid()? {

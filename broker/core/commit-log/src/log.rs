@@ -60,7 +60,7 @@ pub struct Log<F: Files> {
     /// Whether the creation of the folder itself is not durable yet.
     pub(crate) is_parent_unsynced: bool,
     /// Removed files that readers may still be sending.
-    pub(crate) doomed: VecDeque<DeletedFile>,
+    pub(crate) to_delete: VecDeque<DeletedFile>,
     /// Bytes appended since the last flush began.
     pub(crate) unflushed_bytes: u64,
     /// Counts truncations. A truncation invalidates any running flush.

@@ -232,8 +232,8 @@ impl<F: Files> LogDirectory<F> {
             return Ok(false);
         }
         for entry in self.files.list(&folder)?.into_iter().filter(|entry| entry.name.contains(LOG)) {
-            let facts = self.files.facts(&folder.join(entry.name))?;
-            if facts.is_some_and(|facts| 0 < facts.length) {
+            let metadata = self.files.facts(&folder.join(entry.name))?;
+            if metadata.is_some_and(|metadata| 0 < metadata.length) {
                 return Ok(false);
             }
         }

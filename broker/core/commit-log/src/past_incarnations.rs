@@ -57,7 +57,7 @@ pub(crate) fn write<F: Files>(
 ) -> Result<(), FileError> {
     let Some(memory) = files.memory() else { return Ok(()) };
     let path = directory.join(LIVES);
-    let has_room = files.facts(&path)?.is_some_and(|facts| facts.length == BYTES_MAX);
+    let has_room = files.facts(&path)?.is_some_and(|metadata| metadata.length == BYTES_MAX);
     let file = if has_room { files.file(&path) } else { files.create(&path)? };
     let mut text = render(past, life, &memory);
     text.extend(std::iter::repeat_n(' ', (BYTES_MAX as usize).saturating_sub(text.len())));

@@ -85,7 +85,7 @@ impl<F: Files> Log<F> {
             name_changes: 0,
             is_folder_unsynced: false,
             is_parent_unsynced: false,
-            doomed: VecDeque::new(),
+            to_delete: VecDeque::new(),
             unflushed_bytes: 0,
             truncations: 0,
             reached: [Reached::NOWHERE; 4],
@@ -216,7 +216,7 @@ impl<F: Files> Log<F> {
                 // A segment must start where the previous one ends. If it starts earlier, its removal was lost in the
                 // crash. If it starts later, the previous file lost whole unsynced batches. Kafka continues after any
                 // gap; we stop, so that the log has no missing records.
-                if base != self.log_end && !is_lawful_gap(self.log_end, base, checkpointed.cleaned) {
+                if base != self.log_end && !is_valid_gap(self.log_end, base, checkpointed.cleaned) {
                     break;
                 }
                 self.log_end = base;
@@ -249,7 +249,7 @@ impl<F: Files> Log<F> {
         if place.files.facts(&transactions)?.is_some() {
             place.files.file(&transactions).truncate(0)?;
         }
-        let mut sound = 0;
+        let mut valid = 0;
         loop {
             let batch = match walk.next() {
                 Ok(Some(batch)) => batch,
@@ -277,15 +277,15 @@ impl<F: Files> Log<F> {
                 segment.note_aborted(place, &aborted)?;
             }
             self.log_end = batch.header.next_offset();
-            sound = batch.end() as u32;
+            valid = batch.end() as u32;
         }
         let (place, segment) = self.segment(index);
-        if sound < size {
-            segment.cut_log(place, sound)?;
+        if valid < size {
+            segment.cut_log(place, valid)?;
         }
         segment.finish_indexes(place)?;
         self.note_indexes_unsynced(index);
-        Ok(u64::from(size - sound))
+        Ok(u64::from(size - valid))
     }
 
     /// Rebuilds the producer state at the log end from the latest snapshot and the batches after it.
@@ -412,7 +412,7 @@ impl<F: Files> Log<F> {
 
 /// Returns whether a gap before a segment is legitimate. Compaction syncs its segments before it checkpoints its
 /// progress, and the offsets from a compacted leader can jump by more than a segment can hold.
-fn is_lawful_gap(end: Offset, base: Offset, cleaned: Offset) -> bool {
+fn is_valid_gap(end: Offset, base: Offset, cleaned: Offset) -> bool {
     end < base && (base <= cleaned || OFFSETS_LOST_MAX < base.0 - end.0)
 }
 
@@ -434,13 +434,13 @@ fn find_segments<F: Files>(
     let mut segments = Vec::with_capacity(contents.segments.len());
     for base in &contents.segments {
         let path = segment_path(folder, *base, LOG);
-        let facts = files.facts(&path)?;
-        let length = facts.map_or(0, |facts| facts.length);
+        let metadata = files.facts(&path)?;
+        let length = metadata.map_or(0, |metadata| metadata.length);
         let Some(size) = u32::try_from(length).ok().filter(|size| i32::try_from(*size).is_ok()) else {
             let fault = FileFault::Io(format!("a segment cannot have {length} bytes"));
             return Err(FileError::new(FileOperation::Open, &path, fault));
         };
-        segments.push(Segment::found(*base, size, facts.map_or(now.wall, |facts| facts.modified)));
+        segments.push(Segment::found(*base, size, metadata.map_or(now.wall, |metadata| metadata.modified)));
     }
     Ok(segments)
 }

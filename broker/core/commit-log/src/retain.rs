@@ -53,7 +53,7 @@ pub enum DeleteRecordsError {
 #[derive(Debug)]
 pub struct SegmentRemoval<F: Files> {
     files: F,
-    doomed: Vec<DeletedFile>,
+    to_delete: Vec<DeletedFile>,
 }
 
 /// The outcome of a [`SegmentRemoval`].
@@ -67,12 +67,12 @@ pub struct SegmentRemovalOutcome {
 impl<F: Files> SegmentRemoval<F> {
     /// Removes the files. Blocks on the disk.
     pub fn run(self) -> SegmentRemovalOutcome {
-        let mut removed = Vec::with_capacity(self.doomed.len());
-        for doomed in self.doomed {
-            if let Err(error) = self.files.remove(&doomed.path) {
+        let mut removed = Vec::with_capacity(self.to_delete.len());
+        for to_delete in self.to_delete {
+            if let Err(error) = self.files.remove(&to_delete.path) {
                 return SegmentRemovalOutcome { removed, result: Err(error) };
             }
-            removed.push(doomed);
+            removed.push(to_delete);
         }
         SegmentRemovalOutcome { removed, result: Ok(()) }
     }
@@ -135,16 +135,16 @@ impl<F: Files> Log<F> {
             self.roll_to_remove(now)?;
         }
         self.start_at(self.segments[choice.segments].base())?;
-        self.doom_segments(choice.segments, now).map_err(|error| self.noted(error))?;
+        self.retire_segments(choice.segments, now).map_err(|error| self.noted(error))?;
         Ok(choice.segments)
     }
 
     /// Prepares the removal of the `.deleted` files whose delay has passed, if there are any. If the removal is dropped
     /// without running, the next one includes the same files.
     pub fn begin_removal(&self, now: Now) -> Option<SegmentRemoval<F>> {
-        let doomed: Vec<DeletedFile> =
-            self.doomed.iter().take_while(|doomed| doomed.due <= now.instant).cloned().collect();
-        (!doomed.is_empty()).then(|| SegmentRemoval { files: self.files.clone(), doomed })
+        let to_delete: Vec<DeletedFile> =
+            self.to_delete.iter().take_while(|to_delete| to_delete.due <= now.instant).cloned().collect();
+        (!to_delete.is_empty()).then(|| SegmentRemoval { files: self.files.clone(), to_delete })
     }
 
     /// Records the outcome of a removal.
@@ -154,7 +154,7 @@ impl<F: Files> Log<F> {
     pub fn finish_removal(&mut self, outcome: SegmentRemovalOutcome) -> Result<(), FileError> {
         for removed in outcome.removed {
             // Another removal may have been faster.
-            self.doomed.pop_front_if(|first| *first == removed);
+            self.to_delete.pop_front_if(|first| *first == removed);
         }
         outcome.result
     }
@@ -210,48 +210,49 @@ impl<F: Files> Log<F> {
     /// Renames the oldest segments for removal. Their transaction indexes are renamed only after the removal of the
     /// records is durable: nothing would rebuild such an index, and consumers would see aborted records as committed.
     /// The next start removes an orphaned index.
-    fn doom_segments(&mut self, count: usize, now: Now) -> Result<(), FileError> {
+    fn retire_segments(&mut self, count: usize, now: Now) -> Result<(), FileError> {
         let mut transaction_indexes = Vec::new();
         for _ in 0..count {
             let path = segment_path(&self.folder, self.segments[0].base(), TRANSACTION_INDEX);
             if self.files.facts(&path)?.is_some() {
                 transaction_indexes.push(path);
             }
-            self.doom_first_segment(now)?;
+            self.retire_first_segment(now)?;
         }
         if !transaction_indexes.is_empty() {
             self.files.sync_folder(&self.folder)?;
         }
-        transaction_indexes.iter().try_for_each(|path| self.doom(path, now))
+        transaction_indexes.iter().try_for_each(|path| self.mark_deleted(path, now))
     }
 
-    fn doom_first_segment(&mut self, now: Now) -> Result<(), FileError> {
+    fn retire_first_segment(&mut self, now: Now) -> Result<(), FileError> {
         let base = self.segments[0].base();
         // Recovery no longer needs this segment's snapshot or earlier ones.
         let snapshots = self.snapshots.partition_point(|offset| *offset <= base);
         let snapshots: Vec<Offset> = self.snapshots.drain(..snapshots).collect();
         for offset in snapshots {
             let path = self.snapshot_path(offset);
-            self.doom(&path, now)?;
+            self.mark_deleted(&path, now)?;
         }
         // Rename the `.log` last: a segment is usable without these two indexes, but not the other way round.
         let [log, offset_index, time_index, _] = self.segments[0].paths(&self.folder);
         for path in [offset_index, time_index, log] {
-            self.doom(&path, now)?;
+            self.mark_deleted(&path, now)?;
         }
         let removed = self.segments.remove(0);
         self.sealed_bytes -= u64::from(removed.size());
         Ok(())
     }
 
-    fn doom(&mut self, path: &Path, now: Now) -> Result<(), FileError> {
-        let mut doomed = path.as_os_str().to_owned();
-        doomed.push(DELETED);
-        let doomed = PathBuf::from(doomed);
-        match self.files.rename(path, &doomed) {
+    fn mark_deleted(&mut self, path: &Path, now: Now) -> Result<(), FileError> {
+        let mut to_delete = path.as_os_str().to_owned();
+        to_delete.push(DELETED);
+        let to_delete = PathBuf::from(to_delete);
+        match self.files.rename(path, &to_delete) {
             Ok(()) => {
                 self.note_folder_unsynced();
-                self.doomed.push_back(DeletedFile { due: now.instant + self.settings.file_delete_delay, path: doomed });
+                self.to_delete
+                    .push_back(DeletedFile { due: now.instant + self.settings.file_delete_delay, path: to_delete });
                 Ok(())
             }
             Err(error) if error.is_not_found() => Ok(()),

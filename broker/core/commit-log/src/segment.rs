@@ -242,7 +242,7 @@ impl<F: Files> Segment<F> {
         self.aborted = None;
         let path = segment_path(place.folder, self.base, TRANSACTION_INDEX);
         Ok(match place.files.facts(&path)? {
-            Some(facts) => (place.files.file(&path), facts.length),
+            Some(metadata) => (place.files.file(&path), metadata.length),
             None => (place.files.create(&path)?, 0),
         })
     }

@@ -62,11 +62,11 @@ impl TimeIndex {
 
     /// Adds an entry if its timestamp is later than that of the last entry.
     pub fn push(&mut self, entry: TimestampOffset) {
-        let says_more = match self.last {
+        let advances = match self.last {
             None => entry.timestamp > Timestamp::NONE,
             Some(last) => entry.timestamp > last.timestamp && entry.offset >= last.offset,
         };
-        if !says_more {
+        if !advances {
             return;
         }
         let relative = entry.offset.0 - self.base.0;

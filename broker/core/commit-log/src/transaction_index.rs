@@ -95,7 +95,7 @@ pub(crate) struct Extent {
 impl Extent {
     /// Reads the extent of an index, which need not exist.
     pub(crate) fn read(files: &impl Files, path: &Path) -> Result<Extent, FileError> {
-        let entries = files.facts(path)?.map_or(0, |facts| facts.length / ENTRY_BYTES as u64);
+        let entries = files.facts(path)?.map_or(0, |metadata| metadata.length / ENTRY_BYTES as u64);
         let last_marker = entries.checked_sub(1).map_or(Ok(Offset::NONE), |last| marker_of(&files.file(path), last))?;
         Ok(Extent { entries, last_marker })
     }

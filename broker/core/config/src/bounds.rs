@@ -67,21 +67,21 @@ impl Bounds {
             Bounds::BetweenOr(least, most, other) => between_or(name, value, *least, *most, *other),
             Bounds::OneOf(allowed) => match value {
                 Value::Text(text) if allowed.contains(&text.as_str()) => Ok(()),
-                _ => complain(name, value, &format!("String must be one of: {}", allowed.join(", "))),
+                _ => violation(name, value, &format!("String must be one of: {}", allowed.join(", "))),
             },
             Bounds::OneOfAnyCase(allowed) => match value {
                 Value::Text(text) if allowed.iter().any(|one| one.eq_ignore_ascii_case(text)) => Ok(()),
                 _ => {
-                    complain(name, value, &format!("String must be one of (case insensitive): {}", allowed.join(", ")))
+                    violation(name, value, &format!("String must be one of (case insensitive): {}", allowed.join(", ")))
                 }
             },
             Bounds::Distinct { entries, empty, null } => distinct(name, value, entries, *empty, *null),
             Bounds::NonNull => match value {
-                Value::Null => complain(name, value, "entry must be non null"),
+                Value::Null => violation(name, value, "entry must be non null"),
                 _ => Ok(()),
             },
             Bounds::NonEmpty => match value {
-                Value::Text(text) if text.is_empty() => complain(name, value, "String must be non-empty"),
+                Value::Text(text) if text.is_empty() => violation(name, value, "String must be non-empty"),
                 _ => Ok(()),
             },
             Bounds::Voters => each(name, value, |entry| Voter::parse(entry).map(|_| ())),
@@ -125,18 +125,18 @@ pub(crate) fn invalid(name: &str, value: &Value, rule: &str) -> String {
     format!("Invalid value {value} for configuration {name}: {rule}")
 }
 
-fn complain(name: &str, value: &Value, rule: &str) -> Result<(), String> {
+fn violation(name: &str, value: &Value, rule: &str) -> Result<(), String> {
     Err(invalid(name, value, rule))
 }
 
 fn at_least(name: &str, value: &Value, least: i64) -> Result<(), String> {
     let low = match value {
-        Value::Null => return complain(name, value, "Value must be non-null"),
+        Value::Null => return violation(name, value, "Value must be non-null"),
         Value::Integer(number) => *number < least,
         Value::Decimal(number) => *number < least as f64,
         _ => false,
     };
-    if low { complain(name, value, &format!("Value must be at least {least}")) } else { Ok(()) }
+    if low { violation(name, value, &format!("Value must be at least {least}")) } else { Ok(()) }
 }
 
 fn at_most(name: &str, value: &Value, most: f64, written: &str) -> Result<(), String> {
@@ -145,14 +145,14 @@ fn at_most(name: &str, value: &Value, most: f64, written: &str) -> Result<(), St
         Value::Decimal(number) => *number,
         _ => return Ok(()),
     };
-    if number > most { complain(name, value, &format!("Value must be no more than {written}")) } else { Ok(()) }
+    if number > most { violation(name, value, &format!("Value must be no more than {written}")) } else { Ok(()) }
 }
 
 fn between_or(name: &str, value: &Value, least: i64, most: i64, other: i64) -> Result<(), String> {
     match value {
-        Value::Null => complain(name, value, "Value must be non-null"),
+        Value::Null => violation(name, value, "Value must be non-null"),
         Value::Integer(number) if (least <= *number && *number <= most) || *number == other => Ok(()),
-        _ => complain(name, value, &format!("Value must be between {least} and {most} or equal to {other}")),
+        _ => violation(name, value, &format!("Value must be between {least} and {most} or equal to {other}")),
     }
 }
 
@@ -181,7 +181,7 @@ fn distinct(
         }
         if !entries.is_empty() && !entries.contains(&entry.as_str()) {
             let rule = format!("String must be one of: {}", entries.join(", "));
-            return complain(name, &Value::Text(entry.clone()), &rule);
+            return violation(name, &Value::Text(entry.clone()), &rule);
         }
     }
     Ok(())
@@ -208,7 +208,7 @@ fn throttled_replicas(name: &str, value: &Value) -> Result<(), String> {
                 "{name} must be the literal '*' or a list of replicas in the following format: \
                  [partitionId]:[brokerId],[partitionId]:[brokerId],..."
             );
-            complain(name, value, &rule)
+            violation(name, value, &rule)
         }
     }
 }
@@ -226,7 +226,7 @@ fn share_start(name: &str, value: &Value) -> Result<(), String> {
         "Invalid value `{value}` for configuration {name}. The value must be either 'earliest', 'latest' or of the \
          format 'by_duration:<PnDTnHnMn.nS>'."
     );
-    complain(name, value, &rule)
+    violation(name, value, &rule)
 }
 
 /// Returns whether a text is a non-negative ISO 8601 duration of days, hours, minutes and seconds, as Java's `Duration`

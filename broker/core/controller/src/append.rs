@@ -129,7 +129,7 @@ impl<F: Files> Controller<F> {
 
     /// Returns whether a flush should start.
     pub(crate) fn wants_flush(&self) -> bool {
-        self.unflushed && !self.flushing && self.flushing_rests_until.is_none()
+        self.unflushed && !self.flushing && self.flush_paused_until.is_none()
     }
 
     /// Starts a flush of everything appended so far. The returned work runs outside the lock.
@@ -168,7 +168,7 @@ impl<F: Files> Controller<F> {
         }
         tracing::error!("cannot sync the metadata log, will retry: {error}");
         self.unflushed = true;
-        self.flushing_rests_until = Some(now + FLUSH_BACKOFF);
+        self.flush_paused_until = Some(now + FLUSH_BACKOFF);
     }
 }
 

@@ -62,7 +62,7 @@ impl<F: Files> Controller<F> {
         &mut self,
         config: &BrokerConfig,
         request: &BrokerRegistrationRequest<'_>,
-        says_previous_epoch: bool,
+        has_previous_epoch: bool,
         now: Now,
     ) -> Replied<BrokerEpoch> {
         let broker = NodeId(request.broker_id);
@@ -72,7 +72,7 @@ impl<F: Files> Controller<F> {
             // Live brokers contact a new controller immediately, so the previous process is probably gone.
             leading.sessions.expire_early(broker, GRACE, now.instant);
         }
-        let decided = self.register_broker(config, request, says_previous_epoch, now);
+        let decided = self.register_broker(config, request, has_previous_epoch, now);
         (decided, self.commit_point())
     }
 
@@ -171,14 +171,14 @@ impl<F: Files> Controller<F> {
         &mut self,
         config: &BrokerConfig,
         request: &BrokerRegistrationRequest<'_>,
-        says_previous_epoch: bool,
+        has_previous_epoch: bool,
         now: Now,
     ) -> Result<BrokerEpoch, Refusal> {
         let Some(leading) = &self.leading else { return Err(Refusal::of(ErrorCode::NotController)) };
         // The broker epoch is the offset of the decision's first record, as in Kafka.
         let (context, end) = (self.context(leading, config), self.log.end_offset());
         let sessions = &leading.sessions;
-        let decision = decide_register_broker(context, sessions, request, says_previous_epoch, end, now.instant);
+        let decision = decide_register_broker(context, sessions, request, has_previous_epoch, end, now.instant);
         self.append_in_parts(&decision.records, now);
         if decision.reply.is_ok() {
             self.forget(NodeId(request.broker_id));
@@ -217,14 +217,14 @@ impl<F: Files> Controller<F> {
 
     /// Fences the brokers whose sessions have expired.
     pub(crate) fn fence_expired(&mut self, config: &BrokerConfig, now: Now) {
-        while self.fencing_rests_until <= now.instant
+        while self.fencing_paused_until <= now.instant
             && let Some(leading) = &self.leading
         {
             let decision = decide_fence_stale(self.context(leading, config), &leading.sessions, now.instant);
             let Some(broker) = decision.reply else { break };
             self.append_in_parts(&decision.records, now);
             if self.refusal.take().is_some() {
-                self.fencing_rests_until = now.instant + FENCING_BACKOFF;
+                self.fencing_paused_until = now.instant + FENCING_BACKOFF;
                 break;
             }
             tracing::warn!(broker = broker.0, "fenced a broker whose session expired");

@@ -17,7 +17,7 @@ use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
 use crate::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID};
-use crate::outbox::standing_of;
+use crate::outbox::epoch_state_of;
 use crate::thread::TURNS_ONLY;
 use crate::{Controller, ControllerThread, METADATA_DISK, MetadataLogError, VoterHistory, voters_of};
 
@@ -26,7 +26,7 @@ use crate::{Controller, ControllerThread, METADATA_DISK, MetadataLogError, Voter
 const WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The delay after an error that is unlikely to clear soon.
-const REST: Duration = Duration::from_secs(1);
+const ERROR_BACKOFF: Duration = Duration::from_secs(1);
 
 /// A fetch and its destination.
 pub(crate) struct Fetch {
@@ -51,7 +51,7 @@ pub(crate) enum Next {
     /// Fetch a snapshot, because the leader's log begins later.
     Snapshot(SnapshotId),
     /// Retry after this time.
-    Rest(Duration),
+    RetryAfter(Duration),
 }
 
 impl<F: Files> ControllerThread<F> {
@@ -60,9 +60,9 @@ impl<F: Files> ControllerThread<F> {
         // Number of consecutive failures.
         let mut failures = 0;
         loop {
-            let seen = self.tail.read(|tail| tail.standing);
+            let seen = self.tail.read(|tail| tail.epoch_state);
             let wanted = self.submit(move |controller, config, _| controller.next_fetch(config, failures)).await;
-            let changed = self.tail.until(TURNS_ONLY, |tail, _| (tail.standing != seen).then_some(()));
+            let changed = self.tail.until(TURNS_ONLY, |tail, _| (tail.epoch_state != seen).then_some(()));
             let fetch = match wanted {
                 Some(Wanted::Fetch(fetch)) => fetch,
                 Some(Wanted::Nothing) => {
@@ -77,37 +77,37 @@ impl<F: Files> ControllerThread<F> {
             };
             // A fetch from a hanging leader is abandoned as soon as another leader is known.
             let Some(next) = before(changed, self.fetch(*fetch)).await else { continue };
-            failures = if let Next::Rest(_) = next { failures + 1 } else { 0 };
-            if let Next::Rest(time) = next {
+            failures = if let Next::RetryAfter(_) = next { failures + 1 } else { 0 };
+            if let Next::RetryAfter(time) = next {
                 self.disks.sleep(time).await;
             }
         }
     }
 
     async fn fetch(self: &Arc<Self>, fetch: Fetch) -> Next {
-        let (patience, backoff) = {
+        let (timeout, backoff) = {
             let quorum = &self.view.config().quorum;
             (quorum.request_timeout, quorum.retry_backoff)
         };
-        let answer = match self.peers.send(&fetch.to, &fetch.request, patience).await {
+        let answer = match self.peers.send(&fetch.to, &fetch.request, timeout).await {
             Ok(answer) => answer,
             Err(error) => {
                 tracing::debug!(from = %fetch.to, "fetch the metadata log: {error}");
                 if let PeerError::Lost(_) = error {
                     self.submit(|controller, config, now| controller.on_event(config, Event::LeaderLost, now)).await;
                 }
-                return Next::Rest(backoff);
+                return Next::RetryAfter(backoff);
             }
         };
         let (to, epoch) = (fetch.to.clone(), fetch.epoch);
         let taken =
             self.submit(move |controller, config, now| controller.on_fetched(config, &fetch, &answer, now)).await;
-        match taken.unwrap_or(Next::Rest(backoff)) {
+        match taken.unwrap_or(Next::RetryAfter(backoff)) {
             Next::Snapshot(id) => match self.fetch_snapshot(to, epoch, id).await {
                 Ok(()) => Next::Fetch,
                 Err(error) => {
                     tracing::warn!("fetch a snapshot of the metadata: {error}");
-                    Next::Rest(backoff)
+                    Next::RetryAfter(backoff)
                 }
             },
             next => {
@@ -179,37 +179,40 @@ impl<F: Files> Controller<F> {
             Ok(response) => response,
             Err(error) => {
                 tracing::warn!(from = %fetch.to, "fetch the metadata log: {error}");
-                return Next::Rest(REST);
+                return Next::RetryAfter(ERROR_BACKOFF);
             }
         };
-        let told = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let Some(told) = told else {
+        let partition_data = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let Some(partition_data) = partition_data else {
             let code = ErrorCode::from_code(response.error_code);
             tracing::warn!(from = %fetch.to, "the fetch of the metadata log was refused: {}", code.name());
-            return Next::Rest(REST);
+            return Next::RetryAfter(ERROR_BACKOFF);
         };
-        let standing = standing_of(told.current_leader.leader_id, told.current_leader.leader_epoch);
+        let epoch_state =
+            epoch_state_of(partition_data.current_leader.leader_id, partition_data.current_leader.leader_epoch);
         for node in &response.node_endpoints {
-            if let Some(port) = u16::try_from(node.port).ok().filter(|_| standing.leader == Some(NodeId(node.node_id)))
+            if let Some(port) =
+                u16::try_from(node.port).ok().filter(|_| epoch_state.leader == Some(NodeId(node.node_id)))
             {
-                self.told_leader = Some((NodeId(node.node_id), self.address(&node.host, port)));
+                self.reported_leader = Some((NodeId(node.node_id), self.address(&node.host, port)));
             }
         }
-        let refusal = Refusal::of_code(told.error_code);
-        let follows = matches!(self.quorum.role(), Role::Follower(follower) if Some(follower.leader) == standing.leader)
-            && self.quorum.epoch() == standing.epoch
+        let refusal = Refusal::of_code(partition_data.error_code);
+        let follows = matches!(self.quorum.role(), Role::Follower(follower) if Some(follower.leader) == epoch_state.leader)
+            && self.quorum.epoch() == epoch_state.epoch
             && self.log.end() == fetch.end
             && refusal.is_none();
         if follows
-            && let Some(Records::Bytes(records)) = told.records.filter(|records| !records.is_empty())
+            && let Some(Records::Bytes(records)) = partition_data.records.filter(|records| !records.is_empty())
             && let Err(error) = self.append_fetched(config, records, now)
         {
             tracing::error!("append to the metadata log: {error}");
-            return Next::Rest(REST);
+            return Next::RetryAfter(ERROR_BACKOFF);
         }
-        let (end, epoch) = (Offset(told.snapshot_id.end_offset), LeaderEpoch(told.snapshot_id.epoch));
+        let (end, epoch) =
+            (Offset(partition_data.snapshot_id.end_offset), LeaderEpoch(partition_data.snapshot_id.epoch));
         let needs_snapshot = Offset::ZERO < end && LeaderEpoch(0) <= epoch;
-        let high_watermark = Offset(told.high_watermark);
+        let high_watermark = Offset(partition_data.high_watermark);
         // A leader reports a high watermark only once it knows everything that is committed. The local log may be far
         // behind it.
         if follows && Offset::ZERO <= high_watermark {
@@ -218,10 +221,10 @@ impl<F: Files> Controller<F> {
         // The leader's high watermark is valid here only if the logs agree.
         let high_watermark =
             Some(high_watermark).filter(|offset| follows && !needs_snapshot && Offset::ZERO <= *offset);
-        let diverging = told.diverging_epoch;
+        let diverging = partition_data.diverging_epoch;
         let diverging = LogEnd::new(LeaderEpoch(diverging.epoch), Offset(diverging.end_offset));
         let answer = FetchAnswer {
-            standing,
+            epoch_state,
             refusal,
             high_watermark,
             diverging: Some(diverging).filter(|diverging| LeaderEpoch(0) <= diverging.epoch),
@@ -232,8 +235,8 @@ impl<F: Files> Controller<F> {
             return Next::Snapshot(SnapshotId { end, epoch });
         }
         // Nodes that do not lead respond immediately, so wait before asking again unless a leader was learned.
-        let is_news = known != (self.quorum.epoch(), self.quorum.leader());
-        if refusal.is_some() && !is_news { Next::Rest(config.quorum.retry_backoff) } else { Next::Fetch }
+        let is_new = known != (self.quorum.epoch(), self.quorum.leader());
+        if refusal.is_some() && !is_new { Next::RetryAfter(config.quorum.retry_backoff) } else { Next::Fetch }
     }
 
     /// Appends fetched records. A disk error stops this controller, unless it is transient.

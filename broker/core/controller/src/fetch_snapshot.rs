@@ -6,14 +6,14 @@ use ottla_commit_log::{FileError, Files};
 use ottla_metadata::SnapshotId;
 use ottla_peers::PeerError;
 use ottla_peers::network::Address;
-use ottla_quorum::{Event, FetchAnswer, ReplicaKey, Standing};
+use ottla_quorum::{EpochState, Event, FetchAnswer, ReplicaKey};
 use ottla_vocabulary::LeaderEpoch;
 use ottla_waiting::Work;
 use ottla_wire::fetch_snapshot_request::{PartitionSnapshot, SnapshotId as AskedId, TopicSnapshot};
 use ottla_wire::{ErrorCode, FetchSnapshotRequest, FetchSnapshotResponse, Records};
 
 use crate::metadata_log::METADATA_TOPIC;
-use crate::outbox::standing_of;
+use crate::outbox::epoch_state_of;
 use crate::{ControllerThread, METADATA_DISK, MetadataLogError};
 
 /// Why a snapshot was not fetched.
@@ -44,7 +44,7 @@ struct Wanted {
 
 /// A fetched chunk.
 struct Piece {
-    standing: Standing,
+    epoch_state: EpochState,
     /// The length of the whole snapshot.
     size: u64,
     bytes: Vec<u8>,
@@ -68,7 +68,8 @@ impl<F: Files> ControllerThread<F> {
             let piece = self.fetch_piece(&wanted, file.length()).await?;
             let appending = move || file.append(&piece.bytes).map(|()| file);
             file = self.disks.later(METADATA_DISK, Work::Upkeep, appending).await?;
-            let alive = FetchAnswer { standing: piece.standing, refusal: None, high_watermark: None, diverging: None };
+            let alive =
+                FetchAnswer { epoch_state: piece.epoch_state, refusal: None, high_watermark: None, diverging: None };
             // A long transfer must not make this voter presume its leader dead.
             self.submit(move |controller, config, now| controller.on_event(config, Event::FetchAnswer(alive), now))
                 .await;
@@ -93,7 +94,7 @@ impl<F: Files> ControllerThread<F> {
     }
 
     async fn fetch_piece(&self, wanted: &Wanted, position: u64) -> Result<Piece, SnapshotNotFetched> {
-        let (patience, bytes_max) = {
+        let (timeout, bytes_max) = {
             let quorum = &self.view.config().quorum;
             (quorum.request_timeout, quorum.fetch_snapshot_bytes_max)
         };
@@ -111,18 +112,22 @@ impl<F: Files> ControllerThread<F> {
             max_bytes: i32::try_from(bytes_max).unwrap_or(i32::MAX),
             topics: vec![topic].into(),
         };
-        let answer = self.peers.send(&wanted.from, &request, patience).await?;
+        let answer = self.peers.send(&wanted.from, &request, timeout).await?;
         let response: FetchSnapshotResponse<'_> = answer.read()?;
-        let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-        let told = told.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
-        if told.error_code != 0 {
-            return Err(PeerError::Refused(ErrorCode::from_code(told.error_code)).into());
+        let partition_data = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+        let partition_data = partition_data.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
+        if partition_data.error_code != 0 {
+            return Err(PeerError::Refused(ErrorCode::from_code(partition_data.error_code)).into());
         }
-        let is_next = told.position == position as i64 && told.snapshot_id.end_offset == wanted.id.end.0;
-        match told.unaligned_records {
+        let is_next =
+            partition_data.position == position as i64 && partition_data.snapshot_id.end_offset == wanted.id.end.0;
+        match partition_data.unaligned_records {
             Records::Bytes(bytes) if is_next && !bytes.is_empty() => Ok(Piece {
-                standing: standing_of(told.current_leader.leader_id, told.current_leader.leader_epoch),
-                size: u64::try_from(told.size).unwrap_or(0),
+                epoch_state: epoch_state_of(
+                    partition_data.current_leader.leader_id,
+                    partition_data.current_leader.leader_epoch,
+                ),
+                size: u64::try_from(partition_data.size).unwrap_or(0),
                 bytes: bytes.to_vec(),
             }),
             _ => Err(SnapshotNotFetched::Disorder),

@@ -21,7 +21,7 @@ use crate::{Controller, ControllerThread, Replied, VoterChange};
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long the leader may take to commit the change.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl<F: Files> ControllerThread<F> {
     /// Returns whether this controller has yet to become a voter, as `controller.quorum.auto.join.enable` demands. Until
@@ -32,7 +32,7 @@ impl<F: Files> ControllerThread<F> {
 
     /// Keeps this controller's entry in the voter set up to date until the task is dropped.
     pub async fn keep_voting(self: Arc<Self>) {
-        let mut told = None;
+        let mut logged = None;
         loop {
             self.disks.sleep(INTERVAL).await;
             let asked = self.submit(|controller, config, now| {
@@ -42,9 +42,9 @@ impl<F: Files> ControllerThread<F> {
             let Some((wanted, was_just_removed, update)) = asked.await else { continue };
             self.is_joining.store(wanted.is_some(), Ordering::Relaxed);
             let Some(change) = wanted.filter(|_| !was_just_removed).or(update) else { continue };
-            match self.ask_for(change).await {
-                Ok(()) => told = None,
-                Err(code) if told.replace(code) != Some(code) => {
+            match self.request_change(change).await {
+                Ok(()) => logged = None,
+                Err(code) if logged.replace(code) != Some(code) => {
                     let why =
                         if code == ErrorCode::NotController { "no active controller is found" } else { code.name() };
                     tracing::info!("the leader has not yet updated this controller's entry in the voter set: {why}");
@@ -54,7 +54,7 @@ impl<F: Files> ControllerThread<F> {
         }
     }
 
-    async fn ask_for(self: &Arc<Self>, change: VoterChange) -> Result<(), ErrorCode> {
+    async fn request_change(self: &Arc<Self>, change: VoterChange) -> Result<(), ErrorCode> {
         let cluster_id = Some(self.view.identity.cluster_id.clone().into());
         let wanted = change.clone();
         match change {
@@ -66,7 +66,7 @@ impl<F: Files> ControllerThread<F> {
                 });
                 let request = AddRaftVoterRequest {
                     cluster_id,
-                    timeout_ms: i32::try_from(PATIENCE.as_millis()).unwrap_or(i32::MAX),
+                    timeout_ms: i32::try_from(CHANGE_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
                     voter_id: key.id.0,
                     voter_directory_id: key.directory,
                     listeners: listeners.collect(),

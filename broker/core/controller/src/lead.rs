@@ -21,7 +21,7 @@ impl<F: Files> Controller<F> {
         if self.quorum.next_timeout().is_some_and(|at| at <= now.instant) {
             self.on_event(config, Event::Time, now);
         }
-        self.flushing_rests_until = self.flushing_rests_until.filter(|until| now.instant < *until);
+        self.flush_paused_until = self.flush_paused_until.filter(|until| now.instant < *until);
         self.fence_expired(config, now);
         self.balance_leaders(config, now);
         self.elect_unclean(config, now);
@@ -123,11 +123,11 @@ impl<F: Files> Controller<F> {
                         self.first_high_watermark.get_or_insert(offset);
                     }
                 }
-                Action::LeaderChanged(standing) => {
+                Action::LeaderChanged(epoch_state) => {
                     self.round = round; // earlier requests to other voters are obsolete
-                    tracing::info!(epoch = standing.epoch.0, leader = ?standing.leader.map(|leader| leader.0), "the metadata quorum changed");
+                    tracing::info!(epoch = epoch_state.epoch.0, leader = ?epoch_state.leader.map(|leader| leader.0), "the metadata quorum changed");
                     if !self.quorum.is_leader() {
-                        self.last_leader = standing.leader.or(self.last_leader);
+                        self.last_leader = epoch_state.leader.or(self.last_leader);
                         self.deactivate();
                     }
                 }

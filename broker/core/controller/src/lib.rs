@@ -101,7 +101,7 @@ pub struct Controller<F: Files> {
     outbox: Vec<VoterRequest>,
     round: u64,
     /// The leader's address from a fetch response. An observer may not know the voter set.
-    told_leader: Option<(NodeId, Address)>,
+    reported_leader: Option<(NodeId, Address)>,
     /// The last known leader.
     last_leader: Option<NodeId>,
     /// The connection of each broker's latest heartbeat.
@@ -111,11 +111,11 @@ pub struct Controller<F: Files> {
     /// Records were appended since the last flush began.
     unflushed: bool,
     /// No flush starts before this time, because the last one failed with a transient error.
-    flushing_rests_until: Option<Instant>,
+    flush_paused_until: Option<Instant>,
     /// Why the last decision was not appended, if it was not. This error replaces its reply.
     refusal: Option<ErrorCode>,
     /// No broker is fenced before this time, because the last attempt could not be written.
-    fencing_rests_until: Instant,
+    fencing_paused_until: Instant,
     /// Set when the log can no longer be written. This node must then not lead.
     failure: Option<String>,
     /// The number of brokers fenced for an expired session, for metrics.
@@ -186,13 +186,13 @@ impl<F: Files> Controller<F> {
             listener: config.listeners.controller_names.first().cloned().unwrap_or_default(),
             outbox: Vec::new(),
             round: 0,
-            told_leader: None,
+            reported_leader: None,
             connections: BTreeMap::new(),
             flushing: false,
             unflushed: false,
-            flushing_rests_until: None,
+            flush_paused_until: None,
             refusal: None,
-            fencing_rests_until: now.instant,
+            fencing_paused_until: now.instant,
             failure: None,
             timed_out_heartbeats: 0,
             unclean_elections: 0,
@@ -240,8 +240,9 @@ impl<F: Files> Controller<F> {
 
     /// Returns the leader's address.
     fn leader_address(&self, leader: NodeId) -> Option<Address> {
-        let told = self.told_leader.as_ref().filter(|(node, _)| *node == leader).map(|(_, address)| address.clone());
-        self.address_of(leader).or(told)
+        let reported =
+            self.reported_leader.as_ref().filter(|(node, _)| *node == leader).map(|(_, address)| address.clone());
+        self.address_of(leader).or(reported)
     }
 
     pub(crate) fn log_start(&self) -> Offset {
@@ -296,11 +297,11 @@ impl<F: Files> Controller<F> {
 
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
         let sessions = self.leading.as_ref().and_then(|leading| leading.sessions.next_expiry());
-        let sessions = sessions.map(|expiry| expiry.max(self.fencing_rests_until));
+        let sessions = sessions.map(|expiry| expiry.max(self.fencing_paused_until));
         let balance = self.leading.as_ref().and_then(|leading| leading.balance_at);
         let sweep = self.leading.as_ref().and_then(|leading| leading.sweep_at);
         let unclean = self.leading.as_ref().map(|leading| leading.unclean_at);
-        let others = [self.flushing_rests_until, sessions, balance, unclean, sweep];
+        let others = [self.flush_paused_until, sessions, balance, unclean, sweep];
         let election = self.quorum.next_timeout().filter(|_| self.failure.is_none());
         election.into_iter().chain(others.into_iter().flatten()).min()
     }

@@ -28,7 +28,7 @@ const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;
 const READ_BYTES: u32 = 1 << 20;
 
 /// How many snapshots are kept.
-const SNAPSHOTS_KEPT: usize = 2;
+const SNAPSHOTS_RETAINED: usize = 2;
 
 /// The reserved name of the metadata topic.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -245,11 +245,11 @@ impl<F: Files> MetadataLog<F> {
     pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) -> Result<(), FileError> {
         self.bytes_since_snapshot = 0;
         self.snapshots.push(id);
-        while SNAPSHOTS_KEPT < self.snapshots.len() {
+        while SNAPSHOTS_RETAINED < self.snapshots.len() {
             let oldest = self.snapshots.remove(0);
             self.files.remove(&self.folder.join(oldest.file_name()))?;
         }
-        if self.snapshots.len() == SNAPSHOTS_KEPT {
+        if self.snapshots.len() == SNAPSHOTS_RETAINED {
             self.log.advance_log_start(self.snapshots[0].end)?;
             self.log.retain(false, now)?;
             self.log.remove_deleted_files(now)?;

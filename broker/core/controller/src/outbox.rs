@@ -9,7 +9,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_peers::network::Address;
 use ottla_peers::{PeerError, Peers};
-use ottla_quorum::{Action, Event, LogEnd, Refusal, ReplicaKey, Standing, VoteAnswer};
+use ottla_quorum::{Action, EpochState, Event, LogEnd, Refusal, ReplicaKey, VoteAnswer};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId};
 use ottla_wire::{
     BeginQuorumEpochRequest, BeginQuorumEpochResponse, EndQuorumEpochRequest, EndQuorumEpochResponse, ErrorCode,
@@ -62,11 +62,11 @@ impl<F: Files> ControllerThread<F> {
     /// Sends a request until it is answered or obsolete.
     pub(crate) async fn send(self: Arc<Self>, request: VoterRequest) {
         while self.term.read(|term| term.round == request.round) {
-            let (patience, backoff) = {
+            let (timeout, backoff) = {
                 let quorum = &self.view.config().quorum;
                 (quorum.request_timeout, quorum.retry_backoff)
             };
-            match request.send(&self.peers, patience).await {
+            match request.send(&self.peers, timeout).await {
                 Ok(event) => {
                     self.submit(move |controller, config, now| controller.on_event(config, event, now)).await;
                     return;
@@ -82,33 +82,39 @@ impl<F: Files> ControllerThread<F> {
 
 impl VoterRequest {
     /// Sends the request once, and returns the response as an event for the quorum.
-    async fn send(&self, peers: &Peers, patience: Duration) -> Result<Event, PeerError> {
+    async fn send(&self, peers: &Peers, timeout: Duration) -> Result<Event, PeerError> {
         match &self.content {
             Content::Vote { epoch, last, pre_vote } => {
-                let answer = peers.send(&self.address, &self.vote(*epoch, *last, *pre_vote), patience).await?;
+                let answer = peers.send(&self.address, &self.vote(*epoch, *last, *pre_vote), timeout).await?;
                 let response: VoteResponse<'_> = answer.read()?;
-                let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-                let told = told.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
-                let standing = standing_of(told.leader_id, told.leader_epoch);
-                let answer =
-                    VoteAnswer { standing, granted: told.vote_granted, refusal: Refusal::of_code(told.error_code) };
+                let partition_data = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+                let partition_data =
+                    partition_data.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
+                let epoch_state = epoch_state_of(partition_data.leader_id, partition_data.leader_epoch);
+                let answer = VoteAnswer {
+                    epoch_state,
+                    granted: partition_data.vote_granted,
+                    refusal: Refusal::of_code(partition_data.error_code),
+                };
                 Ok(Event::VoteAnswer { from: self.to.id, answer })
             }
             Content::BeginEpoch { epoch } => {
-                let answer = peers.send(&self.address, &self.begin_epoch(*epoch), patience).await?;
+                let answer = peers.send(&self.address, &self.begin_epoch(*epoch), timeout).await?;
                 let response: BeginQuorumEpochResponse<'_> = answer.read()?;
-                let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-                let told = told.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
-                let standing = standing_of(told.leader_id, told.leader_epoch);
-                Ok(Event::EpochAnswer { standing, refusal: Refusal::of_code(told.error_code) })
+                let partition_data = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+                let partition_data =
+                    partition_data.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
+                let epoch_state = epoch_state_of(partition_data.leader_id, partition_data.leader_epoch);
+                Ok(Event::EpochAnswer { epoch_state, refusal: Refusal::of_code(partition_data.error_code) })
             }
             Content::EndEpoch { epoch, successors } => {
-                let answer = peers.send(&self.address, &self.end_epoch(*epoch, successors), patience).await?;
+                let answer = peers.send(&self.address, &self.end_epoch(*epoch, successors), timeout).await?;
                 let response: EndQuorumEpochResponse<'_> = answer.read()?;
-                let told = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
-                let told = told.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
-                let standing = standing_of(told.leader_id, told.leader_epoch);
-                Ok(Event::EpochAnswer { standing, refusal: Refusal::of_code(told.error_code) })
+                let partition_data = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
+                let partition_data =
+                    partition_data.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;
+                let epoch_state = epoch_state_of(partition_data.leader_id, partition_data.leader_epoch);
+                Ok(Event::EpochAnswer { epoch_state, refusal: Refusal::of_code(partition_data.error_code) })
             }
         }
     }
@@ -174,6 +180,6 @@ impl VoterRequest {
 }
 
 /// Converts the leader and epoch of a response.
-pub(crate) fn standing_of(leader: i32, epoch: i32) -> Standing {
-    Standing { epoch: LeaderEpoch(epoch), leader: Some(NodeId(leader)).filter(|leader| 0 <= leader.0) }
+pub(crate) fn epoch_state_of(leader: i32, epoch: i32) -> EpochState {
+    EpochState { epoch: LeaderEpoch(epoch), leader: Some(NodeId(leader)).filter(|leader| 0 <= leader.0) }
 }

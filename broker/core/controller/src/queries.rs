@@ -90,9 +90,9 @@ impl<F: Files> Controller<F> {
             offset: asked.offset,
             last_epoch: known(asked.last_fetched_epoch, LeaderEpoch(0)),
         };
-        let heard = self.on_event(config, Event::FetchRequest(request), now);
+        let answer = self.on_event(config, Event::FetchRequest(request), now);
 
-        let continuity = match heard {
+        let continuity = match answer {
             Some(Answer::Fetch(_, Ok((_, continuity)))) => continuity,
             Some(Answer::Fetch(_, Err(refusal))) => return Err(ErrorCode::from_code(refusal.code())),
             _ => return Err(ErrorCode::NotLeaderOrFollower),

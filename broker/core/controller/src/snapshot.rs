@@ -53,8 +53,8 @@ impl<F: Files> ControllerThread<F> {
             let is_large = config.quorum.snapshot_bytes <= controller.bytes_since_snapshot();
             // A node that has not learned the high watermark yet has an empty image, which must not overwrite the
             // bootstrap snapshot 0-0.
-            let is_news = controller.latest_snapshot().map_or(Offset::ZERO, |latest| latest.end) < id.end;
-            let is_due = is_news && (is_large || is_time);
+            let is_new = controller.latest_snapshot().map_or(Offset::ZERO, |latest| latest.end) < id.end;
+            let is_due = is_new && (is_large || is_time);
             is_due.then(|| {
                 (controller.log.files().clone(), controller.log_folder(), controller.snapshot_quorum(id.end, now.wall))
             })

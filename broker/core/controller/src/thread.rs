@@ -62,7 +62,7 @@ pub(crate) struct Term {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Tail {
     /// The leader, its epoch, and whether this node is a follower.
-    pub(crate) standing: (Option<NodeId>, LeaderEpoch, bool),
+    pub(crate) epoch_state: (Option<NodeId>, LeaderEpoch, bool),
     end: Offset,
     high_watermark: Offset,
 }
@@ -93,8 +93,8 @@ impl<F: Files> ControllerThread<F> {
         peers: Arc<Peers>,
         disks: Disks,
     ) -> Arc<ControllerThread<F>> {
-        let term = Watched::new(ranks::STANDING, controller.term(), controller.high_watermark());
-        let tail = Watched::new(ranks::STANDING, controller.tail(), Offset::ZERO);
+        let term = Watched::new(ranks::PUBLISHED_STATE, controller.term(), controller.high_watermark());
+        let tail = Watched::new(ranks::PUBLISHED_STATE, controller.tail(), Offset::ZERO);
         let due = Due::new(controller.next_deadline());
         let controller = Lock::new(ranks::CONTROLLER, Some(controller));
         let (backlog, is_joining) = (Arc::default(), AtomicBool::new(view.config().quorum.auto_join));
@@ -144,9 +144,9 @@ impl<F: Files> ControllerThread<F> {
         &self,
         to: &Address,
         request: &Request,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<PeerAnswer, PeerError> {
-        self.peers.send(to, request, patience).await
+        self.peers.send(to, request, timeout).await
     }
 
     /// Waits until an active controller is known.
@@ -161,12 +161,12 @@ impl<F: Files> ControllerThread<F> {
 
     /// Waits until the log end exceeds `end`, the high watermark exceeds `committed`, or the leader changes.
     pub async fn log_changed(&self, end: Offset, committed: Offset) {
-        let standing = self.tail.read(|tail| tail.standing);
-        let is_news = |tail: &mut Tail, _| {
-            let is_news = end < tail.end || committed < tail.high_watermark || tail.standing != standing;
-            is_news.then_some(())
+        let epoch_state = self.tail.read(|tail| tail.epoch_state);
+        let is_new = |tail: &mut Tail, _| {
+            let is_new = end < tail.end || committed < tail.high_watermark || tail.epoch_state != epoch_state;
+            is_new.then_some(())
         };
-        self.tail.until(TURNS_ONLY, is_news).await;
+        self.tail.until(TURNS_ONLY, is_new).await;
     }
 
     /// Runs a function on the controller after all earlier submissions, even if the future is dropped. Returns `None`
@@ -207,11 +207,11 @@ impl<F: Files> ControllerThread<F> {
             false => self.tail.update_and_wake(|known| *known = tail).1,
         };
         let (term, mark) = (controller.term(), controller.high_watermark());
-        let is_news = self.term.read(|known| {
+        let is_new = self.term.read(|known| {
             let is_same = known.number == term.number && known.failure == term.failure && known.active == term.active;
             !is_same || known.has_caught_up != term.has_caught_up
         });
-        let term = if is_news {
+        let term = if is_new {
             let turned = self.term.update_and_wake(|known| *known = term).1;
             drop(self.term.advance(mark, |_| ()));
             turned
@@ -308,8 +308,8 @@ fn state_of(quorum: &Quorum) -> &'static str {
 impl<F: Files> Controller<F> {
     fn tail(&self) -> Tail {
         let follows = matches!(self.quorum().role(), Role::Follower(_));
-        let standing = (self.leader(), self.quorum().epoch(), follows);
-        Tail { standing, end: self.log_end(), high_watermark: self.known_commit() }
+        let epoch_state = (self.leader(), self.quorum().epoch(), follows);
+        Tail { epoch_state, end: self.log_end(), high_watermark: self.known_commit() }
     }
 
     fn active(&self) -> ActiveController {

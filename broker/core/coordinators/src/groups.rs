@@ -121,11 +121,11 @@ impl<F: Files> GroupCoordinators<F> {
         self: &Arc<Self>,
         questions: impl Iterator<Item = (Option<PartitionIndex>, Request)>,
     ) -> Vec<Result<Reply, ErrorCode>> {
-        let ask = |(partition, request)| {
+        let submit = |(partition, request)| {
             let this = Arc::clone(self);
             Box::pin(async move { this.handle(partition, request).await }) as BoxFuture<Result<Reply, ErrorCode>>
         };
-        some_at_a_time(questions.map(ask)).await
+        some_at_a_time(questions.map(submit)).await
     }
 
     /// Sends a request to every coordinator on this node.
@@ -142,7 +142,7 @@ impl<F: Files> Coordinator<F, GroupShard> {
         self.submit(|shard, journal, to| {
             observe(shard, journal);
             let actions = shard.on_request(journal.now, request, to);
-            carry_out(shard, journal, actions);
+            execute(shard, journal, actions);
         })
         .await
     }
@@ -186,13 +186,13 @@ impl<F: Files> Hosted<F> for GroupShard {
         observe(self, journal);
         self.set_wall_trusted(journal.coordinator.context.wall_clock.is_trusted(journal.now));
         let actions = self.on_time(journal.now);
-        carry_out(self, journal, actions);
+        execute(self, journal, actions);
     }
 
     fn forget_topics(&mut self, journal: &Journal<'_, F, Self>, topics: &[TopicName]) {
         observe(self, journal);
         let actions = self.on_topics_deleted(topics);
-        carry_out(self, journal, actions);
+        execute(self, journal, actions);
     }
 }
 
@@ -204,7 +204,7 @@ fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard
 }
 
 /// Carries out the shard's actions and their follow-up actions, in order.
-fn carry_out<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>, actions: Vec<Action<To<Reply>>>) {
+fn execute<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>, actions: Vec<Action<To<Reply>>>) {
     let mut actions = VecDeque::from(actions);
     while let Some(action) = actions.pop_front() {
         match action {

@@ -11,7 +11,7 @@ use ottla_waiting::{BoxFuture, Disks, Lock, all, ranks};
 use crate::hosted::{Coordinator, Hosted, Limits};
 
 /// The maximum number of concurrent operations for one request, which may name very many groups or transactions.
-const ASKED_AT_ONCE: usize = 100;
+const CONCURRENCY_MAX: usize = 100;
 
 /// Starts and stops coordinators as leadership comes and goes.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ impl<F: Files, S: Hosted<F>> Host<F, S> {
 pub(crate) async fn some_at_a_time<T>(mut questions: impl Iterator<Item = BoxFuture<T>>) -> Vec<T> {
     let mut replies = Vec::with_capacity(questions.size_hint().0);
     loop {
-        let some: Vec<_> = questions.by_ref().take(ASKED_AT_ONCE).collect();
+        let some: Vec<_> = questions.by_ref().take(CONCURRENCY_MAX).collect();
         if some.is_empty() {
             return replies;
         }

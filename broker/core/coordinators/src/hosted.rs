@@ -106,7 +106,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
             context,
             limits,
             slot: Lock::new(ranks::COORDINATOR, Slot { shard: None, deleted: BTreeSet::new() }),
-            load_state: Watched::new(ranks::STANDING, LoadState::Reading, Offset::ZERO),
+            load_state: Watched::new(ranks::PUBLISHED_STATE, LoadState::Reading, Offset::ZERO),
             due: Due::new(None),
         }
     }

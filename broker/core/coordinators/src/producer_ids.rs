@@ -24,7 +24,7 @@ struct Block {
     next: i64,
     left: i64,
     /// A request for the next block is in flight.
-    is_asked: bool,
+    is_requested: bool,
     /// The number of failed requests.
     failures: u64,
 }
@@ -65,7 +65,7 @@ impl<F: Files> ProducerIds<F> {
     pub(crate) fn take_producer_id(self: &Arc<Self>) -> Option<ProducerId> {
         let id = self.take();
         if id.is_none() {
-            self.ask_for_producer_ids();
+            self.request_producer_ids();
         }
         id
     }
@@ -74,17 +74,17 @@ impl<F: Files> ProducerIds<F> {
     /// to retry, as while a coordinator loads.
     pub(crate) async fn wait_for_producer_ids(self: &Arc<Self>) -> Result<(), ErrorCode> {
         let failures = self.block.read(|block| block.failures);
-        self.ask_for_producer_ids();
+        self.request_producer_ids();
         let is_decided = |block: &mut Block, _| match block.left {
             0 if block.failures != failures => Some(Err(ErrorCode::CoordinatorLoadInProgress)),
-            0 if block.is_asked => None,
+            0 if block.is_requested => None,
             _ => Some(Ok(())),
         };
         self.block.until(Offset::ZERO, is_decided).await
     }
 
-    fn ask_for_producer_ids(self: &Arc<Self>) {
-        if self.must_ask() {
+    fn request_producer_ids(self: &Arc<Self>) {
+        if self.must_request() {
             let this = Arc::clone(self);
             // A separate task, because others wait for the block even if this client disconnects.
             self.disks.runtime().spawn(Box::pin(async move {
@@ -112,14 +112,14 @@ impl<F: Files> ProducerIds<F> {
     }
 
     /// Returns whether the caller must request a block, and marks the request as in flight.
-    fn must_ask(&self) -> bool {
-        self.block.update(|block| block.left == 0 && !std::mem::replace(&mut block.is_asked, true))
+    fn must_request(&self) -> bool {
+        self.block.update(|block| block.left == 0 && !std::mem::replace(&mut block.is_requested, true))
     }
 
     /// Installs a block, given as its first id and length, or records a failure.
     fn on_block(&self, came: Option<(i64, i32)>) {
         let ((), woken) = self.block.update_and_wake(|block| {
-            block.is_asked = false;
+            block.is_requested = false;
             match came {
                 Some((first, length)) => (block.next, block.left) = (first, i64::from(length)),
                 None => block.failures += 1,

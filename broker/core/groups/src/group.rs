@@ -113,7 +113,7 @@ impl<To> Group<To> {
     }
 
     /// Returns the group's record, with the current assignments.
-    pub(crate) fn to_kept(&self) -> Generation {
+    pub(crate) fn to_stored(&self) -> Generation {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         Generation {
             protocol_type: self.protocol_type.clone().unwrap_or_default(),
@@ -121,7 +121,7 @@ impl<To> Group<To> {
             protocol: self.protocol.clone(),
             leader: self.leader.clone(),
             since: self.since,
-            members: self.members.values().map(|member| member.to_kept(protocol)).collect(),
+            members: self.members.values().map(|member| member.to_stored(protocol)).collect(),
         }
     }
 

@@ -57,18 +57,18 @@ impl<To> Member<To> {
     }
 
     /// Restores a member from a record. Its session starts when the coordinator has finished loading.
-    pub(crate) fn kept(kept: &GenerationMember, protocol: &str) -> Member<To> {
+    pub(crate) fn kept(stored: &GenerationMember, protocol: &str) -> Member<To> {
         let millis = |value: i32| Duration::from_millis(u64::try_from(value).unwrap_or(0));
         Member {
-            id: kept.member.clone(),
-            instance: kept.instance.clone(),
-            client_id: kept.client_id.clone(),
-            client_host: kept.client_host.clone(),
-            protocols: vec![Protocol { name: protocol.to_owned(), metadata: kept.subscription.clone() }],
-            bytes: kept.client_id.len() + kept.client_host.len() + protocol.len() + kept.subscription.len(),
-            session_timeout: millis(kept.session_timeout_ms),
-            rebalance_timeout: millis(kept.rebalance_timeout_ms),
-            assignment: kept.assignment.clone(),
+            id: stored.member.clone(),
+            instance: stored.instance.clone(),
+            client_id: stored.client_id.clone(),
+            client_host: stored.client_host.clone(),
+            protocols: vec![Protocol { name: protocol.to_owned(), metadata: stored.subscription.clone() }],
+            bytes: stored.client_id.len() + stored.client_host.len() + protocol.len() + stored.subscription.len(),
+            session_timeout: millis(stored.session_timeout_ms),
+            rebalance_timeout: millis(stored.rebalance_timeout_ms),
+            assignment: stored.assignment.clone(),
             joining: None,
             syncing: None,
             is_new: false,
@@ -78,7 +78,7 @@ impl<To> Member<To> {
     }
 
     /// Returns the member's entry in the group's record.
-    pub(crate) fn to_kept(&self, protocol: &str) -> GenerationMember {
+    pub(crate) fn to_stored(&self, protocol: &str) -> GenerationMember {
         let millis = |timeout: Duration| i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
         GenerationMember {
             member: self.id.clone(),
@@ -118,7 +118,7 @@ impl<To> Member<To> {
     }
 
     /// Restarts its session timeout.
-    pub(crate) fn heard(&mut self, group: &GroupId, out: &mut Out<'_, To>) {
+    pub(crate) fn keep_alive(&mut self, group: &GroupId, out: &mut Out<'_, To>) {
         self.set_deadline(out.now.instant + self.session_timeout, group, out);
     }
 

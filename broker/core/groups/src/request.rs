@@ -114,7 +114,7 @@ pub struct Join {
     /// How long a rebalance waits for the member.
     pub rebalance_timeout: Duration,
     /// Whether a new member must get its id first and then join again (version 4 and later).
-    pub asks_for_id_first: bool,
+    pub requires_member_id: bool,
     /// Whether the member can be the leader without computing an assignment (version 9 and later, KIP-814).
     pub can_skip_assignment: bool,
     /// A unique random string from which a new member's id is built.

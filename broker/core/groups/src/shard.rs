@@ -393,13 +393,13 @@ impl<To> Machine for Shard<To> {
                     }
                 }
             }
-            Record::Group { group, generation: Some(kept) } => match self.groups.get_mut(group) {
+            Record::Group { group, generation: Some(stored) } => match self.groups.get_mut(group) {
                 // The record describes the live generation, so update it in place and keep its waiting requests.
-                Some(live) if live.is_generation(kept) => live.keep(kept),
+                Some(live) if live.is_generation(stored) => live.keep(stored),
                 _ => {
                     // Kafka may replace an empty consumer group without deleting its records.
                     self.consumers.remove(group);
-                    let former = self.groups.insert(group.clone(), Group::kept(group.clone(), kept));
+                    let former = self.groups.insert(group.clone(), Group::kept(group.clone(), stored));
                     self.end(former);
                 }
             },

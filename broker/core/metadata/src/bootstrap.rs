@@ -61,8 +61,8 @@ fn known() -> String {
 /// # Errors
 /// When a requested level is not supported.
 pub fn bootstrap_records(asked: &[(String, i16)]) -> Result<Vec<Record>, LevelError> {
-    let level_asked = |name: &str| asked.iter().rev().find(|(asked, _)| asked == name).map(|(_, level)| *level);
-    let metadata_version = MetadataVersion(level_asked(METADATA_VERSION).unwrap_or(MetadataVersion::LATEST.0));
+    let requested_level = |name: &str| asked.iter().rev().find(|(asked, _)| asked == name).map(|(_, level)| *level);
+    let metadata_version = MetadataVersion(requested_level(METADATA_VERSION).unwrap_or(MetadataVersion::LATEST.0));
     for (name, level) in asked {
         let feature = FEATURES.iter().find(|feature| feature.name == name);
         let feature = feature.ok_or_else(|| LevelError::Unknown(name.clone()))?;
@@ -76,7 +76,7 @@ pub fn bootstrap_records(asked: &[(String, i16)]) -> Result<Vec<Record>, LevelEr
         }
     }
     let level = |name: &str| {
-        level_asked(name).unwrap_or(match name {
+        requested_level(name).unwrap_or(match name {
             METADATA_VERSION => metadata_version.0,
             KRAFT_VERSION => 1,
             GROUP_VERSION => i16::from(metadata_version.has_consumer_groups_by_default()),

@@ -208,8 +208,8 @@ impl<F: Files> Node<F> {
             self.broker.change(|life| life.stage = life.stage.max(Stage::PendingControlledShutdown));
             let leave = self.broker.life.until(Offset::ZERO, |life, _| life.may_stop.then_some(()));
             // A controller that cannot write its log can neither approve the shutdown nor learn of its successor.
-            let hopeless = self.controller.is_cut_off();
-            let deadline = async { before(self.broker.disks.sleep(leave_max), hopeless).await.unwrap_or_default() };
+            let cut_off = self.controller.is_cut_off();
+            let deadline = async { before(self.broker.disks.sleep(leave_max), cut_off).await.unwrap_or_default() };
             if before(deadline, leave).await.is_none() {
                 tracing::warn!("the controlled shutdown did not complete; stopping anyway");
             }
@@ -296,7 +296,7 @@ fn assemble<F: Files>(
         replicas,
         coordinators,
         telemetry: Telemetry::new(entropy),
-        lifeline: peers.another(),
+        heartbeat_peers: peers.another(),
         disks,
     });
     Ok(Arc::new(Node::around(broker, FetchSessions::new(slots, first_session))))

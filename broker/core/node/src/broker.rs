@@ -65,7 +65,7 @@ impl Life {
             ending: None,
             hanging: BTreeSet::new(),
         };
-        Watched::new(ranks::STANDING, life, Offset::ZERO)
+        Watched::new(ranks::PUBLISHED_STATE, life, Offset::ZERO)
     }
 }
 
@@ -87,7 +87,7 @@ pub(crate) struct Broker<F: Files> {
 
     /// The connection for registration and heartbeats. The controller treats its loss as a sign that the broker died,
     /// so no other request may use it and cause it to be dropped.
-    pub(crate) lifeline: Peers,
+    pub(crate) heartbeat_peers: Peers,
     pub(crate) disks: Disks,
 }
 

@@ -83,6 +83,6 @@ fn owner<F: Files>(
 /// Returns whether a directory failed to open because of an I/O error or damaged files. A lock held by another process
 /// or a lack of file descriptors is not the disk's fault.
 pub(crate) fn is_fault_of_disk(error: &DirectoryError) -> bool {
-    let blameless = |error: &FileError| matches!(error.fault, FileFault::Locked | FileFault::Descriptors);
-    !matches!(error, DirectoryError::File(error) if blameless(error))
+    let is_environmental = |error: &FileError| matches!(error.fault, FileFault::Locked | FileFault::Descriptors);
+    !matches!(error, DirectoryError::File(error) if is_environmental(error))
 }

@@ -252,9 +252,9 @@ fn only_voter(config: &BrokerConfig) -> Result<(), String> {
 fn is_own_controller(config: &BrokerConfig, server: &HostPort) -> bool {
     let listeners = &config.listeners;
     let inter_broker = |own: &&Listener| own.endpoint.name == listeners.inter_broker;
-    let told = listeners.advertised_broker.iter().find(inter_broker).map(|own| own.endpoint.host.as_str());
-    let is_told = |own: &Listener| {
-        let mut hosts = [own.endpoint.host.as_str()].into_iter().chain(told);
+    let advertised = listeners.advertised_broker.iter().find(inter_broker).map(|own| own.endpoint.host.as_str());
+    let is_advertised = |own: &Listener| {
+        let mut hosts = [own.endpoint.host.as_str()].into_iter().chain(advertised);
         own.endpoint.port == server.port && hosts.any(|host| is_same_host(host, &server.host))
     };
     let is_bound = |own: &Listener| {
@@ -263,7 +263,7 @@ fn is_own_controller(config: &BrokerConfig, server: &HostPort) -> bool {
         let here = if is_everywhere { is_loopback(&server.host) } else { is_same_host(host, &server.host) };
         own.endpoint.port == server.port && here
     };
-    listeners.advertised_controller.iter().any(is_told) || listeners.controller().any(is_bound)
+    listeners.advertised_controller.iter().any(is_advertised) || listeners.controller().any(is_bound)
 }
 
 /// Returns whether two strings name the same host, without a DNS lookup. An empty string matches nothing.

@@ -35,8 +35,8 @@ impl<F: Files> Broker<F> {
         });
         self.view.registered().await;
         let timeout = self.view.config().log.dir_failure_timeout;
-        let told = self.life.until(Offset::ZERO, |life, _| (life.offline.get(&id) == Some(&true)).then_some(()));
-        if before(self.disks.sleep(timeout), told).await.is_none() {
+        let reported = self.life.until(Offset::ZERO, |life, _| (life.offline.get(&id) == Some(&true)).then_some(()));
+        if before(self.disks.sleep(timeout), reported).await.is_none() {
             let (directory, millis) = (directory.path.display(), timeout.as_millis());
             self.end(format!(
                 "log directory {directory} failed, and the controller could not be told within {millis} ms"

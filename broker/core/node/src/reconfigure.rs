@@ -38,14 +38,14 @@ pub(crate) fn in_force(now: &BrokerConfig, mut dynamic: Dynamic) -> Result<InFor
             Err(errors) => errors,
         };
         let before = left_out.len();
-        for complaint in &errors.0 {
-            if dynamic.remove(&complaint.key) {
-                left_out.push((complaint.key.clone(), complaint.to_string()));
+        for problem in &errors.0 {
+            if dynamic.remove(&problem.key) {
+                left_out.push((problem.key.clone(), problem.to_string()));
             }
         }
         if left_out.len() == before {
             // The errors name keys from the file, which conflict with some dynamic value.
-            let Some(name) = dynamic.culprit(now, errors.0.len()) else { return Err(errors) };
+            let Some(name) = dynamic.offending_key(now, errors.0.len()) else { return Err(errors) };
             dynamic.remove(&name);
             left_out.push((name, errors.to_string()));
         }
@@ -67,12 +67,12 @@ impl Dynamic {
     }
 
     /// Returns a key whose removal reduces the number of errors, or else one of the keys that help only together.
-    fn culprit(&self, config: &BrokerConfig, complaints: usize) -> Option<String> {
+    fn offending_key(&self, config: &BrokerConfig, error_count: usize) -> Option<String> {
         let names = self.broker.iter().chain(self.cluster.iter()).map(|(name, _)| name);
         let helps = |name: &&str| {
             let mut without = self.clone();
             without.remove(name);
-            without.load(config).err().map_or(0, |errors| errors.0.len()) < complaints
+            without.load(config).err().map_or(0, |errors| errors.0.len()) < error_count
         };
         names
             .into_iter()

@@ -89,7 +89,7 @@ impl Peers {
         Peers::new(Arc::clone(&self.network), self.disks.clone(), self.client_id.clone())
     }
 
-    /// Sends a request to a node and waits at most `patience` for the response.
+    /// Sends a request to a node and waits at most `timeout` for the response.
     ///
     /// # Errors
     /// When no valid response arrives.
@@ -97,16 +97,16 @@ impl Peers {
         &self,
         to: &Address,
         request: &Request,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<PeerAnswer, PeerError> {
-        let asked = before(self.disks.sleep(patience), self.round(to, request)).await;
-        asked.unwrap_or(Err(PeerError::Late(patience)))
+        let asked = before(self.disks.sleep(timeout), self.round(to, request)).await;
+        asked.unwrap_or(Err(PeerError::Late(timeout)))
     }
 
     async fn round<'a, Request: Message<'a>>(&self, to: &Address, request: &Request) -> Result<PeerAnswer, PeerError> {
-        let kept = self.idle.with(|idle| idle.get_mut(to).and_then(Vec::pop));
-        let Connection { link, mut exchange } = match kept {
-            Some(kept) => kept,
+        let pooled = self.idle.with(|idle| idle.get_mut(to).and_then(Vec::pop));
+        let Connection { link, mut exchange } = match pooled {
+            Some(pooled) => pooled,
             None => self.connect(to).await?,
         };
         let version = exchange.version::<Request>(i16::MAX).ok_or(PeerError::Unserved(Request::NAME))?;
@@ -136,9 +136,9 @@ impl Peers {
 
     fn keep(&self, to: &Address, connection: Connection) {
         self.idle.with(|idle| {
-            let kept = idle.entry(to.clone()).or_default();
-            if kept.len() < IDLE_MAX {
-                kept.push(connection);
+            let pooled = idle.entry(to.clone()).or_default();
+            if pooled.len() < IDLE_MAX {
+                pooled.push(connection);
             }
         });
     }

@@ -83,7 +83,7 @@ impl ClusterView {
 impl ClusterView {
     /// Creates the view of a node that has no metadata yet.
     pub fn new(identity: Identity, incarnation: Uuid, config: BrokerConfig) -> ClusterView {
-        let epoch = Watched::new(ranks::STANDING, None, Offset::ZERO);
+        let epoch = Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO);
         ClusterView { identity, incarnation, config: ArcSwap::from_pointee(config), image: ArcSwap::default(), epoch }
     }
 

@@ -3,7 +3,7 @@
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 
 use crate::election::ElectionState;
-use crate::event::{Refusal, Standing, VoteAnswer};
+use crate::event::{EpochState, Refusal, VoteAnswer};
 use crate::log_view::{Continuity, LogEnd};
 use crate::voters::{ReplicaKey, Voters};
 
@@ -48,7 +48,7 @@ pub enum Action {
     /// Truncate the log to this offset, because the leader does not have the later records.
     Truncate(Offset),
     /// The leader has changed, or is now unknown. If this node was the leader, it drops its state.
-    LeaderChanged(Standing),
+    LeaderChanged(EpochState),
 }
 
 /// The content of the control batch with which a leader begins its epoch.
@@ -71,7 +71,7 @@ pub enum Answer {
     /// The response to Vote.
     Vote(VoteAnswer),
     /// The response to BeginEpoch and EndEpoch.
-    Epoch(Standing, Option<Refusal>),
+    Epoch(EpochState, Option<Refusal>),
     /// The response to a fetch: the high watermark and whether the logs agree, or an error.
-    Fetch(Standing, Result<(Option<Offset>, Continuity), Refusal>),
+    Fetch(EpochState, Result<(Option<Offset>, Continuity), Refusal>),
 }

@@ -47,7 +47,7 @@ pub enum Event {
     /// A voter responded to our BeginEpoch or EndEpoch.
     EpochAnswer {
         /// The epoch and leader that it knows.
-        standing: Standing,
+        epoch_state: EpochState,
         /// The error, if it refused.
         refusal: Option<Refusal>,
     },
@@ -84,7 +84,7 @@ pub struct VoteRequest {
 
 /// The epoch and leader that a replica knows. Every response contains them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Standing {
+pub struct EpochState {
     /// The highest epoch it has seen.
     pub epoch: LeaderEpoch,
     /// The leader of that epoch.
@@ -95,7 +95,7 @@ pub struct Standing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VoteAnswer {
     /// The epoch and leader that the voter knows.
-    pub standing: Standing,
+    pub epoch_state: EpochState,
     /// Whether it granted its vote.
     pub granted: bool,
     /// The error, if the request was invalid.
@@ -119,7 +119,7 @@ pub struct FetchRequest {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FetchAnswer {
     /// The epoch and leader that the responder knows.
-    pub standing: Standing,
+    pub epoch_state: EpochState,
     /// The error, if the fetch failed.
     pub refusal: Option<Refusal>,
     /// The leader's high watermark.

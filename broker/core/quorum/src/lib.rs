@@ -25,7 +25,7 @@ pub mod voters;
 pub use action::{Action, Answer, EpochStart};
 pub use describe::{Description, ReplicaState};
 pub use election::ElectionState;
-pub use event::{Event, FetchAnswer, FetchRequest, Refusal, Standing, VoteAnswer, VoteRequest};
+pub use event::{EpochState, Event, FetchAnswer, FetchRequest, Refusal, VoteAnswer, VoteRequest};
 pub use log_view::{Continuity, LogEnd, LogView};
 pub use quorum::{Quorum, Timeouts};
 pub use role::Role;

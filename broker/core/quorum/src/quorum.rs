@@ -11,7 +11,7 @@ use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset};
 
 use crate::action::{Action, Answer, EpochStart};
 use crate::election::{ElectionState, Votes};
-use crate::event::{Event, FetchAnswer, FetchRequest, Refusal, Standing, VoteAnswer, VoteRequest};
+use crate::event::{EpochState, Event, FetchAnswer, FetchRequest, Refusal, VoteAnswer, VoteRequest};
 use crate::log_view::{LogEnd, LogView, continuity, truncation};
 use crate::role::{Candidate, Follower, Leader, Prospective, Resigned, Role, Unattached};
 use crate::voters::{ReplicaKey, Voter, Voters};
@@ -103,7 +103,7 @@ impl Quorum {
         }
         if let (true, Role::Unattached(_)) = (quorum.is_voter(), &quorum.role) {
             // A pre-vote deposes no leader, so a new cluster need not wait a full timeout.
-            let election_at = quorum.draw_soon(&step);
+            let election_at = quorum.jittered_deadline(&step);
             quorum.set_election_at(Some(election_at));
         }
         quorum.persist(&mut step);
@@ -189,8 +189,8 @@ impl Quorum {
             Event::EndEpochRequest { leader, epoch, successors } => {
                 self.on_end_epoch(&mut step, leader, epoch, &successors);
             }
-            Event::EpochAnswer { standing, refusal } => {
-                self.on_standing(&mut step, standing, refusal);
+            Event::EpochAnswer { epoch_state, refusal } => {
+                self.on_epoch_state(&mut step, epoch_state, refusal);
             }
             Event::FetchRequest(request) => self.on_fetch_request(&mut step, request),
             Event::SnapshotRequest { replica } => self.on_snapshot_request(&mut step, replica),
@@ -252,7 +252,7 @@ impl Quorum {
     }
 
     fn answer_vote(&self, step: &mut Step<'_, impl LogView>, granted: bool, refusal: Option<Refusal>) {
-        let answer = VoteAnswer { standing: self.standing(), granted, refusal };
+        let answer = VoteAnswer { epoch_state: self.epoch_state(), granted, refusal };
         step.actions.push(Action::Answer(Answer::Vote(answer)));
     }
 
@@ -260,8 +260,8 @@ impl Quorum {
         LeaderEpoch(self.epoch.0.checked_add(1).expect("two thousand million elections do not happen"))
     }
 
-    fn standing(&self) -> Standing {
-        Standing { epoch: self.epoch, leader: self.leader().filter(|_| !matches!(self.role, Role::Resigned(_))) }
+    fn epoch_state(&self) -> EpochState {
+        EpochState { epoch: self.epoch, leader: self.leader().filter(|_| !matches!(self.role, Role::Resigned(_))) }
     }
 
     fn set_election_at(&mut self, at: Option<Instant>) {
@@ -276,7 +276,7 @@ impl Quorum {
     }
 
     /// Returns a time in the near future, with jitter so that replicas rarely collide.
-    fn draw_soon(&self, step: &Step<'_, impl LogView>) -> Instant {
+    fn jittered_deadline(&self, step: &Step<'_, impl LogView>) -> Instant {
         let spread = (self.timeouts.election.as_millis() as u64 / 10).max(1);
         step.now.instant + Duration::from_millis(u64::from(step.draw) % spread)
     }

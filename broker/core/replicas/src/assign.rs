@@ -33,7 +33,7 @@ pub(crate) struct Assignments(Watched<Places>);
 
 impl Assignments {
     pub(crate) const fn new() -> Assignments {
-        Assignments(Watched::new(ranks::STANDING, Places::new(), Offset::ZERO))
+        Assignments(Watched::new(ranks::PUBLISHED_STATE, Places::new(), Offset::ZERO))
     }
 
     fn change(&self, act: impl FnOnce(&mut Places)) {

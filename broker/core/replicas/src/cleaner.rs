@@ -145,7 +145,7 @@ impl<F: Files> Replicas<F> {
 
     /// Waits until all passes together are within `log.cleaner.io.max.bytes.per.second`.
     async fn throttle_pass(&self, partition: &Partition<F>, mut bytes: u64) {
-        while partition.standing().phase == Phase::Open {
+        while partition.status().phase == Phase::Open {
             let (rate, now) = (self.view.config().log.cleaner_bytes_per_second_max, self.disks.runtime().now().instant);
             let wait = self.cleaner.with(|schedule| schedule.charge(std::mem::take(&mut bytes), rate, now));
             if wait.is_zero() {

@@ -29,7 +29,7 @@ impl DirectoryHealth {
         DirectoryHealth {
             path: path.to_owned(),
             failure: OnceLock::new(),
-            failed: Watched::new(ranks::STANDING, (), Offset::ZERO),
+            failed: Watched::new(ranks::PUBLISHED_STATE, (), Offset::ZERO),
             backlog: Arc::default(),
         }
     }
@@ -54,8 +54,8 @@ impl DirectoryHealth {
     /// Records an I/O error, which fails the directory if it is permanent.
     pub(crate) fn on_refusal(&self, error: &FileError) {
         if is_permanent(error) {
-            let is_news = self.failure.set(error.to_string()).is_ok();
-            if is_news {
+            let is_new = self.failure.set(error.to_string()).is_ok();
+            if is_new {
                 let directory = self.path.display();
                 tracing::error!(%directory, "the log directory is offline until the next start, with all its partitions: {error}");
                 drop(self.failed.update_and_wake(|()| ()).1);

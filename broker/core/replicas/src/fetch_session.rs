@@ -55,7 +55,7 @@ struct Position<F: Files> {
     /// The read result since the last response.
     found: Option<Found<F>>,
     /// The high watermark and log start offset last sent to the client.
-    told: Option<(Offset, Offset)>,
+    last_sent: Option<(Offset, Offset)>,
     /// The high watermark at the first read. If it is unknown what a follower was last sent, only later commits count
     /// as a change.
     first_high_watermark: Option<Offset>,
@@ -86,7 +86,7 @@ pub struct Limits {
     pub follower: Option<Follower>,
     /// Whether a follower's fetch returns as soon as the high watermark advances. Consumers that read from followers
     /// see records only up to it.
-    pub tells_committed: bool,
+    pub reports_committed: bool,
 }
 
 /// A summary of the data that a session has collected for a response.
@@ -148,7 +148,7 @@ impl<F: Files> Session<F> {
         }
         // A follower that has seen a new leader epoch may have discarded the last response.
         let former = former.filter(|former| former.asked.current_epoch == asked.current_epoch);
-        let told = former.and_then(|former| former.told);
+        let last_sent = former.and_then(|former| former.last_sent);
         let position = Position {
             asked,
             partition: None,
@@ -157,7 +157,7 @@ impl<F: Files> Session<F> {
             watch_committed: None,
             reading: None,
             found: None,
-            told,
+            last_sent,
             first_high_watermark: None,
         };
         self.positions.insert(key, position);
@@ -246,7 +246,7 @@ impl<F: Files> Session<F> {
             }
         }
         let mut progress = Progress::default();
-        let of_committed = if limits.tells_committed { &self.inbox } else { &self.quiet };
+        let of_committed = if limits.reports_committed { &self.inbox } else { &self.quiet };
         let mut gave = Vec::new();
         for _ in 0..self.to_read.len() {
             let Some(key) = self.to_read.pop_front() else { break };
@@ -296,13 +296,13 @@ impl<F: Files> Session<F> {
             let is_of_follower = self.follower.is_some();
             let (read, span) = found.unwrap_or_else(|| (position.unread(is_of_follower), None));
             let has_error = read.code != ErrorCode::None;
-            let must_tell = has_error || 0 < read.length || read.diverging.is_some() || read.preferred.is_some();
+            let must_send = has_error || 0 < read.length || read.diverging.is_some() || read.preferred.is_some();
             let marks = (read.high_watermark, read.log_start);
-            if is_incremental && !must_tell && position.told == Some(marks) {
+            if is_incremental && !must_send && position.last_sent == Some(marks) {
                 continue;
             }
             // After an error everything is sent again. A follower that must truncate ignores the rest of the response.
-            position.told = (!has_error && read.diverging.is_none()).then_some(marks);
+            position.last_sent = (!has_error && read.diverging.is_none()).then_some(marks);
             let partition = position.partition.as_ref().and_then(|found| found.as_ref().ok());
             match partition {
                 // Replication does not count as bytes out.
@@ -401,8 +401,8 @@ impl<F: Files> Position<F> {
             self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
         }
         if let Some(follower) = limits.follower.filter(|_| read.diverging.is_none()) {
-            let is_news = self.on_follower(disks, &partition, follower, &mut read, (of_committed, key));
-            progress.is_urgent |= limits.tells_committed && is_news;
+            let is_new = self.on_follower(disks, &partition, follower, &mut read, (of_committed, key));
+            progress.is_urgent |= limits.reports_committed && is_new;
         }
         let length = u64::from(read.length);
         if 0 < progress.bytes && u64::from(limits.bytes_max) < progress.bytes + length {
@@ -431,13 +431,13 @@ impl<F: Files> Position<F> {
         (inbox, key): (&Arc<Inbox>, u32),
     ) -> bool {
         let first = *self.first_high_watermark.get_or_insert(read.high_watermark);
-        let told = self.told.map_or(first, |(high_watermark, _)| high_watermark);
+        let last_sent = self.last_sent.map_or(first, |(high_watermark, _)| high_watermark);
         let seen = partition.on_follower(disks, follower, &self.asked);
         read.high_watermark = seen.mark;
         if self.watch_committed.is_none() {
             self.watch_committed = Some(partition.watch_committed(seen, inbox, key));
         }
-        told < read.high_watermark
+        last_sent < read.high_watermark
     }
 
     /// Reads the partition, or returns `None` while the read runs on a disk thread.

@@ -38,7 +38,7 @@ struct Session {
     /// The fetch position of each partition in the last request.
     told: BTreeMap<Key, Wanted>,
     /// Partitions that are not fetched before this time, because of an error.
-    resting: BTreeMap<Key, Instant>,
+    paused_until: BTreeMap<Key, Instant>,
     /// The number of responses that came without a session.
     turn: u64,
     /// The last turn in which each partition got records. Without a session the leader fills each response in request
@@ -51,7 +51,7 @@ impl<F: Files> Replicas<F> {
     pub fn start_fetchers(self: &Arc<Self>) {
         let own = self.view.identity.node_id;
         let partitions = self.all();
-        let leaders: BTreeSet<NodeId> = partitions.iter().filter_map(|one| one.standing().role.leader).collect();
+        let leaders: BTreeSet<NodeId> = partitions.iter().filter_map(|one| one.status().role.leader).collect();
         for leader in leaders.into_iter().filter(|leader| *leader != own) {
             if self.fetchers.0.with(|fetchers| fetchers.insert(leader)) {
                 self.disks.runtime().spawn(Box::pin(Arc::clone(self).replicate_from(leader)));
@@ -64,9 +64,9 @@ impl<F: Files> Replicas<F> {
         let mut session = Session::default();
         loop {
             let wanted = self.wanted_from(leader, &mut session);
-            if wanted.is_empty() && session.resting.is_empty() {
+            if wanted.is_empty() && session.paused_until.is_empty() {
                 let is_over = self.fetchers.0.with(|fetchers| {
-                    let follows = |one: &Arc<Partition<F>>| one.standing().role.leader == Some(leader);
+                    let follows = |one: &Arc<Partition<F>>| one.status().role.leader == Some(leader);
                     let is_over = !self.all().iter().any(follows);
                     if is_over {
                         fetchers.remove(&leader);
@@ -101,7 +101,7 @@ impl<F: Files> Replicas<F> {
     /// Returns what to fetch from a leader now.
     fn wanted_from(&self, leader: NodeId, session: &mut Session) -> BTreeMap<Key, (Arc<Partition<F>>, Wanted)> {
         let now = self.disks.runtime().now().instant;
-        session.resting.retain(|_, until| now < *until);
+        session.paused_until.retain(|_, until| now < *until);
         let (all, own) = (self.by_topic().into_iter(), self.view.identity.node_id);
         let is_throttled = self.throttles.follower.is_exceeded(now);
         // In-sync replicas are never throttled, because producers would wait for them.
@@ -110,7 +110,7 @@ impl<F: Files> Replicas<F> {
         };
         let wanted = all.filter_map(|(topic, partition)| {
             let key = (topic, partition.index());
-            let wanted = partition.wanted(leader).filter(|_| !session.resting.contains_key(&key))?;
+            let wanted = partition.wanted(leader).filter(|_| !session.paused_until.contains_key(&key))?;
             if must_wait(&partition) {
                 return None;
             }
@@ -146,23 +146,23 @@ impl<F: Files> Replicas<F> {
         session.on_answer(response.session_id);
         let mut later = Vec::new();
         for topic in &response.responses {
-            for told in &topic.partitions {
-                let key = (TopicId(topic.topic_id), PartitionIndex(told.partition_index));
+            for received in &topic.partitions {
+                let key = (TopicId(topic.topic_id), PartitionIndex(received.partition_index));
                 let Some((partition, asked)) = wanted.get(&key) else { continue };
-                if told.records.as_ref().is_some_and(|records| !records.is_empty()) {
+                if received.records.as_ref().is_some_and(|records| !records.is_empty()) {
                     session.on_records(key);
                 }
-                match self.take(partition, *asked, &told) {
-                    MaybeReady::Now(is_sound) => self.rest_unless(is_sound, session, key),
+                match self.take(partition, *asked, &received) {
+                    MaybeReady::Now(is_healthy) => self.pause_unless(is_healthy, session, key),
                     MaybeReady::Later(taking) => later.push((key, taking)),
                 }
             }
         }
         // A hanging disk must not stop the replication of partitions on other disks.
-        let mut patience = self.disks.sleep(DISK_PATIENCE);
+        let mut timeout = self.disks.sleep(DISK_WAIT_MAX);
         for (key, taking) in later {
-            match before(&mut patience, taking).await {
-                Some(is_sound) => self.rest_unless(is_sound, session, key),
+            match before(&mut timeout, taking).await {
+                Some(is_healthy) => self.pause_unless(is_healthy, session, key),
                 None => break,
             }
         }
@@ -170,9 +170,9 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Pauses the replication of a partition after an error.
-    fn rest_unless(&self, is_sound: bool, session: &mut Session, key: Key) {
-        if !is_sound {
-            session.resting.insert(key, self.disks.runtime().now().instant + self.fetch_backoff());
+    fn pause_unless(&self, is_healthy: bool, session: &mut Session, key: Key) {
+        if !is_healthy {
+            session.paused_until.insert(key, self.disks.runtime().now().instant + self.fetch_backoff());
         }
     }
 
@@ -181,31 +181,32 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Passes the leader's response to a partition. Returns false if its replication must pause.
-    fn take(&self, partition: &Arc<Partition<F>>, asked: Wanted, told: &PartitionData<'_>) -> MaybeReady<bool> {
-        let is_out_of_range = told.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= told.log_start_offset;
-        if told.error_code != 0 && !is_out_of_range {
-            let code = ErrorCode::from_code(told.error_code);
+    fn take(&self, partition: &Arc<Partition<F>>, asked: Wanted, received: &PartitionData<'_>) -> MaybeReady<bool> {
+        let is_out_of_range =
+            received.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= received.log_start_offset;
+        if received.error_code != 0 && !is_out_of_range {
+            let code = ErrorCode::from_code(received.error_code);
             tracing::debug!(partition = %partition.name, "the leader returned an error: {}", code.name());
             return MaybeReady::Now(false);
         }
-        let records: &[u8] = match &told.records {
+        let records: &[u8] = match &received.records {
             Some(Records::Bytes(records)) => records,
             _ => &[],
         };
-        let diverging = (LeaderEpoch(told.diverging_epoch.epoch), Offset(told.diverging_epoch.end_offset));
+        let diverging = (LeaderEpoch(received.diverging_epoch.epoch), Offset(received.diverging_epoch.end_offset));
         if partition.settings.load().throttled_from_leader.contains(partition.index()) {
             self.throttles.follower.on_copied(records.len() as u64, self.disks.runtime().now().instant);
         }
         let copied = Copied {
-            high_watermark: Offset(told.high_watermark),
-            log_start: Offset(told.log_start_offset),
+            high_watermark: Offset(received.high_watermark),
+            log_start: Offset(received.log_start_offset),
             diverging: Some(diverging).filter(|(epoch, _)| LeaderEpoch(0) <= *epoch),
             is_out_of_range,
             records,
         };
         let now = self.disks.runtime().now();
         match partition.now(&self.disks, |one| one.take_copies(&asked, copied, now)) {
-            Some(is_sound) => MaybeReady::Now(is_sound),
+            Some(is_healthy) => MaybeReady::Now(is_healthy),
             None => MaybeReady::Later(partition.take_copies_later(&self.disks, asked, copied, now)),
         }
     }
@@ -215,7 +216,7 @@ impl<F: Files> Replicas<F> {
 const IDLE: Duration = Duration::from_millis(50);
 
 /// The longest time that one fetch waits for slow disks.
-const DISK_PATIENCE: Duration = Duration::from_millis(100);
+const DISK_WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// Upper limit for `replica.fetch.backoff.ms`. Its default of one second would delay followers of a restarted leader.
 const BACKOFF_MAX: Duration = Duration::from_millis(200);
@@ -223,12 +224,12 @@ const BACKOFF_MAX: Duration = Duration::from_millis(200);
 impl Session {
     /// Builds the next request: with all partitions for a new session, otherwise only with those that changed.
     fn request<P>(&mut self, wanted: &BTreeMap<Key, (P, Wanted)>, bytes_max: i32) -> FetchRequest<'static> {
-        let is_news = |(key, (_, wanted)): &(&Key, &(P, Wanted))| self.told.get(*key) != Some(wanted);
-        let mut news: Vec<_> = wanted.iter().filter(is_news).collect();
+        let is_new = |(key, (_, wanted)): &(&Key, &(P, Wanted))| self.told.get(*key) != Some(wanted);
+        let mut changed: Vec<_> = wanted.iter().filter(is_new).collect();
         self.served.retain(|key, _| wanted.contains_key(key));
-        news.sort_by_key(|(key, _)| self.served.get(*key).copied());
+        changed.sort_by_key(|(key, _)| self.served.get(*key).copied());
         let mut topics: Vec<(TopicId, Vec<FetchPartition>)> = Vec::new();
-        for ((topic, index), (_, wanted)) in news {
+        for ((topic, index), (_, wanted)) in changed {
             let partition = FetchPartition {
                 partition: index.0,
                 current_leader_epoch: wanted.leader_epoch.0,

@@ -102,7 +102,7 @@ fn read(answer: &PeerAnswer, asked: &[InSync]) -> Result<Result<Vec<Altered>, Er
     if let Err(code) = accepted(response.error_code) {
         return Ok(Err(code));
     }
-    let told: std::collections::BTreeMap<(TopicId, PartitionIndex), Altered> = response
+    let received: std::collections::BTreeMap<(TopicId, PartitionIndex), Altered> = response
         .topics
         .iter()
         .flat_map(|topic| {
@@ -121,6 +121,7 @@ fn read(answer: &PeerAnswer, asked: &[InSync]) -> Result<Result<Vec<Altered>, Er
             })
         })
         .collect();
-    let answer = |one: &InSync| told.get(&(one.topic, one.index)).cloned().unwrap_or(Err(ErrorCode::NetworkException));
+    let answer =
+        |one: &InSync| received.get(&(one.topic, one.index)).cloned().unwrap_or(Err(ErrorCode::NetworkException));
     Ok(Ok(asked.iter().map(answer).collect()))
 }

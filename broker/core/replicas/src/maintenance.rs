@@ -122,7 +122,7 @@ impl<F: Files> Replicas<F> {
     /// Syncs rolled segments, and logs whose `flush.ms` has elapsed. The partitions log their own errors.
     fn sync_late(&self, place: usize, now: Instant) {
         for partition in self.writable(place) {
-            let _told = partition.sync_if_late(now);
+            let _reported = partition.sync_if_late(now);
         }
     }
 
@@ -131,7 +131,7 @@ impl<F: Files> Replicas<F> {
             let partitions = self.of_directory(place);
             // Early expiration bounds memory, so it applies even while the wall clock is not trusted.
             let expire = |partition: &Partition<F>, early: Option<Duration>| match early {
-                None if !expires => partition.standing().producers,
+                None if !expires => partition.status().producers,
                 _ => partition.expire_producers(now, early),
             };
             expire_producers(|early| partitions.iter().map(|partition| expire(partition, early)).sum());
@@ -142,7 +142,7 @@ impl<F: Files> Replicas<F> {
         for which in tasks.checkpoints {
             if which == Checkpoint::All {
                 for partition in self.writable(place) {
-                    let _told = partition.sync_all();
+                    let _reported = partition.sync_all();
                 }
             }
             self.checkpoint(place, which);

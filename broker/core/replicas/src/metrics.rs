@@ -115,7 +115,7 @@ impl<F: Files> Replicas<F> {
     pub fn count_late_transactions(&self) -> usize {
         let (now, allowed) =
             (self.disks.runtime().now().wall, self.view.config().transactions.timeout_max + LATE_TRANSACTION_MARGIN);
-        let oldest = self.all().into_iter().filter_map(|partition| partition.standing().oldest_transaction);
+        let oldest = self.all().into_iter().filter_map(|partition| partition.status().oldest_transaction);
         oldest.filter(|written| 0 < written.0 && (allowed.as_millis() as i64) < now.0 - written.0).count()
     }
 
@@ -143,14 +143,14 @@ impl<F: Files> Replicas<F> {
             .collect();
         let mut logs: Vec<(usize, TopicPartition, LogMetrics)> = Vec::new();
         for partition in self.all() {
-            let (standing, index, place) = (partition.standing(), partition.index(), partition.directory().place);
-            if standing.phase == Phase::Open {
-                logs.push((place, partition.name.clone(), LogMetrics { index, bytes: standing.bytes, copy_lag: None }));
+            let (status, index, place) = (partition.status(), partition.index(), partition.directory().place);
+            if status.phase == Phase::Open {
+                logs.push((place, partition.name.clone(), LogMetrics { index, bytes: status.bytes, copy_lag: None }));
             }
         }
         for ((topic, index), relocation) in self.relocations.all() {
             if let Ok(partition) = self.get(topic, index) {
-                let copy_lag = Some(partition.standing().log_end.0 - relocation.end.0);
+                let copy_lag = Some(partition.status().log_end.0 - relocation.end.0);
                 let name = partition.name.clone();
                 logs.push((relocation.to, name, LogMetrics { index, bytes: relocation.bytes, copy_lag }));
             }
@@ -172,24 +172,24 @@ impl<F: Files> Replicas<F> {
 }
 
 fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMetrics> {
-    let (standing, seen) = partition.read_and_mark();
-    let role = standing.role;
-    (standing.phase != Phase::Closed).then(|| PartitionMetrics {
+    let (status, seen) = partition.read_and_mark();
+    let role = status.role;
+    (status.phase != Phase::Closed).then(|| PartitionMetrics {
         topic: partition.name.topic.clone(),
         index: partition.index(),
         is_leader: role.is_leader,
         replicas: role.replicas,
         in_sync: role.in_sync,
         in_sync_min: partition.settings.load().in_sync_min.min(role.replicas),
-        bytes: standing.bytes,
-        log_start: standing.log_start,
-        log_end: standing.log_end,
-        last_stable: standing.last_stable,
-        producers: standing.producers,
+        bytes: status.bytes,
+        log_start: status.log_start,
+        log_end: status.log_end,
+        last_stable: status.last_stable,
+        producers: status.producers,
         high_watermark: seen.mark,
         leader_epoch: role.epoch,
-        has_failed: standing.has_failed
-            || standing.phase == Phase::Refused
+        has_failed: status.has_failed
+            || status.phase == Phase::Refused
             || partition.directory().health.failure().is_some(),
     })
 }

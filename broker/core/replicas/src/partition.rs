@@ -47,9 +47,9 @@ pub struct Partition<F: Files> {
     pub(crate) settings: ArcSwap<TopicSettings>,
     pub(crate) counts: Arc<TrafficCounts>,
     /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
-    log: Lock<Option<Kept<F>>>,
+    log: Lock<Option<LogState<F>>>,
     /// Its mark is the high watermark. Never held during I/O.
-    standing: Watched<Standing>,
+    status: Watched<PartitionStatus>,
     followers: Lock<Followers>,
     /// Wakes followers' fetches when the log grows.
     appended: Watched<()>,
@@ -61,7 +61,7 @@ pub struct Partition<F: Files> {
 
 /// An open log with its sync state and transaction guards.
 #[derive(Debug)]
-struct Kept<F: Files> {
+struct LogState<F: Files> {
     log: Log<F>,
     /// The log end offset at startup. An earlier process accepted these records, so they are readable even if a sync
     /// fails now.
@@ -74,7 +74,7 @@ struct Kept<F: Files> {
 
 /// The state of a partition that can be read without locking its log.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Standing {
+pub(crate) struct PartitionStatus {
     pub(crate) role: Role,
     pub(crate) phase: Phase,
     pub(crate) log_start: Offset,
@@ -143,7 +143,7 @@ impl Role {
     }
 }
 
-impl Standing {
+impl PartitionStatus {
     /// Returns the start offset of the current leader epoch, if it is known yet.
     fn led_from(&self) -> Option<Offset> {
         let (epoch, offset) = self.led_from;
@@ -163,7 +163,7 @@ impl Standing {
 impl<F: Files> Partition<F> {
     /// Runs a function inline if the log is not being opened and this thread may block on its disk.
     pub(crate) fn now<T>(&self, disks: &Disks, act: impl FnOnce(&Partition<F>) -> T) -> Option<T> {
-        if self.standing().phase == Phase::Opening {
+        if self.status().phase == Phase::Opening {
             return None;
         }
         disks.now(self.disk(), || act(self))
@@ -176,7 +176,7 @@ impl<F: Files> Partition<F> {
         act: impl FnOnce(&Partition<F>) -> T + Send + 'static,
     ) -> MaybeReady<T> {
         let this = Arc::clone(self);
-        if self.standing().phase != Phase::Opening {
+        if self.status().phase != Phase::Opening {
             return disks.soon(self.disk(), move || act(&this));
         }
         let disks = disks.clone();
@@ -188,8 +188,8 @@ impl<F: Files> Partition<F> {
 
     /// Waits until opening the log has succeeded or failed.
     pub async fn opened(&self) {
-        let is_decided = |standing: &mut Standing, _| (standing.phase != Phase::Opening).then_some(());
-        self.standing.until(Offset::NONE, is_decided).await;
+        let is_decided = |status: &mut PartitionStatus, _| (status.phase != Phase::Opening).then_some(());
+        self.status.until(Offset::NONE, is_decided).await;
     }
 }
 
@@ -197,22 +197,22 @@ impl<F: Files> Partition<F> {
 impl<F: Files> Partition<F> {
     /// Returns whether this node leads the partition.
     pub fn is_leader(&self) -> bool {
-        self.standing().role.is_leader
+        self.status().role.is_leader
     }
 
     /// Returns the leader epoch since which this node has led without interruption.
     pub fn led_since(&self) -> LeaderEpoch {
-        self.standing().role.led_since
+        self.status().role.led_since
     }
 
     /// Returns whether the partition was deleted, or the broker is stopping.
     pub fn is_closed(&self) -> bool {
-        self.standing().phase == Phase::Closed
+        self.status().phase == Phase::Closed
     }
 
     /// Returns the log end offset.
     pub fn log_end(&self) -> Offset {
-        self.standing().log_end
+        self.status().log_end
     }
 
     /// Returns the topic's current `max.message.bytes`.
@@ -232,7 +232,7 @@ impl<F: Files> Partition<F> {
         followers: Followers,
     ) -> Partition<F> {
         let role = followers.role();
-        let standing = Standing {
+        let status = PartitionStatus {
             role,
             phase: Phase::Opening,
             log_start: Offset::ZERO,
@@ -254,7 +254,7 @@ impl<F: Files> Partition<F> {
             settings: ArcSwap::from_pointee(settings),
             counts,
             log: Lock::new(ranks::LOG, None),
-            standing: Watched::new(ranks::STANDING, standing, Offset::ZERO),
+            status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),
             followers: Lock::new(ranks::FOLLOWERS, followers),
             appended: Watched::new(ranks::APPENDED, (), Offset::ZERO),
             is_syncing: AtomicBool::new(false),
@@ -277,13 +277,13 @@ impl<F: Files> Partition<F> {
         self.name.partition
     }
 
-    pub(crate) fn standing(&self) -> Standing {
-        self.standing.read(|standing| *standing)
+    pub(crate) fn status(&self) -> PartitionStatus {
+        self.status.read(|status| *status)
     }
 
     /// Returns the standing together with its mark, the high watermark.
-    pub(crate) fn read_and_mark(&self) -> (Standing, Seen) {
-        self.standing.read_and_mark(|standing, _| *standing)
+    pub(crate) fn read_and_mark(&self) -> (PartitionStatus, Seen) {
+        self.status.read_and_mark(|status, _| *status)
     }
 
     /// Installs the opened log. If records must be synced before they are read, those found after an unclean stop are
@@ -293,21 +293,21 @@ impl<F: Files> Partition<F> {
         let mut is_due = self.log.with(|slot| {
             // The settings may have changed while the log was recovered.
             log.set_settings(Arc::clone(&self.settings.load().log));
-            let kept = slot.insert(Kept {
+            let state = slot.insert(LogState {
                 log,
                 found_end: Offset::ZERO,
                 unsynced_since: None,
                 rolled: false,
                 guards: Guards::default(),
             });
-            self.show(kept).0
+            self.show(state).0
         });
         while is_due {
             is_due = self.sync();
         }
         self.log.with(|slot| {
-            if let Some(kept) = slot {
-                kept.found_end = found_end;
+            if let Some(state) = slot {
+                state.found_end = found_end;
             }
         });
         self.refresh();
@@ -316,20 +316,20 @@ impl<F: Files> Partition<F> {
 
     /// Updates the standing from the log, and returns the log end offset.
     pub(crate) fn refresh(&self) -> Offset {
-        let _woken = self.log.with(|slot| slot.as_mut().map(|kept| self.show(kept).1));
-        self.standing().log_end
+        let _woken = self.log.with(|slot| slot.as_mut().map(|state| self.show(state).1));
+        self.status().log_end
     }
 
     /// Changes the phase and wakes all waiters.
     pub(crate) fn enter(&self, phase: Phase) {
-        let ((), woken) = self.standing.update_and_wake(|standing| standing.phase = phase);
+        let ((), woken) = self.status.update_and_wake(|status| status.phase = phase);
         drop(woken.and(self.appended.update_and_wake(|()| ()).1));
     }
 
     /// Closes the partition and returns its log, for a deletion or a shutdown.
     pub(crate) fn close(&self) -> Option<Log<F>> {
         self.enter(Phase::Closed);
-        self.log.with(Option::take).map(|kept| kept.log)
+        self.log.with(Option::take).map(|state| state.log)
     }
 
     /// Applies the partition's state from the image.
@@ -344,7 +344,7 @@ impl<F: Files> Partition<F> {
         let (role, woken) = self.followers.with(|followers| {
             change(followers);
             let role = followers.role();
-            (role, self.standing.update_and_wake(|standing| standing.role = role).1)
+            (role, self.status.update_and_wake(|status| status.role = role).1)
         });
         drop(woken.and(self.appended.update_and_wake(|()| ()).1));
         if role.is_leader {
@@ -373,20 +373,20 @@ impl<F: Files> Partition<F> {
 
     /// Runs a function on the log, regardless of leadership.
     pub fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
-        self.log.with(|slot| slot.as_mut().map(|kept| act(&mut kept.log)))
+        self.log.with(|slot| slot.as_mut().map(|state| act(&mut state.log)))
     }
 
     /// Runs a function on the log for a client, after checking leadership and the client's leader epoch.
     fn serve<T, E: From<ErrorCode>>(
         &self,
         known: LeaderEpoch,
-        act: impl FnOnce(&mut Kept<F>, Role) -> Result<T, E>,
+        act: impl FnOnce(&mut LogState<F>, Role) -> Result<T, E>,
     ) -> Result<T, E> {
         self.log.with(|slot| {
-            let standing = self.standing();
-            standing.role.check(known)?;
-            let kept = slot.as_mut().ok_or_else(|| standing.absence())?;
-            act(kept, standing.role)
+            let status = self.status();
+            status.role.check(known)?;
+            let state = slot.as_mut().ok_or_else(|| status.absence())?;
+            act(state, status.role)
         })
     }
 
@@ -394,18 +394,18 @@ impl<F: Files> Partition<F> {
     ///
     /// A failed log may end with rejected records, which are not exposed. Neither are records that must be synced
     /// before they are acknowledged, so that nothing that was read can be lost.
-    fn show(&self, kept: &mut Kept<F>) -> (bool, Woken) {
-        let log = &mut kept.log;
+    fn show(&self, state: &mut LogState<F>) -> (bool, Woken) {
+        let log = &mut state.log;
         let is_due = self.is_sync_due(log);
-        let before = self.standing();
+        let before = self.status();
         let mut accepted = log.log_end();
         if before.role.is_leader {
             let accepted_end = match log.failure() {
-                Some(_) => kept.found_end,
+                Some(_) => state.found_end,
                 None if is_due => log.recovery_point(),
                 None => log.log_end(),
             };
-            accepted = accepted_end.max(kept.found_end);
+            accepted = accepted_end.max(state.found_end);
             let in_sync_min = self.settings.load().in_sync_min;
             if let Some(committed) = self.followers.with(|followers| followers.committed(accepted, in_sync_min)) {
                 log.advance_high_watermark(committed);
@@ -413,27 +413,27 @@ impl<F: Files> Partition<F> {
         }
         let start_in_sync = self.followers.with(|followers| followers.start_in_sync(log.log_start()));
         let mut replicas = 0;
-        let take = |standing: &mut Standing| {
-            replicas = standing.role.replicas;
-            standing.log_start = log.log_start();
-            standing.start_in_sync = start_in_sync;
-            standing.last_stable = log.last_stable_offset();
-            standing.log_end = log.log_end();
+        let take = |status: &mut PartitionStatus| {
+            replicas = status.role.replicas;
+            status.log_start = log.log_start();
+            status.start_in_sync = start_in_sync;
+            status.last_stable = log.last_stable_offset();
+            status.log_end = log.log_end();
             let latest = log.epochs().latest();
-            standing.last_epoch = latest.map_or(LeaderEpoch::NONE, |latest| latest.epoch);
+            status.last_epoch = latest.map_or(LeaderEpoch::NONE, |latest| latest.epoch);
             let begun = latest.filter(|latest| latest.epoch == before.role.epoch);
-            standing.led_from = (before.role.epoch, begun.map_or(log.log_end(), |latest| latest.start));
-            standing.accepted = accepted;
-            standing.bytes = log.bytes();
-            standing.producers = log.producers().producers().len();
-            standing.oldest_transaction = log.producers().oldest_open().map(|entry| entry.last_timestamp);
-            standing.must_sync = is_due;
-            standing.has_failed = log.failure().is_some();
+            status.led_from = (before.role.epoch, begun.map_or(log.log_end(), |latest| latest.start));
+            status.accepted = accepted;
+            status.bytes = log.bytes();
+            status.producers = log.producers().producers().len();
+            status.oldest_transaction = log.producers().oldest_open().map(|entry| entry.last_timestamp);
+            status.must_sync = is_due;
+            status.has_failed = log.failure().is_some();
         };
         let fails = log.failure().is_some() && !before.has_failed;
-        let mut woken = self.standing.advance(log.high_watermark(), take);
+        let mut woken = self.status.advance(log.high_watermark(), take);
         if fails || before.start_in_sync != start_in_sync {
-            woken = woken.and(self.standing.update_and_wake(|_| ()).1);
+            woken = woken.and(self.status.update_and_wake(|_| ()).1);
         }
         // Followers and producers waiting for a sync are woken after the standing is updated, because they read it.
         let grows = (before.log_end, before.accepted) != (log.log_end(), accepted);

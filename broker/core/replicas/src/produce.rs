@@ -184,11 +184,11 @@ impl<F: Files> Replicas<F> {
 
     fn with_decompressor<T>(&self, act: impl FnOnce(&mut Decompressor) -> T) -> T {
         // The pool has one decompressor per concurrent thread. One that a compression bomb has inflated is dropped.
-        const KEPT_BYTES_MAX: usize = 1 << 20;
+        const RETAINED_BYTES_MAX: usize = 1 << 20;
         let taken = self.decompressors.lock().pop();
         let mut decompressor = taken.unwrap_or_default();
         let done = act(&mut decompressor);
-        if decompressor.kept_bytes() <= KEPT_BYTES_MAX {
+        if decompressor.kept_bytes() <= RETAINED_BYTES_MAX {
             self.decompressors.lock().push(decompressor);
         }
         done

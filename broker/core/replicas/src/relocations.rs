@@ -20,7 +20,7 @@ use crate::replicas::Replicas;
 const PIECE_BYTES: u32 = 1 << 20;
 
 /// A copy replaces the replica once it lacks less than this. Writes are blocked while the remainder is copied.
-const REST_BYTES: usize = 64 << 10;
+const REMAINDER_BYTES: usize = 64 << 10;
 
 /// How often a throttled move checks whether it may continue.
 const THROTTLED: Duration = Duration::from_millis(100);
@@ -63,7 +63,7 @@ enum Next {
 impl Relocations {
     pub(crate) const fn new() -> Relocations {
         let moving = Moving { wanted: BTreeMap::new(), tasks: BTreeSet::new(), is_closing: false };
-        Relocations(Watched::new(ranks::STANDING, moving, Offset::ZERO))
+        Relocations(Watched::new(ranks::PUBLISHED_STATE, moving, Offset::ZERO))
     }
 
     /// Returns all moves in progress.
@@ -187,7 +187,7 @@ impl<F: Files> Replicas<F> {
                 begun.collect::<Vec<_>>()
             });
             for (folder, name) in begun {
-                self.remove_soon(place, folder);
+                self.queue_removal(place, folder);
                 if let Some((topic, partition)) = partitions.iter().find(|(_, partition)| partition.name == name) {
                     self.begin_relocation((*topic, name.partition), Arc::clone(partition), place);
                 }
@@ -206,7 +206,7 @@ impl<F: Files> Replicas<F> {
                 Next::Stop => return,
             };
             if let Some((place, stale)) = copy.take_if(|(place, _)| Some(*place) != to) {
-                self.remove_soon(place, stale.folder());
+                self.queue_removal(place, stale.folder());
             }
             let Some(to) = to else { return };
             let begun = match copy.take() {
@@ -233,7 +233,7 @@ impl<F: Files> Replicas<F> {
                 }
                 // The partition was deleted.
                 Err(NotRelocated::Closed) => {
-                    folder.into_iter().for_each(|folder| self.remove_soon(to, folder));
+                    folder.into_iter().for_each(|folder| self.queue_removal(to, folder));
                     relocations.give_up(key);
                 }
                 Err(error) => {
@@ -242,7 +242,7 @@ impl<F: Files> Replicas<F> {
                     if let Some(refusal) = error.refusal() {
                         self.on_refusal(refusal);
                     }
-                    folder.into_iter().for_each(|folder| self.remove_soon(to, folder));
+                    folder.into_iter().for_each(|folder| self.queue_removal(to, folder));
                     relocations.end(key, to);
                 }
             }
@@ -280,7 +280,7 @@ impl<F: Files> Replicas<F> {
         let lacking = self.disks.later(partition.disk(), Work::Upkeep, move || reading.lacking(end, bytes_max)).await?;
         let lacks_little = match &lacking {
             Lacking::Nothing => true,
-            Lacking::Records(records) => records.len() < REST_BYTES,
+            Lacking::Records(records) => records.len() < REMAINDER_BYTES,
             Lacking::Cut(..) | Lacking::Start(_) => false,
         };
         let (this, partition, to) = (Arc::clone(self), Arc::clone(partition), self.directory(to));
@@ -299,7 +299,7 @@ impl<F: Files> Replicas<F> {
             let from = partition.directory().place;
             let replaced = partition.relocate(copy, &to, this.unique(), now)?;
             tracing::info!(partition = %partition.name, directory = %to.path.display(), "the replica has moved");
-            this.remove_soon(from, replaced.folder);
+            this.queue_removal(from, replaced.folder);
             if let Err(refusal) = replaced.synced {
                 this.on_refusal(&refusal);
             }

@@ -224,7 +224,7 @@ impl<F: Files> Replicas<F> {
         for partition in &partitions {
             while before(self.disks.sleep(SILENCE_MAX), partition.opened()).await.is_none() {
                 // A disk that opened another log meanwhile is slow, not hanging.
-                let opening = partitions.iter().filter(|one| one.standing().phase == Phase::Opening).count();
+                let opening = partitions.iter().filter(|one| one.status().phase == Phase::Opening).count();
                 if opening == left {
                     let directory = self.directories[place].path.display();
                     tracing::error!(%directory, logs = left, "the disk hangs; starting while requests for these logs wait");
@@ -298,7 +298,7 @@ impl<F: Files> Replicas<F> {
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers));
         self.table.write().insert((topic.id, index), Arc::clone(&partition));
         match id {
-            Some(_) => self.open_soon(&partition, topic.id),
+            Some(_) => self.queue_open(&partition, topic.id),
             None => partition.enter(Phase::Refused),
         }
         Some(partition)
@@ -324,12 +324,12 @@ impl<F: Files> Replicas<F> {
         here.or_else(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| {
             let mut logs = vec![0usize; self.directories.len()];
             self.table.read().values().for_each(|partition| logs[partition.directory().place] += 1);
-            let busyness = |place: &usize| {
+            let load = |place: &usize| {
                 let directory = &self.directories[*place];
                 (directory.health.failure().is_some(), directory.is_cordoned(config), logs[*place])
             };
             let places = (0..logs.len()).filter(|place| self.directories[*place].keeps_partitions);
-            places.min_by_key(busyness).unwrap_or(0)
+            places.min_by_key(load).unwrap_or(0)
         })
     }
 
@@ -375,7 +375,7 @@ impl<F: Files> Replicas<F> {
         if hanging.is_empty() {
             return false;
         }
-        let led = self.all().into_iter().map(|one| (one.standing().role, one.directory().place));
+        let led = self.all().into_iter().map(|one| (one.status().role, one.directory().place));
         let led: Vec<(bool, bool)> = led
             .filter(|(role, _)| role.is_leader)
             .map(|(role, place)| (hanging.contains(&place), 1 < role.in_sync))
@@ -390,8 +390,8 @@ impl<F: Files> Replicas<F> {
         let refused: Vec<_> = refused.map(|((topic, _), partition)| (*topic, Arc::clone(partition))).collect();
         drop(all);
         for (topic, partition) in refused {
-            if partition.standing().phase == Phase::Refused {
-                self.open_soon(&partition, topic);
+            if partition.status().phase == Phase::Refused {
+                self.queue_open(&partition, topic);
             }
         }
     }

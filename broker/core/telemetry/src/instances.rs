@@ -86,7 +86,7 @@ struct Turn {
     /// Whether that request was a push. The first push after a subscription may come at any time.
     has_pushed: bool,
     /// Whether the last push failed with an error that the client handles by requesting its subscription again.
-    may_ask_early: bool,
+    may_request_early: bool,
     has_terminated: bool,
 }
 
@@ -99,11 +99,11 @@ impl Instances {
         let turn = &mut self.renew(client, subscription, now).turn;
         if turn.is_due(subscription, now) {
             (turn.last, turn.has_pushed) = (Some(now), false);
-        } else if !turn.may_ask_early {
+        } else if !turn.may_request_early {
             self.counts.throttled += 1;
             return Err(ErrorCode::ThrottlingQuotaExceeded);
         }
-        turn.may_ask_early = false;
+        turn.may_request_early = false;
         Ok(())
     }
 
@@ -124,7 +124,7 @@ impl Instances {
         }
         let Instance { turn, of: (_, subscription_id), .. } = self.renew(client, subscription, now);
         let result = turn.push(subscription, push.is_terminating, now).and_then(|()| push.check(*subscription_id));
-        turn.may_ask_early =
+        turn.may_request_early =
             matches!(result, Err(ErrorCode::UnknownSubscriptionId | ErrorCode::UnsupportedCompressionType));
         self.counts.throttled += u64::from(result == Err(ErrorCode::ThrottlingQuotaExceeded));
         self.counts.unknown_subscriptions += u64::from(result == Err(ErrorCode::UnknownSubscriptionId));

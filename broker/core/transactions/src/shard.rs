@@ -261,13 +261,13 @@ impl<To> Shard<To> {
         mut excess: usize,
         now: Now,
     ) -> Option<Vec<TransactionalId>> {
-        let (asker, rested) = (client.cloned().map(Arc::new), ago(now, IDLE_MIN));
+        let (requester, idle_since) = (client.cloned().map(Arc::new), ago(now, IDLE_MIN));
         // A principal must not be able to hold all memory by keeping its ids fresh. Ids without an owner may belong to
         // anyone.
-        let heaviest = self.table.heavier_than(&asker, bytes_of_id(id));
+        let heaviest = self.table.heavier_than(&requester, bytes_of_id(id));
         let heaviest =
-            heaviest.map(|owner| (owner.clone(), if owner.is_some() { Timestamp(i64::MAX) } else { rested }));
-        let payers = heaviest.into_iter().chain([(asker, rested)]);
+            heaviest.map(|owner| (owner.clone(), if owner.is_some() { Timestamp(i64::MAX) } else { idle_since }));
+        let payers = heaviest.into_iter().chain([(requester, idle_since)]);
         let mut idle = payers.flat_map(|(owner, time)| self.table.idle_of(owner, time));
         let mut displaced = Vec::new();
         while 0 < excess {

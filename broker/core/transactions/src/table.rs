@@ -94,9 +94,9 @@ impl Table {
         from.take_while(move |(other, updated, _)| *other == owner && *updated <= time).map(|(.., id)| id)
     }
 
-    /// Returns the owner whose ids take the most memory, if that is more than `asker` would have with `bytes` more.
-    pub(crate) fn heavier_than(&self, asker: &Owner, bytes: usize) -> Option<&Owner> {
-        let own = self.owners.get(asker).unwrap_or(&0) + bytes;
+    /// Returns the owner whose ids take the most memory, if that is more than `requester` would have with `bytes` more.
+    pub(crate) fn heavier_than(&self, requester: &Owner, bytes: usize) -> Option<&Owner> {
+        let own = self.owners.get(requester).unwrap_or(&0) + bytes;
         self.owners.iter().max_by_key(|(_, bytes)| **bytes).filter(|(_, bytes)| own < **bytes).map(|(owner, _)| owner)
     }
 

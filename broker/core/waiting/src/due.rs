@@ -11,7 +11,7 @@ pub struct Due(Watched<Option<Instant>>);
 impl Due {
     /// Creates a timer with an initial deadline.
     pub const fn new(at: Option<Instant>) -> Due {
-        Due(Watched::new(ranks::STANDING, at, Offset::ZERO))
+        Due(Watched::new(ranks::PUBLISHED_STATE, at, Offset::ZERO))
     }
 
     /// Sets or clears the deadline. The waiting task is woken when the result is dropped.

@@ -25,4 +25,4 @@ pub const APPENDED: Rank = Rank(7);
 /// The lookup tables: partitions, coordinators, fetch sessions, producer ids.
 pub const TABLE: Rank = Rank(10);
 /// The published state of a partition, the controller or the broker, with its waiters.
-pub const STANDING: Rank = Rank(11);
+pub const PUBLISHED_STATE: Rank = Rank(11);

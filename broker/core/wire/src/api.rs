@@ -56,8 +56,8 @@ impl ApiKey {
 
     /// Returns the newest advertised version, which excludes an unstable one.
     pub const fn advertised_max(self) -> i16 {
-        let facts = self.facts();
-        if facts.latest_unstable { facts.version_max - 1 } else { facts.version_max }
+        let info = self.facts();
+        if info.latest_unstable { info.version_max - 1 } else { info.version_max }
     }
 
     /// Returns the header version for a request version. This works for unknown versions too, so that a newer client

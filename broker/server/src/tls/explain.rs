@@ -18,7 +18,9 @@ pub(crate) fn explain(error: &Error) -> String {
         }
         Some(rustls::Error::InvalidCertificate(why)) => format!("the peer's certificate {}", refusal(why)),
         Some(rustls::Error::InvalidMessage(_)) => "the peer does not speak TLS".to_owned(),
-        Some(rustls::Error::AlertReceived(alert)) => format!("the peer refused the connection: {}", complaint(*alert)),
+        Some(rustls::Error::AlertReceived(alert)) => {
+            format!("the peer refused the connection: {}", describe_alert(*alert))
+        }
         Some(rustls::Error::PeerIncompatible(why)) => {
             format!("the peer has no version of TLS or cipher suite in common with us ({why:?})")
         }
@@ -49,7 +51,7 @@ fn bare(name: &str) -> &str {
     name.split_once('(').map_or(name, |(_, rest)| rest.trim_end_matches(')').trim_matches('"'))
 }
 
-fn complaint(alert: AlertDescription) -> String {
+fn describe_alert(alert: AlertDescription) -> String {
     let why = match alert {
         AlertDescription::CertificateRequired => "it demands a certificate, and we have none",
         AlertDescription::UnknownCA => "it does not trust the authority of our certificate",

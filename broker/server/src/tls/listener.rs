@@ -247,8 +247,8 @@ fn provider(tls: &TlsConfig) -> CryptoProvider {
 }
 
 fn versions(tls: &TlsConfig, newest: TlsVersion) -> Vec<&'static SupportedProtocolVersion> {
-    let spoken = tls.versions.iter().filter(|version| **version <= newest);
-    spoken
+    let supported = tls.versions.iter().filter(|version| **version <= newest);
+    supported
         .map(|version| match version {
             TlsVersion::V1_2 => &version::TLS12,
             TlsVersion::V1_3 => &version::TLS13,
@@ -296,7 +296,7 @@ fn server(
         }
     };
     let built = builder.with_single_cert(identity.chain, identity.key);
-    let mut config = built.map_err(|error| unfit(&error, tls))?;
+    let mut config = built.map_err(|error| unusable_error(&error, tls))?;
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     // The server chooses the cipher suite, as in Java. Scanners report a server that leaves the choice to clients.
@@ -323,14 +323,14 @@ fn client(
     let mut config = match identity {
         Some(identity) => builder
             .with_client_auth_cert(identity.chain.clone(), identity.key.clone_key())
-            .map_err(|error| unfit(&error, tls))?,
+            .map_err(|error| unusable_error(&error, tls))?,
         None => builder.with_no_client_auth(),
     };
     config.resumption = Resumption::disabled();
     Ok(Arc::new(config))
 }
 
-fn unfit(error: &rustls::Error, tls: &TlsConfig) -> anyhow::Error {
+fn unusable_error(error: &rustls::Error, tls: &TlsConfig) -> anyhow::Error {
     let store = keystore(tls);
     match error {
         rustls::Error::InconsistentKeys(_) => anyhow!(

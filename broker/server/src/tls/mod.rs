@@ -40,7 +40,7 @@ pub(crate) use node_ids::node_ids;
 pub(crate) use services::for_service;
 
 /// Interval between checks for changed stores. Kubernetes itself takes up to a minute to update a mounted Secret.
-const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The TLS of all listeners that use it, by listener name.
 #[derive(Clone, Debug, Default)]
@@ -98,7 +98,7 @@ impl Stores {
     /// Applies changes of files and of the configuration until the task is dropped. Open connections are not affected. If
     /// changed stores cannot be used, the previous ones stay in force.
     pub async fn keep_refreshing(self, mut config: watch::Receiver<Arc<BrokerConfig>>) {
-        let mut ticks = tokio::time::interval(LOOK_INTERVAL);
+        let mut ticks = tokio::time::interval(RELOAD_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 
-use super::{LOOK_INTERVAL, Stores};
+use super::{RELOAD_INTERVAL, Stores};
 use crate::peers::TcpNetwork;
 use crate::security::Security;
 use crate::stream::Stream;
@@ -299,11 +299,11 @@ async fn a_secret_that_kubernetes_changes_is_noticed() {
     std::fs::remove_file(server.file("keystore.pem")).unwrap();
     std::os::unix::fs::symlink("..data/keystore.pem", server.file("keystore.pem")).unwrap();
     tokio::spawn(server.stores.clone().keep_refreshing(server.fixed_config()));
-    tokio::time::sleep(LOOK_INTERVAL * 2).await;
+    tokio::time::sleep(RELOAD_INTERVAL * 2).await;
 
     std::os::unix::fs::symlink("..2", server.file("..next")).unwrap();
     std::fs::rename(server.file("..next"), server.file("..data")).unwrap();
-    tokio::time::sleep(LOOK_INTERVAL * 2).await;
+    tokio::time::sleep(RELOAD_INTERVAL * 2).await;
     tokio::time::resume();
     let (port, _told) = server.serve().await;
     let client = Node::new(&after.keystore("x", "h"), &after.truststore(), "");
@@ -328,10 +328,10 @@ async fn a_dynamic_key_store_is_checked_first_and_used_at_once() {
     let (before, (configs, in_force)) = (node.stores.fingerprints(), watch::channel(Arc::new(node.config.clone())));
     tokio::spawn(node.stores.clone().keep_refreshing(in_force));
     node.stores.check(&node.config, &with("new.pem")).unwrap();
-    tokio::time::sleep(LOOK_INTERVAL / 10).await;
+    tokio::time::sleep(RELOAD_INTERVAL / 10).await;
     assert_eq!(node.stores.fingerprints(), before);
     configs.send_replace(Arc::new(with("new.pem")));
-    tokio::time::sleep(LOOK_INTERVAL / 10).await;
+    tokio::time::sleep(RELOAD_INTERVAL / 10).await;
     assert_ne!(node.stores.fingerprints(), before);
 }
 

@@ -37,7 +37,7 @@ impl Member {
         let mut failing_since = None;
         loop {
             // A member that has lost its partitions joins again only after they are released.
-            let may_beat = state.target.is_some() || !state.is_reading;
+            let may_heartbeat = state.target.is_some() || !state.is_reading;
             tokio::select! {
                 Some(command) = commands.recv() => match self.execute(command).await {
                     Next::GoOn => {}
@@ -48,7 +48,7 @@ impl Member {
                     }
                     Next::End => return,
                 },
-                () = tokio::time::sleep_until(due), if may_beat => {
+                () = tokio::time::sleep_until(due), if may_heartbeat => {
                     let pause = match self.step(&mut state).await {
                         Ok(pause) => {
                             failing_since = None;
@@ -72,7 +72,7 @@ impl Member {
         let Some(target) = &state.target else { return Ok(interval) };
         if state.is_reading {
             if state.owned != *target {
-                self.ask_for_release();
+                self.request_release();
             }
             return Ok(interval);
         }
@@ -102,7 +102,7 @@ impl Member {
         named.collect()
     }
 
-    /// Gives up the partitions unless the error is transient. Reports it if it is permanent or has lasted for `trouble_max`.
+    /// Gives up the partitions unless the error is transient. Reports it if it is permanent or has lasted for `retry_timeout`.
     fn on_failure(&mut self, state: &mut Reconciliation, error: ClientError, failing_since: &mut Option<Instant>) {
         self.coordinator.learn(&error);
         tracing::debug!(%error, "heartbeat");
@@ -111,9 +111,10 @@ impl Member {
             self.coordinator.reset_epoch();
             state.target = None;
             state.owned.clear();
-            self.ask_for_release();
+            self.request_release();
         }
-        let has_lasted = self.settings.consumer.trouble_max <= failing_since.get_or_insert_with(Instant::now).elapsed();
+        let has_lasted =
+            self.settings.consumer.retry_timeout <= failing_since.get_or_insert_with(Instant::now).elapsed();
         if !is_fenced && (!error.is_retriable() || has_lasted) {
             *failing_since = None;
             // Dropped if the caller has not received the previous error yet.

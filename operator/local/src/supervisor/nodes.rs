@@ -19,9 +19,9 @@ impl Supervisor {
     pub(super) fn observe(&mut self) -> Result<(), LocalError> {
         for ((namespace, pod), process) in &self.processes {
             let Some(namespace) = self.state.namespaces.get_mut(namespace) else { continue };
-            let status = process.standing().status();
+            let status = process.node_state().status();
             namespace.objects.update(&ObjectKind::Pod.named(pod), |body| body["status"] = status);
-            if process.standing().trouble.is_some() {
+            if process.node_state().trouble.is_some() {
                 // Another program may have taken a port since it was assigned.
                 let host = self.options.host;
                 namespace.keep_ports(|socket, port| {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_pki::{
-    Authority, Carried, Certificate, Identity, KeySize, Phase, Policy, PrivateKey, Renewal, Role, Secret, Term, Upkeep,
+    Authority, Carried, Certificate, Identity, KeySize, Phase, Policy, PrivateKey, Renewal, RenewalSettings, Role,
+    Secret, Term,
 };
 use ottla_vocabulary::time::Timestamp;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime, pem::PemObject};
@@ -29,7 +30,7 @@ struct Node {
 fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     let openssl = OpenSsl::new();
     let term = Term::new(365, 30).expect("Strimzi's defaults");
-    let upkeep = Upkeep { term, policy: Policy::ReplaceKey, window_open: true };
+    let renewal_settings = RenewalSettings { term, policy: Policy::ReplaceKey, window_open: true };
     // All nodes share one key: generating it is slow, and only the issuer matters.
     let node_key = PrivateKey::generate(KeySize::Node).expect("the system has random numbers");
     let start = |authority: &Authority, now| {
@@ -41,7 +42,7 @@ fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
         )
     };
     let renew = |authority: Authority, now| {
-        let renewal = authority.decide_renewal(&upkeep, now);
+        let renewal = authority.decide_renewal(&renewal_settings, now);
         let authority = authority.execute(&renewal, term, now, || PrivateKey::generate(KeySize::Authority));
         (renewal, authority.expect("it can be renewed").without_outdated(now))
     };

@@ -53,7 +53,7 @@ fn happen(cluster: &mut Cluster, event: Event, number: usize) {
         Event::RestartContainer(id) => cluster.restart_container(&format!("my-cluster-kafka-{id}")),
         Event::CloseWindow | Event::Nothing => {}
     }
-    cluster.upkeep.window_open = !matches!(event, Event::CloseWindow);
+    cluster.renewal_settings.window_open = !matches!(event, Event::CloseWindow);
 }
 
 proptest! {
@@ -78,7 +78,7 @@ proptest! {
             cluster.restart_one(number);
             cluster.check_mutual_trust();
         }
-        cluster.upkeep.window_open = true;
+        cluster.renewal_settings.window_open = true;
         cluster.settle();
         cluster.settle();
         prop_assert_eq!(cluster.certificates.data.len(), 1, "old certificates are gone in the end\n{}", &cluster.log);
@@ -98,10 +98,10 @@ proptest! {
         let wanted = Wanted { common_name: "my-cluster-kafka".to_owned(), names };
         let authority = cluster.authority();
         let signer = authority.signer(START).expect("a new authority can sign");
-        let identity = signer.issue(&wanted, quick_key()?, cluster.upkeep.term, START)?;
+        let identity = signer.issue(&wanted, quick_key()?, cluster.renewal_settings.term, START)?;
         prop_assert_eq!(&identity.chain[0].names, &wanted.names);
         let secret = identity.secret(Role::Cluster, "node", "node");
-        prop_assert_eq!(authority.decide_identity(&secret, "node", &wanted, &cluster.upkeep, START), None);
+        prop_assert_eq!(authority.decide_identity(&secret, "node", &wanted, &cluster.renewal_settings, START), None);
     }
 
     /// With any valid term, a new authority is not immediately due for renewal.
@@ -112,9 +112,9 @@ proptest! {
         let Ok(term) = term else { return Ok(()) };
         let mut cluster = Cluster::new(term, Policy::ReplaceKey);
         cluster.reconcile();
-        prop_assert_eq!(cluster.authority().decide_renewal(&cluster.upkeep, cluster.now), Renewal::Unneeded);
+        prop_assert_eq!(cluster.authority().decide_renewal(&cluster.renewal_settings, cluster.now), Renewal::Unneeded);
         cluster.now.0 += i64::from(validity) * DAY_MS;
-        prop_assert_ne!(cluster.authority().decide_renewal(&cluster.upkeep, cluster.now), Renewal::Unneeded);
+        prop_assert_ne!(cluster.authority().decide_renewal(&cluster.renewal_settings, cluster.now), Renewal::Unneeded);
     }
 
     /// Users provide Secrets. Whatever they contain, the operator must keep serving other clusters.
@@ -135,10 +135,10 @@ proptest! {
         let Ok(authority) = Authority::read(Role::Cluster, &cluster.certificates, &cluster.key, Vec::new()) else {
             return Ok(());
         };
-        let renewal = authority.decide_renewal(&cluster.upkeep, START);
+        let renewal = authority.decide_renewal(&cluster.renewal_settings, START);
         if let Ok(signer) = authority.signer(START) {
-            signer.issue(&wanted(&["node"]), quick_key()?, cluster.upkeep.term, START)?;
+            signer.issue(&wanted(&["node"]), quick_key()?, cluster.renewal_settings.term, START)?;
         }
-        authority.execute(&renewal, cluster.upkeep.term, START, quick_key)?;
+        authority.execute(&renewal, cluster.renewal_settings.term, START, quick_key)?;
     }
 }

@@ -17,16 +17,16 @@ fn an_authority_is_made_renewed_and_replaced() {
     };
     pass(&mut cluster, "A new cluster", 0);
     pass(&mut cluster, "Nothing is due yet", 334);
-    cluster.upkeep.window_open = false;
+    cluster.renewal_settings.window_open = false;
     pass(&mut cluster, "Due, outside of the maintenance window", 2);
-    cluster.upkeep.window_open = true;
+    cluster.renewal_settings.window_open = true;
     pass(&mut cluster, "In the window: a new certificate for the same key", 1);
 
     cluster.key.annotations.insert("strimzi.io/force-replace".to_owned(), "true".to_owned());
     cluster.add_node(2);
     pass(&mut cluster, "An administrator asks for a new key, and for a third node", 100);
 
-    cluster.upkeep.policy = Policy::ReplaceKey;
+    cluster.renewal_settings.policy = Policy::ReplaceKey;
     cluster.crashes = true;
     pass(&mut cluster, "The policy is now to replace the key, and the operator crashes half-way", 340);
     pass(&mut cluster, "The operator is back", 0);

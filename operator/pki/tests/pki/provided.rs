@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ottla_harness::java::{self, Jars};
-use ottla_pki::{Authority, Certificate, KeySize, Policy, PrivateKey, Role, Secret, Term, Upkeep};
+use ottla_pki::{Authority, Certificate, KeySize, Policy, PrivateKey, RenewalSettings, Role, Secret, Term};
 use ottla_vocabulary::time::Timestamp;
 
 use crate::openssl::OpenSsl;
@@ -46,7 +46,8 @@ fn a_company_s_authority_issues_certificates_that_clients_of_its_root_accept() {
     assert!(openssl.read("own.key").starts_with(b"-----BEGIN EC PARAMETERS"));
     let (root, issuing, own) = (openssl.read("root.crt"), openssl.read("ca.crt"), openssl.read("own.crt"));
     let now = soon_after(&issuing);
-    let upkeep = Upkeep { term: Term::new(365, 30).expect("valid"), policy: Policy::default(), window_open: true };
+    let renewal_settings =
+        RenewalSettings { term: Term::new(365, 30).expect("valid"), policy: Policy::default(), window_open: true };
 
     // The certificates in ca.crt, the key, the clients' truststore, and how many certificates a server sends.
     let cases = [
@@ -61,13 +62,14 @@ fn a_company_s_authority_issues_certificates_that_clients_of_its_root_accept() {
         let authority = Authority::read(Role::Cluster, &certificates, &keys, Vec::new()).expect("valid entries");
         let signer = authority.signer(now).expect("a usable authority");
         let wanted = wanted(&[HOST]);
-        let identity = signer.issue(&wanted, quick_key().expect("a key"), upkeep.term, now).expect("it can be signed");
+        let identity =
+            signer.issue(&wanted, quick_key().expect("a key"), renewal_settings.term, now).expect("it can be signed");
         assert_eq!(identity.chain.len(), sent, "{key}");
         let trusted = String::from_utf8_lossy(trusted);
         openssl.verify(&identity, &trusted, HOST, now).unwrap_or_else(|error| panic!("{key}: {error}"));
         openssl.verify(&identity, &trusted, "other.example.com", now).expect_err("it is not for that host");
         let held = identity.secret(Role::Cluster, "node", "node");
-        assert_eq!(authority.decide_identity(&held, "node", &wanted, &upkeep, now), None, "{key}");
+        assert_eq!(authority.decide_identity(&held, "node", &wanted, &renewal_settings, now), None, "{key}");
     }
 }
 

@@ -29,7 +29,7 @@ fn a_key_is_not_replaced_by_itself() {
     let cluster = running();
     let same = || Ok(PrivateKey::read(&cluster.key.data["ca.key"]).expect("it was just written"));
     let replace = Renewal::ReplaceKey(Cause::Requested);
-    let error = cluster.authority().execute(&replace, cluster.upkeep.term, cluster.now, same).err();
+    let error = cluster.authority().execute(&replace, cluster.renewal_settings.term, cluster.now, same).err();
     assert_eq!(error.expect("it is refused").to_string(), "cannot replace the CA key: the new key is the one in use");
 }
 
@@ -47,17 +47,21 @@ fn no_two_keys_share_a_subject() {
 #[test]
 fn what_is_about_to_expire_does_not_wait_for_a_maintenance_window() {
     let mut cluster = running();
-    cluster.upkeep.window_open = false;
+    cluster.renewal_settings.window_open = false;
     cluster.now.0 += 354 * DAY_MS;
-    assert!(matches!(cluster.authority().decide_renewal(&cluster.upkeep, cluster.now), Renewal::Postponed(..)));
+    assert!(matches!(
+        cluster.authority().decide_renewal(&cluster.renewal_settings, cluster.now),
+        Renewal::Postponed(..)
+    ));
     let (wanted, secret) = &cluster.nodes["my-cluster-kafka-0"];
-    let decide = |now| cluster.authority().decide_identity(secret, "my-cluster-kafka-0", wanted, &cluster.upkeep, now);
+    let decide =
+        |now| cluster.authority().decide_identity(secret, "my-cluster-kafka-0", wanted, &cluster.renewal_settings, now);
     assert_eq!(decide(cluster.now), None);
     let end = Timestamp(START.0 + 365 * DAY_MS);
     // In the last ten of the thirty days, the renewal no longer waits for a window, which may never open.
     for late in [Timestamp(START.0 + 355 * DAY_MS), end] {
         assert_eq!(decide(late), Some(Due::Expires(end)));
-        let renewal = cluster.authority().decide_renewal(&cluster.upkeep, late);
+        let renewal = cluster.authority().decide_renewal(&cluster.renewal_settings, late);
         assert_eq!(renewal, Renewal::RenewCertificate(Cause::Expires(end)));
     }
 }
@@ -65,12 +69,12 @@ fn what_is_about_to_expire_does_not_wait_for_a_maintenance_window() {
 #[test]
 fn a_replacement_that_drags_on_does_not_let_the_certificate_expire() {
     let mut cluster = running();
-    cluster.upkeep.policy = Policy::ReplaceKey;
+    cluster.renewal_settings.policy = Policy::ReplaceKey;
     let force = ("strimzi.io/force-replace".to_owned(), "true".to_owned());
     cluster.key.annotations.extend([force.clone()]);
     cluster.reconcile();
     cluster.key.annotations.extend([force]);
-    let decide = |cluster: &Cluster| cluster.authority().decide_renewal(&cluster.upkeep, cluster.now);
+    let decide = |cluster: &Cluster| cluster.authority().decide_renewal(&cluster.renewal_settings, cluster.now);
     // No pod has restarted since: a third key would leave none that all of them trust.
     assert_eq!(decide(&cluster), Renewal::Postponed(Cause::Requested, Wait::EarlierReplacement));
     cluster.now.0 += 340 * DAY_MS;
@@ -103,7 +107,7 @@ fn old_certificates_of_the_clients_authority_stay_until_they_expire() {
 #[test]
 fn a_user_replaces_an_authority_by_keeping_the_old_certificate_beside_it() {
     let old = running();
-    let mut new = Cluster::new(old.upkeep.term, Policy::RenewCertificate);
+    let mut new = Cluster::new(old.renewal_settings.term, Policy::RenewCertificate);
     new.reconcile();
     // As Strimzi documents it: the old certificate gets another name, and both generations are raised.
     let mut cluster = old;
@@ -115,7 +119,7 @@ fn a_user_replaces_an_authority_by_keeping_the_old_certificate_beside_it() {
 
     let decide = |cluster: &Cluster| {
         let (name, (wanted, secret)) = cluster.nodes.iter().next().expect("there are nodes");
-        cluster.authority().decide_identity(secret, name, wanted, &cluster.upkeep, cluster.now)
+        cluster.authority().decide_identity(secret, name, wanted, &cluster.renewal_settings, cluster.now)
     };
     assert_eq!((cluster.authority().phase(), decide(&cluster)), (Phase::Trust, None));
     while cluster.authority().phase() == Phase::Trust {
@@ -132,6 +136,6 @@ fn an_identity_of_two_parts_that_do_not_fit_is_replaced() {
     let mut secret = secret.clone();
     secret.data.insert(format!("{name}.key"), quick_key().expect("a key").pem().as_bytes().to_vec());
     let fault = Identity::read(Role::Cluster, &secret, name).expect_err("another key");
-    let due = cluster.authority().decide_identity(&secret, name, wanted, &cluster.upkeep, cluster.now);
+    let due = cluster.authority().decide_identity(&secret, name, wanted, &cluster.renewal_settings, cluster.now);
     assert_eq!(due, Some(Due::Unusable(fault)));
 }

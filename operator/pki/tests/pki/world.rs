@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use ottla_pki::{
-    Authority, Carried, Certificate, CryptoError, Identity, Policy, PrivateKey, Renewal, Role, Secret, Term, Upkeep,
-    Wanted,
+    Authority, Carried, Certificate, CryptoError, Identity, Policy, PrivateKey, Renewal, RenewalSettings, Role, Secret,
+    Term, Wanted,
 };
 use ottla_vocabulary::time::Timestamp;
 
@@ -33,7 +33,7 @@ pub(crate) struct Pod {
 
 pub(crate) struct Cluster {
     pub(crate) now: Timestamp,
-    pub(crate) upkeep: Upkeep,
+    pub(crate) renewal_settings: RenewalSettings,
     pub(crate) certificates: Secret,
     pub(crate) key: Secret,
     /// The names that each node should have, and its Secret.
@@ -48,7 +48,7 @@ impl Cluster {
     pub(crate) fn new(term: Term, policy: Policy) -> Cluster {
         Cluster {
             now: START,
-            upkeep: Upkeep { term, policy, window_open: true },
+            renewal_settings: RenewalSettings { term, policy, window_open: true },
             certificates: Secret::named("my-cluster-cluster-ca-cert"),
             key: Secret::named("my-cluster-cluster-ca"),
             nodes: BTreeMap::new(),
@@ -72,12 +72,13 @@ impl Cluster {
     /// Runs one pass of the operator.
     pub(crate) fn reconcile(&mut self) {
         let authority = self.authority();
-        let renewal = authority.decide_renewal(&self.upkeep, self.now);
+        let renewal = authority.decide_renewal(&self.renewal_settings, self.now);
         if renewal != Renewal::Unneeded {
             self.tell(&renewal.to_string());
         }
-        let authority =
-            authority.execute(&renewal, self.upkeep.term, self.now, quick_key).expect("keys can be generated");
+        let authority = authority
+            .execute(&renewal, self.renewal_settings.term, self.now, quick_key)
+            .expect("keys can be generated");
         let authority = authority.without_outdated(self.now);
         self.key = authority.key_secret();
         if std::mem::take(&mut self.crashes) {
@@ -94,12 +95,13 @@ impl Cluster {
 
         let signer = authority.signer(self.now).expect("an authority that was just renewed can sign");
         for (name, (wanted, secret)) in &mut self.nodes {
-            if let Some(due) = authority.decide_identity(secret, name, wanted, &self.upkeep, self.now) {
+            if let Some(due) = authority.decide_identity(secret, name, wanted, &self.renewal_settings, self.now) {
                 let key = quick_key().expect("the system has random numbers");
-                let identity = signer.issue(wanted, key, self.upkeep.term, self.now).expect("it can be signed");
+                let identity =
+                    signer.issue(wanted, key, self.renewal_settings.term, self.now).expect("it can be signed");
                 *secret = identity.secret(Role::Cluster, name, name);
                 assert_eq!(Identity::read(Role::Cluster, secret, name), Ok(identity));
-                assert_eq!(authority.decide_identity(secret, name, wanted, &self.upkeep, self.now), None);
+                assert_eq!(authority.decide_identity(secret, name, wanted, &self.renewal_settings, self.now), None);
                 self.log += &format!("{} {name} gets a new certificate because {due}\n", date(self.now));
             }
         }

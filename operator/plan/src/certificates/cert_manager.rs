@@ -94,7 +94,7 @@ impl Request<'_> {
         let Request { holder, wanted, term, held } = self;
         let key = ObjectKind::Certificate.named(holder);
         let certificate = inquiry.object(&key);
-        let trouble = certificate.and_then(trouble);
+        let issuance_failure = certificate.and_then(issuance_failure);
         if let Some(why) = inquiry.world.why_unreadable(&key) {
             // Report it once: the reason is the same for all holders.
             if certificates.requests.len() == 1 {
@@ -110,7 +110,8 @@ impl Request<'_> {
             return held;
         };
         let issued = secret.and_then(|secret| read(&secret, authority, wanted, now));
-        let reasons: Vec<&str> = issued.as_ref().err().into_iter().chain(&trouble).map(String::as_str).collect();
+        let reasons: Vec<&str> =
+            issued.as_ref().err().into_iter().chain(&issuance_failure).map(String::as_str).collect();
         let why = reasons.join("; ");
         let issuing = certificate.and_then(|body| condition(&body["status"], "Issuing"));
         let is_issuing = issuing.is_some_and(|issuing| issuing["status"] == "True");
@@ -168,11 +169,13 @@ fn read(secret: &Secret, authority: &Authority, wanted: &Wanted, now: Timestamp)
         return Err(format!("Secret {} does not exist yet", secret.name));
     }
     let issued = Identity::read_pair(secret, "tls.crt", "tls.key").map_err(|fault| fault.to_string())?;
-    authority.accept(issued, wanted, now).map_err(|unfit| format!("Secret {}, entry tls.crt: {unfit}", secret.name))
+    authority
+        .accept(issued, wanted, now)
+        .map_err(|unusable| format!("Secret {}, entry tls.crt: {unusable}", secret.name))
 }
 
 /// Returns why cert-manager does not issue a Certificate. After a failed renewal it is still `Ready`, and `Issuing` is false.
-fn trouble(certificate: &Value) -> Option<String> {
+fn issuance_failure(certificate: &Value) -> Option<String> {
     // With cert-manager's feature gate ServerSideApply, `Issuing` is also false after a success.
     let failed = |kind: &str| {
         condition(&certificate["status"], kind)

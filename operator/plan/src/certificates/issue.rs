@@ -5,10 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_pki::{Authority, Carried, Certificate, Due, Fault, Identity, KeySize, Role, Secret, Signer, Upkeep, Wanted};
+use ottla_pki::{
+    Authority, Carried, Certificate, Due, Fault, Identity, KeySize, RenewalSettings, Role, Secret, Signer, Wanted,
+};
 use ottla_vocabulary::Timestamp;
 
-use super::{CaState, Certificates, algorithm, cert_manager, complaint, remembered, stored, upkeep};
+use super::{CaState, Certificates, algorithm, cert_manager, complaint, remembered, renewal_settings, stored};
 use crate::accepted;
 use crate::addresses;
 use crate::finding::{Findings, Reason, Subject};
@@ -23,7 +25,7 @@ struct Issuer<'a> {
     cluster: &'a Cluster,
     inquiry: &'a Inquiry<'a>,
     now: Timestamp,
-    upkeep: Upkeep,
+    renewal_settings: RenewalSettings,
     authority: Option<&'a Authority>,
     /// The clients CA, if it can be read.
     clients: Option<&'a Authority>,
@@ -57,7 +59,7 @@ pub(super) fn to_all(
             (Some(&**authority), Some(authority.signer(now).map_err(|fault| fault.to_string())))
         }
     };
-    let upkeep = upkeep(cluster, Role::Cluster, now);
+    let renewal_settings = renewal_settings(cluster, Role::Cluster, now);
     let clients = match clients_ca {
         CaState::Whole(authority) => Some(&**authority),
         CaState::Nothing | CaState::Broken(_) => None,
@@ -66,7 +68,7 @@ pub(super) fn to_all(
         cluster,
         inquiry,
         now,
-        upkeep,
+        renewal_settings,
         authority,
         clients,
         awaits_hosts: hosts::is_awaited(cluster, inquiry.world),
@@ -223,9 +225,10 @@ impl Issuer<'_> {
             None => (None, Some(Due::Missing)),
             Some(Err(fault)) => (None, Some(Due::Unusable(fault))),
             Some(Ok(held)) => {
-                let due = self.authority.and_then(|ca| ca.decide_reissue(&held, wanted, &self.upkeep, self.now));
-                let is_unfit = !algorithm::fits(self.cluster, &held.key, present);
-                let due = due.or(is_unfit.then_some(Due::Key)).filter(|_| !self.must_keep(&held.chain[0]));
+                let due =
+                    self.authority.and_then(|ca| ca.decide_reissue(&held, wanted, &self.renewal_settings, self.now));
+                let is_unusable = !algorithm::fits(self.cluster, &held.key, present);
+                let due = due.or(is_unusable.then_some(Due::Key)).filter(|_| !self.must_keep(&held.chain[0]));
                 (Some(held), due)
             }
         };
@@ -235,7 +238,7 @@ impl Issuer<'_> {
                 Some(Ok(signer)) => {
                     let key = self.inquiry.private_key(holder, size)?;
                     certificates.issued.push(format!("a new certificate for {holder} because {due}"));
-                    let issued = signer.issue(wanted, key, self.upkeep.term, self.now);
+                    let issued = signer.issue(wanted, key, self.renewal_settings.term, self.now);
                     issued.map_err(|error| self.failures.push(format!("certificate of {holder}: {error}"))).ok()
                 }
                 Some(Err(_)) => {
@@ -252,7 +255,8 @@ impl Issuer<'_> {
                 }
             },
         };
-        let expires = identity.as_ref().map(|identity| self.upkeep.term.renewal_of(identity.chain[0].expires));
+        let expires =
+            identity.as_ref().map(|identity| self.renewal_settings.term.renewal_of(identity.chain[0].expires));
         certificates.is_due_at(expires);
         identity
     }

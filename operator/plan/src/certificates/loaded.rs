@@ -63,7 +63,7 @@ pub(crate) fn decide(
         if annotations.is_empty() {
             continue;
         }
-        let (is_renewed, new_key) = news(certificates, pod, pool.is_broker && checks_users);
+        let (is_renewed, new_key) = certificate_changes(certificates, pod, pool.is_broker && checks_users);
         let report = if is_renewed || new_key.is_some() {
             ask(cluster, pool, node, pod, inquiry)
         } else {
@@ -84,7 +84,7 @@ pub(crate) fn decide(
 }
 
 /// Returns whether a pod's own certificate was renewed, and which key replacement waits for the pod.
-fn news(certificates: &Certificates, pod: &Value, checks_users: bool) -> (bool, Option<RestartReason>) {
+fn certificate_changes(certificates: &Certificates, pod: &Value, checks_users: bool) -> (bool, Option<RestartReason>) {
     let present = annotations(pod);
     let of = |role| {
         (

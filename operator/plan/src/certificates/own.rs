@@ -18,7 +18,7 @@ use crate::question::Inquiry;
 use crate::status;
 
 /// The maximum number of hosts in a warning. A few are enough to show the problem.
-const HOSTS_TOLD_MAX: usize = 3;
+const HOSTS_LISTED_MAX: usize = 3;
 
 /// Finds the certificates, and closes the listeners that have none.
 pub(super) fn find(
@@ -66,7 +66,7 @@ fn check_names(cluster: &Cluster, listener: &Listener, findings: &mut Findings) 
     if missing.is_empty() {
         return;
     }
-    missing.truncate(HOSTS_TOLD_MAX);
+    missing.truncate(HOSTS_LISTED_MAX);
     let message = format!(
         "listener {}: clients connect to {}, for which the certificate in Secret {}, entry {}, is not valid; store one that \
          lists these hosts, or a name such as *.example.com that covers them",

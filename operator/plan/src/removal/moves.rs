@@ -19,7 +19,7 @@ pub(super) struct Moves {
     /// The new replicas of the partitions that start moving now, by leaving broker and partition.
     pub(super) targets: BTreeMap<NodeId, BTreeMap<String, Vec<NodeId>>>,
     /// For each leaving broker, a partition with more replicas than there will be brokers.
-    pub(super) homeless: BTreeMap<NodeId, String>,
+    pub(super) unplaceable: BTreeMap<NodeId, String>,
     /// For each leaving broker, a partition that cannot be copied, because no running broker has it in sync.
     pub(super) stranded: BTreeMap<NodeId, String>,
 }
@@ -47,12 +47,12 @@ pub(super) fn decide<T>(
         let is_internal = INTERNAL.contains(&partition.topic());
         let held = partition.replicas.iter().filter(|replica| leaving.contains_key(replica));
         for replica in held.filter(|_| !is_internal && !is_moving(partition)) {
-            moves.homeless.entry(*replica).or_insert_with(|| partition.name.clone());
+            moves.unplaceable.entry(*replica).or_insert_with(|| partition.name.clone());
         }
     }
     // A broker that cannot be drained keeps all of its replicas.
     let leaving: BTreeSet<NodeId> =
-        leaving.keys().copied().filter(|replica| !moves.homeless.contains_key(replica)).collect();
+        leaving.keys().copied().filter(|replica| !moves.unplaceable.contains_key(replica)).collect();
     // Moves that cannot finish do not count against the limit.
     let stuck = partitions.iter().filter(|partition| is_moving(partition) && is_stranded(partition)).count();
     let room = MOVING_MAX.saturating_sub(moving.len() - stuck);
@@ -152,9 +152,9 @@ mod tests {
         let members = brokers(&["a", "a", "a"], &[2]);
         // An earlier release may have tried to move them.
         for moving in [BTreeSet::new(), (0..MOVING_MAX).map(|number| format!("lost-{number}")).collect()] {
-            let Moves { targets, homeless, stranded } = moves_beside(moving, &partitions, &[2], &members);
+            let Moves { targets, unplaceable, stranded } = moves_beside(moving, &partitions, &[2], &members);
             assert_eq!(targets[&NodeId(2)], [("t-0".to_owned(), ids(&[1, 0]))].into());
-            assert_eq!((homeless, &*stranded[&NodeId(2)]), (BTreeMap::new(), "lost-0"));
+            assert_eq!((unplaceable, &*stranded[&NodeId(2)]), (BTreeMap::new(), "lost-0"));
         }
     }
 
@@ -162,12 +162,16 @@ mod tests {
     fn only_internal_topics_lose_replicas() {
         let partitions = [partition("t-0", &[0, 1, 2]), partition("__consumer_offsets-7", &[2, 1, 0])];
         let members = brokers(&["a", "a", "a"], &[]);
-        let Moves { targets, homeless, .. } = moves(&partitions, &[2], &members);
-        assert_eq!((targets, &*homeless[&NodeId(2)]), (BTreeMap::new(), "t-0"), "a broker that stays keeps all it has");
+        let Moves { targets, unplaceable, .. } = moves(&partitions, &[2], &members);
+        assert_eq!(
+            (targets, &*unplaceable[&NodeId(2)]),
+            (BTreeMap::new(), "t-0"),
+            "a broker that stays keeps all it has"
+        );
         let several = moves(&[partition("t-0", &[2, 1, 0]), partition("u-0", &[2])], &[1, 2], &members);
-        assert_eq!((several.targets.len(), several.homeless.len()), (0, 2));
-        let Moves { targets, homeless, .. } = moves(&partitions[1..], &[2], &members);
+        assert_eq!((several.targets.len(), several.unplaceable.len()), (0, 2));
+        let Moves { targets, unplaceable, .. } = moves(&partitions[1..], &[2], &members);
         assert_eq!(targets[&NodeId(2)], [("__consumer_offsets-7".to_owned(), ids(&[1, 0]))].into());
-        assert_eq!(homeless, BTreeMap::new());
+        assert_eq!(unplaceable, BTreeMap::new());
     }
 }

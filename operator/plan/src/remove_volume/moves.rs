@@ -15,7 +15,7 @@ pub(super) struct Moves {
     /// The replicas that start moving now, by target directory.
     pub(super) targets: BTreeMap<String, BTreeSet<String>>,
     /// A replica that fits into no directory, with its size in bytes.
-    pub(super) homeless: Option<(String, u64)>,
+    pub(super) unplaceable: Option<(String, u64)>,
 }
 
 /// Decides which replicas move now. Each goes to the directory with the most free space.
@@ -44,11 +44,11 @@ pub(super) fn decide(from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> 
                 *room -= bytes;
                 moves.targets.entry((*path).clone()).or_default().insert((*name).clone());
             }
-            None => moves.homeless = Some(((*name).clone(), *bytes)),
+            None => moves.unplaceable = Some(((*name).clone(), *bytes)),
         }
     }
     // Space may become available when the current moves finish.
-    moves.homeless = moves.homeless.filter(|_| under_way == 0 && moves.targets.is_empty());
+    moves.unplaceable = moves.unplaceable.filter(|_| under_way == 0 && moves.targets.is_empty());
     moves
 }
 
@@ -90,12 +90,12 @@ mod tests {
     fn a_full_disk_takes_nothing_and_what_moves_already_is_left_alone() {
         let from = directory("a", 0, &[("t-0", 300), ("t-1", 200)], &[]);
         let full = directory("b", 250, &[], &[]);
-        assert_eq!(decide(&[&from], &[&full]).homeless, Some(("t-1".to_owned(), 200)));
+        assert_eq!(decide(&[&from], &[&full]).unplaceable, Some(("t-1".to_owned(), 200)));
         let taking = directory("b", 450, &[], &[("t-0", 100)]);
         let moves = decide(&[&from], &[&taking]);
-        assert_eq!((moves.left, targets(&moves), moves.homeless), (2, vec![], None), "200 bytes are still to come");
+        assert_eq!((moves.left, targets(&moves), moves.unplaceable), (2, vec![], None), "200 bytes are still to come");
         let cordoned = ObservedDirectory { is_cordoned: true, ..directory("c", 900, &[], &[]) };
-        assert!(decide(&[&from], &[&cordoned]).homeless.is_some());
+        assert!(decide(&[&from], &[&cordoned]).unplaceable.is_some());
     }
 
     #[test]

@@ -15,8 +15,9 @@ const HOST: &str = "OTTLA_MACHINE_ADDRESS";
 /// Returns the listeners that advertise the machine's address.
 fn listeners<'a>(cluster: &'a Cluster, pool: &'a Pool) -> impl Iterator<Item = &'a Listener> {
     let needs_host = |listener: &&Listener| {
-        let is_told = |node: &Node| listener.advertised.get(&node.id).is_some_and(|told| told.host.is_some());
-        listener.kind == ListenerType::NodePort && pool.is_broker && !pool.nodes.iter().all(is_told)
+        let is_advertised =
+            |node: &Node| listener.advertised.get(&node.id).is_some_and(|announced| announced.host.is_some());
+        listener.kind == ListenerType::NodePort && pool.is_broker && !pool.nodes.iter().all(is_advertised)
     };
     cluster.listeners.iter().filter(needs_host)
 }

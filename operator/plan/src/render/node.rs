@@ -71,7 +71,7 @@ pub struct Liveness {
 
 /// The observed state of a node that runs as a process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
+pub struct NodeState {
     /// Whether its disks were formatted.
     pub is_formatted: bool,
     /// Whether it is ready.
@@ -193,7 +193,7 @@ impl WantedNode {
     }
 }
 
-impl Standing {
+impl NodeState {
     /// Returns the equivalent pod status.
     pub fn status(&self) -> Value {
         let is_ready = if self.is_ready { "True" } else { "False" };

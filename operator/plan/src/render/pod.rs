@@ -123,7 +123,7 @@ fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
         PodVolume { secret: Some(certificates), ..named(CERTIFICATES_VOLUME) },
         PodVolume { empty_dir: Some(tmp), ..named(TMP_VOLUME) },
     ];
-    volumes.extend(facts(cluster, pool));
+    volumes.extend(downward_api_volume(cluster, pool));
     for volume in &pool.storage.volumes {
         // The StatefulSet controller adds the volumes for claims, named after their templates.
         if let VolumeSource::Ephemeral { size_limit } = &volume.source {
@@ -135,7 +135,7 @@ fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
 }
 
 /// Returns the downward API volume through which a scheduled pod learns its rack and its machine's address.
-fn facts(cluster: &Cluster, pool: &Pool) -> Option<PodVolume> {
+fn downward_api_volume(cluster: &Cluster, pool: &Pool) -> Option<PodVolume> {
     let files: Vec<_> = rack::file(cluster, pool).into_iter().chain(host::files(cluster, pool)).collect();
     let source = DownwardAPIVolumeSource { items: Some(files).filter(|files| !files.is_empty()), default_mode: None };
     source.items.is_some().then(|| PodVolume {
@@ -160,7 +160,7 @@ fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
     // Only this container gets the certificates: formatting needs no key.
     let mounts = common.volume_mounts.get_or_insert_default();
     mounts.insert(1, mount(CERTIFICATES_VOLUME, CERTIFICATES_PATH, true));
-    mounts.extend(facts(cluster, pool).map(|volume| mount(&volume.name, rack::POD_PATH, true)));
+    mounts.extend(downward_api_volume(cluster, pool).map(|volume| mount(&volume.name, rack::POD_PATH, true)));
     common.env.get_or_insert_default().extend(host::variable(cluster, pool));
     let metrics = format!("0.0.0.0:{}", names::METRICS_PORT);
     let mut arguments = vec!["--config".to_owned(), config_file(pool), "--metrics".to_owned(), metrics];
@@ -269,7 +269,7 @@ fn common(cluster: &Cluster, pool: &Pool, template: &ContainerTemplate, settings
 /// start.
 fn startup_probe() -> Probe {
     Probe {
-        http_get: Some(ask("/healthz")),
+        http_get: Some(http_get_action("/healthz")),
         timeout_seconds: Some(5),
         period_seconds: Some(1),
         failure_threshold: Some(STARTUP_SECONDS_MAX),
@@ -278,7 +278,7 @@ fn startup_probe() -> Probe {
 }
 
 /// Returns a request to the node's HTTP endpoint.
-fn ask(path: &str) -> HTTPGetAction {
+fn http_get_action(path: &str) -> HTTPGetAction {
     HTTPGetAction {
         path: Some(path.to_owned()),
         port: IntOrString::String(names::METRICS_PORT_NAME.to_owned()),
@@ -290,7 +290,7 @@ fn ask(path: &str) -> HTTPGetAction {
 /// Returns a probe. The user's values override the defaults, which suit a node that starts within a second.
 fn probe(path: &str, laid: &Probe) -> Probe {
     Probe {
-        http_get: Some(ask(path)),
+        http_get: Some(http_get_action(path)),
         initial_delay_seconds: laid.initial_delay_seconds,
         timeout_seconds: laid.timeout_seconds.or(Some(5)),
         period_seconds: laid.period_seconds.or(Some(if path == "/readyz" { 1 } else { 10 })),

@@ -168,7 +168,7 @@ fn advertised(cluster: &Cluster, listener: &Listener, id: &str, pod: &str) -> Op
 /// Returns the wanted `advertised.listeners` of a running broker, with its machine's address filled in for node ports.
 /// Returns `None` until the pod is annotated with that address.
 pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running: &Value) -> Option<String> {
-    let told = sockets(cluster, pool, &node.id.to_string(), &node.pod).into_iter().map(|socket| {
+    let announced = sockets(cluster, pool, &node.id.to_string(), &node.pod).into_iter().map(|socket| {
         let Socket { name, mut advertised, .. } = socket;
         if advertised.starts_with(':') {
             let listener = cluster.listeners.iter().find(|listener| listener.identifier() == name)?;
@@ -176,7 +176,7 @@ pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running
         }
         Some(format!("{name}://{advertised}"))
     });
-    Some(told.collect::<Option<Vec<_>>>()?.join(","))
+    Some(announced.collect::<Option<Vec<_>>>()?.join(","))
 }
 
 /// Returns the addresses of all controllers.

@@ -6,7 +6,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::{KafkaUser, Kind};
-use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, Role, Secret, Term, Upkeep};
+use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, RenewalSettings, Role, Secret, Term};
 use ottla_vocabulary::Timestamp;
 
 use super::Inputs;
@@ -59,12 +59,12 @@ pub(super) fn with_certificate(
     let is_held = stored.data.contains_key(&format!("{IDENTITY}.crt"));
     let held = is_held.then(|| Identity::read(Role::Clients, stored, IDENTITY));
     let window_open = window::allows_maintenance(&around.controller.maintenance, now);
-    let upkeep = Upkeep { term, policy: Policy::default(), window_open };
+    let renewal_settings = RenewalSettings { term, policy: Policy::default(), window_open };
     let (held, due) = match held {
         None => (None, Some(Due::Missing)),
         Some(Err(fault)) => (None, Some(Due::Unusable(fault))),
         Some(Ok(held)) => {
-            let due = around.clients_ca.authority().and_then(|ca| ca.decide_user(&held, name, &upkeep, now));
+            let due = around.clients_ca.authority().and_then(|ca| ca.decide_user(&held, name, &renewal_settings, now));
             (Some(held), if is_renewal_requested(stored) { Some(Due::Requested) } else { due })
         }
     };

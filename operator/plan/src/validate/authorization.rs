@@ -93,8 +93,8 @@ fn by_service(class: &str, mut service: Service<'_>, findings: &mut Findings) ->
                 findings.warn(&Subject::Kafka, Reason::Configuration, message);
             }
         }
-        Err(complaint) => {
-            let message = service.translate(&complaint.message).unwrap_or(complaint.message);
+        Err(problem) => {
+            let message = service.translate(&problem.message).unwrap_or(problem.message);
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
             return Authorization::default();
         }

@@ -184,16 +184,16 @@ pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
         Ok((_, warnings)) => {
             for warning in warnings.into_iter().filter(|warning| is_given(&warning.key)) {
                 let message = format!("{} {}", path(&warning.key), warning.message);
-                match is_needless(&warning.key) {
+                match is_inapplicable(&warning.key) {
                     true => findings.note(&Subject::Kafka, message),
                     false => findings.warn(&Subject::Kafka, Reason::Configuration, message),
                 }
             }
         }
         Err(errors) => {
-            for complaint in errors.0 {
-                let ConfigError { key, .. } = &complaint;
-                findings.refuse(&Subject::Kafka, &path(key), format!("is refused by brokers: {complaint}"));
+            for problem in errors.0 {
+                let ConfigError { key, .. } = &problem;
+                findings.refuse(&Subject::Kafka, &path(key), format!("is refused by brokers: {problem}"));
             }
         }
     }
@@ -207,15 +207,15 @@ fn take_placeholders(properties: &mut Properties) -> Vec<String> {
     if !keys.is_empty()
         && let Err(errors) = ottla_config::BrokerConfig::load(properties)
     {
-        for complaint in errors.0.iter().filter(|complaint| keys.contains(&complaint.key)) {
-            properties.remove(&complaint.key);
+        for problem in errors.0.iter().filter(|problem| keys.contains(&problem.key)) {
+            properties.remove(&problem.key);
         }
     }
     keys
 }
 
 /// Returns whether a key configures something that our brokers do not have, such as network threads.
-fn is_needless(key: &str) -> bool {
+fn is_inapplicable(key: &str) -> bool {
     let base = layers::listener_key(key).map_or(key, |(_, base)| base);
     catalogue::broker_key(base).is_some_and(|row| matches!(row.support, Support::NoEffect(_)))
 }

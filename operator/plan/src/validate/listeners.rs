@@ -354,8 +354,8 @@ fn read_limits(configuration: &Place<'_>, findings: &mut Findings) -> BTreeMap<S
                 }
                 limits.insert(key.to_owned(), number.to_string());
             }
-            Err(complaint) => {
-                findings.refuse(&Subject::Kafka, place.path(), format!("is refused by brokers: {complaint}"));
+            Err(problem) => {
+                findings.refuse(&Subject::Kafka, place.path(), format!("is refused by brokers: {problem}"));
             }
         }
     }

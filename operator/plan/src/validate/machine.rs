@@ -27,14 +27,14 @@ pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findi
         let others = configuration.filter(|(key, _)| !is_of_broker(key));
         paths.extend(others.map(|(key, _)| path.field("configuration").field(key)));
     }
-    tell(&Subject::Kafka, &paths, findings);
+    report_paths(&Subject::Kafka, &paths, findings);
     for pool in pools {
         let paths = of_nodes(&pool.spec, &super::field(&["spec"]));
-        tell(&Subject::Pool(pool.name().to_owned()), &paths, findings);
+        report_paths(&Subject::Pool(pool.name().to_owned()), &paths, findings);
     }
 }
 
-fn tell(subject: &Subject, paths: &[Path], findings: &mut Findings) {
+fn report_paths(subject: &Subject, paths: &[Path], findings: &mut Findings) {
     if paths.is_empty() {
         return;
     }

@@ -24,7 +24,7 @@ const REASONS: &[(&str, &str)] = &[
 
 /// Reasons why fields are unnecessary: their purpose is met anyway or does not exist here. They are common in Strimzi
 /// manifests, and get a note rather than a warning.
-const NEEDLESS: &[(&str, &str)] = &[
+const INAPPLICABLE: &[(&str, &str)] = &[
     ("spec.zookeeper", "no ZooKeeper is run: the brokers keep their metadata themselves"),
     ("spec.jmxTrans", "metrics are served to Prometheus by the brokers themselves"),
     ("spec.kafka.jvmOptions", "the brokers have no Java virtual machine"),
@@ -63,7 +63,7 @@ pub(super) fn report(document: &Document<'_>, subject: &Subject, findings: &mut 
         let find = |table: &'static [(&str, &str)]| {
             table.iter().filter(|(beginning, _)| begins(&text, beginning)).max_by_key(|(beginning, _)| beginning.len())
         };
-        match (find(REASONS), find(NEEDLESS)) {
+        match (find(REASONS), find(INAPPLICABLE)) {
             (None, Some((_, why))) => findings.note(subject, format!("{text} is not needed: {why}")),
             (reason, _) => {
                 let why = reason.map_or("it is not built yet", |(_, why)| why);

@@ -24,8 +24,8 @@ pub(crate) fn read(
     let section = spec.field("entityOperator").field("userOperator");
     let section = Some(section).filter(Place::is_present)?.enter();
     // Errors in `clientsCa` and the maintenance windows are reported where the CAs are read.
-    let said = &mut Findings::default();
-    let clients_ca = authority::read(&spec.field("clientsCa"), said);
+    let reported = &mut Findings::default();
+    let clients_ca = authority::read(&spec.field("clientsCa"), reported);
     let authorization = &kafka.spec["kafka"]["authorization"];
     Some(UserController {
         namespace: watched_namespace(kafka, &section, "users", settings, findings),
@@ -38,7 +38,7 @@ pub(crate) fn read(
         term: clients_ca.term,
         trust: BTreeSet::new(),
         has_external_ca: clients_ca.cert_manager.is_some(),
-        maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), said),
+        maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), reported),
     })
 }
 

@@ -43,10 +43,10 @@ impl Origin {
     pub(super) async fn read(context: &Context, cluster: &Key, namespace: &str) -> Result<Option<Origin>, Error> {
         let kafkas: Api<CompactKafka> = Api::namespaced(context.client.clone(), &cluster.0);
         let kafka =
-            standing(kafkas.get(&cluster.1).await).attempt(|| format!("read Kafka {}/{}", cluster.0, cluster.1))?;
+            live_uid(kafkas.get(&cluster.1).await).attempt(|| format!("read Kafka {}/{}", cluster.0, cluster.1))?;
         let definitions: Api<CustomResourceDefinition> = Api::all(context.client.clone());
         let name = format!("{}.{GROUP}", Kind::KafkaTopic.plural());
-        let definition = match standing(definitions.get_metadata(&name).await) {
+        let definition = match live_uid(definitions.get_metadata(&name).await) {
             // Not every installation grants this permission.
             Err(error) if is_forbidden(&error) => Some(String::new()),
             definition => definition.attempt(|| format!("read the definition {name}"))?,
@@ -61,14 +61,14 @@ impl Origin {
 pub(super) async fn is_staying(context: &Context, namespace: &str) -> Result<bool, Error> {
     let namespaces: Api<Namespace> = Api::all(context.client.clone());
     let found: kube::Result<PartialObjectMeta<Namespace>> = namespaces.get_metadata(namespace).await;
-    match standing(found) {
+    match live_uid(found) {
         Err(error) if is_forbidden(&error) => Ok(false),
         found => Ok(found.attempt(|| format!("read the namespace {namespace}"))?.is_some()),
     }
 }
 
 /// Returns the uid of an object if it exists and is not being deleted.
-fn standing<K: Resource>(found: kube::Result<K>) -> kube::Result<Option<String>> {
+fn live_uid<K: Resource>(found: kube::Result<K>) -> kube::Result<Option<String>> {
     match found {
         Ok(object) if object.meta().deletion_timestamp.is_some() => Ok(None),
         Ok(object) => Ok(Some(object.uid().unwrap_or_default())),

@@ -234,7 +234,7 @@ fn check(context: &Context<'_>, resource: &Resource, after: impl FnOnce() -> Che
         // Another broker forwarded its own settings, after validating them against its configuration file.
         ResourceType::BROKER if context.is_at_controller() && check_own(context, &resource.name).is_err() => {
             let refuse = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
-            validate_dynamic_configs(&after()?, Scope::Broker).map_err(|complaint| refuse(complaint.message))
+            validate_dynamic_configs(&after()?, Scope::Broker).map_err(|problem| refuse(problem.message))
         }
         ResourceType::BROKER => {
             check_own(context, &resource.name)?;
@@ -274,7 +274,7 @@ pub(super) fn check_broker(
     mut after: Properties,
 ) -> Checked<BrokerConfig> {
     let refuse = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
-    validate_dynamic_configs(&after, scope).map_err(|complaint| refuse(complaint.message))?;
+    validate_dynamic_configs(&after, scope).map_err(|problem| refuse(problem.message))?;
     let config = context.view.config;
     let in_force = match scope {
         Scope::Cluster => &config.layers.cluster,
@@ -290,10 +290,10 @@ pub(super) fn check_broker(
         Scope::Broker => (config.layers.cluster.clone(), after),
     };
     let (changed, _warnings) = config.with_dynamic(cluster, broker).map_err(|errors| {
-        let first = errors.0.into_iter().next().map(|complaint| complaint.message);
+        let first = errors.0.into_iter().next().map(|problem| problem.message);
         refuse(first.unwrap_or_else(|| "Invalid dynamic configuration".to_owned()))
     })?;
-    config.listeners.check_change(&changed.listeners).map_err(|complaint| refuse(complaint.message))?;
+    config.listeners.check_change(&changed.listeners).map_err(|problem| refuse(problem.message))?;
     Ok(changed)
 }
 

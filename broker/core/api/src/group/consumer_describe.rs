@@ -16,7 +16,7 @@ use super::{GroupReply, Groups, check_consumer_groups, named, shortened};
 use crate::answer::{Answered, Failure, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, OPERATIONS_NOT_ASKED};
+use crate::context::{Context, OPERATIONS_OMITTED};
 use crate::response::Encoded;
 
 /// The member types of KIP-1099.
@@ -40,7 +40,7 @@ pub(crate) fn handle<F: Files>(
         return answer(context, groups, operations, Vec::new()).map(now::<F>);
     }
     let questions = asked.into_iter().map(|group| (group.clone(), Request::ConsumerDescribe { group }));
-    apis.ask_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
+    apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
 }
 
 fn answer(
@@ -66,7 +66,7 @@ fn answer(
                 authorized_operations: if operations {
                     context.operations_on(Resource::Group(&id))
                 } else {
-                    OPERATIONS_NOT_ASKED
+                    OPERATIONS_OMITTED
                 },
                 group_id: id.into(),
                 ..Default::default()

@@ -38,8 +38,8 @@ pub(crate) fn handle<F: Files>(
     let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
     let partition = partitions(context.view.image)(&heartbeat.group);
     let reply = async move {
-        let ask = |heartbeat| this.node.groups.handle(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)));
-        let reply = ask(heartbeat.clone()).await;
+        let call = |heartbeat| this.node.groups.handle(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)));
+        let reply = call(heartbeat.clone()).await;
         let Ok(Reply::ConsumerHeartbeat(Answer::Resolve(pattern))) = reply else { return Ok(reply) };
         let image = this.node.image();
         let image_end = image.end;
@@ -52,7 +52,7 @@ pub(crate) fn handle<F: Files>(
             resolved
         };
         Ok(match resolved {
-            Ok(resolved) => ask(Heartbeat { resolved: Some(resolved), ..heartbeat }).await,
+            Ok(resolved) => call(Heartbeat { resolved: Some(resolved), ..heartbeat }).await,
             Err(refusal) => Ok(refused(refusal)),
         })
     };

@@ -26,7 +26,7 @@ pub(crate) fn handle<F: Files>(
         return answer(context, groups, Vec::new()).map(now::<F>);
     }
     let questions = asked.into_iter().map(|group| (group.clone(), Request::Delete { group }));
-    apis.ask_groups(context, questions, |context, replies| answer(context, groups, replies))
+    apis.call_groups(context, questions, |context, replies| answer(context, groups, replies))
 }
 
 fn answer(context: &Context<'_>, groups: Groups, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {

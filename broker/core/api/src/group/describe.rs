@@ -12,7 +12,7 @@ use super::{GroupReply, Groups, named};
 use crate::answer::{Answered, Failure, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
-use crate::context::{Context, OPERATIONS_NOT_ASKED};
+use crate::context::{Context, OPERATIONS_OMITTED};
 use crate::response::Encoded;
 
 /// The first version in which a missing group is an error. Earlier versions report it as Dead.
@@ -30,7 +30,7 @@ pub(crate) fn handle<F: Files>(
         return answer(context, groups, operations, Vec::new()).map(now::<F>);
     }
     let questions = asked.into_iter().map(|group| (group.clone(), Request::Describe { group }));
-    apis.ask_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
+    apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
 }
 
 fn answer(
@@ -65,14 +65,14 @@ fn describe<'a>(
     let found = match reply {
         Ok(found) => found,
         Err(code) => {
-            let (group_id, authorized_operations) = (id.into(), OPERATIONS_NOT_ASKED);
+            let (group_id, authorized_operations) = (id.into(), OPERATIONS_OMITTED);
             return DescribedGroup { error_code: code.code(), group_id, authorized_operations, ..Default::default() };
         }
     };
     let is_missing = found.error == ErrorCode::GroupIdNotFound;
-    let tells_missing = is_missing && GROUP_NOT_FOUND <= context.version();
+    let reports_missing = is_missing && GROUP_NOT_FOUND <= context.version();
     let reason = if found.is_other_type { "is not a classic group" } else { "not found" };
-    let error = if is_missing && !tells_missing { ErrorCode::None } else { found.error };
+    let error = if is_missing && !reports_missing { ErrorCode::None } else { found.error };
     let members = found.members.into_iter().map(|member| DescribedGroupMember {
         member_id: member.member.to_string().into(),
         group_instance_id: member.instance.map(Into::into),
@@ -82,10 +82,10 @@ fn describe<'a>(
         member_assignment: member.assignment.into(),
     });
     let authorized_operations =
-        if operations && !tells_missing { context.operations_on(Resource::Group(&id)) } else { OPERATIONS_NOT_ASKED };
+        if operations && !reports_missing { context.operations_on(Resource::Group(&id)) } else { OPERATIONS_OMITTED };
     DescribedGroup {
         error_code: error.code(),
-        error_message: tells_missing.then(|| format!("Group {id} {reason}.").into()),
+        error_message: reports_missing.then(|| format!("Group {id} {reason}.").into()),
         group_state: found.state.into(),
         protocol_type: found.protocol_type.into(),
         protocol_data: found.protocol.into(),

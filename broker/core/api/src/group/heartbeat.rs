@@ -30,7 +30,7 @@ pub(crate) fn handle<F: Files>(
         instance: request.group_instance_id.as_deref().map(str::to_owned),
         generation: request.generation_id,
     };
-    apis.ask_group(context, &group, Request::Heartbeat(who), answer)
+    apis.call_group(context, &group, Request::Heartbeat(who), answer)
 }
 
 fn answer(context: &Context<'_>, reply: GroupReply) -> Result<Encoded, Failure> {

@@ -38,7 +38,7 @@ pub(crate) fn handle<F: Files>(
     let join = Join {
         group: group.clone(),
         member: member.clone(),
-        asks_for_id_first: 4 <= context.version() && instance.is_none(),
+        requires_member_id: 4 <= context.version() && instance.is_none(),
         instance,
         client_id: context.client_id.unwrap_or_default().to_owned(),
         client_host: format!("/{}", context.peer.address.ip()),
@@ -49,7 +49,7 @@ pub(crate) fn handle<F: Files>(
         can_skip_assignment: 9 <= context.version(),
         unique: String::new(), // the coordinator fills in a random value
     };
-    apis.ask_group(context, &group, Request::Join(join), |context, reply| answer(context, member, reply))
+    apis.call_group(context, &group, Request::Join(join), |context, reply| answer(context, member, reply))
 }
 
 fn answer(context: &Context<'_>, member: MemberId, reply: GroupReply) -> Result<Encoded, Failure> {

@@ -39,7 +39,7 @@ pub(crate) fn handle<F: Files>(
         members.collect()
     };
     let group = GroupId::new(&request.group_id);
-    apis.ask_group(context, &group, Request::Leave { group: group.clone(), members }, answer)
+    apis.call_group(context, &group, Request::Leave { group: group.clone(), members }, answer)
 }
 
 fn answer(context: &Context<'_>, reply: GroupReply) -> Result<Encoded, Failure> {

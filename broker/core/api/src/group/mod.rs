@@ -42,7 +42,7 @@ type GroupReply = Result<Reply, ErrorCode>;
 
 impl<F: Files> Apis<F> {
     /// Sends a request to a group's coordinator, and answers with its reply.
-    fn ask_group(
+    fn call_group(
         self: &Arc<Self>,
         context: &Context<'_>,
         group: &GroupId,
@@ -55,7 +55,7 @@ impl<F: Files> Apis<F> {
 
     /// Sends requests to the coordinators of several groups, and answers with their replies in the same order. The
     /// requests are built lazily, because there may be very many.
-    fn ask_groups(
+    fn call_groups(
         self: &Arc<Self>,
         context: &Context<'_>,
         questions: impl Iterator<Item = (GroupId, Request)> + Send + 'static,

@@ -116,7 +116,7 @@ pub(crate) fn handle<F: Files>(
         is_transactional: false,
         offsets,
     };
-    apis.ask_group(context, &group, Request::OffsetCommit(commit), |context, reply| answer(context, topics, reply))
+    apis.call_group(context, &group, Request::OffsetCommit(commit), |context, reply| answer(context, topics, reply))
 }
 
 /// Returns how long to retain the offsets. A negative value selects the broker's default.

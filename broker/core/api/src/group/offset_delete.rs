@@ -48,7 +48,7 @@ pub(crate) fn handle<F: Files>(
     context.ensure_decided()?;
     let group = GroupId::new(&request.group_id);
     let request = Request::OffsetDelete { group: group.clone(), partitions: wanted };
-    apis.ask_group(context, &group, request, |context, reply| answer(context, topics, reply))
+    apis.call_group(context, &group, request, |context, reply| answer(context, topics, reply))
 }
 
 fn answer(context: &Context<'_>, topics: Topics, reply: GroupReply) -> Result<Encoded, Failure> {

@@ -79,7 +79,7 @@ pub(crate) fn handle<F: Files>(
             (partitions.map(Vec::from), requester.map_or(ADMINISTRATOR, |requester| *requester));
         (group.clone(), Request::OffsetFetch { group, partitions, require_stable, member, epoch })
     });
-    apis.ask_groups(context, questions, |context, replies| answer(context, groups, replies))
+    apis.call_groups(context, questions, |context, replies| answer(context, groups, replies))
 }
 
 /// Returns the groups of the request, and the queries for those that the peer may describe.

@@ -46,7 +46,7 @@ pub(crate) fn handle<F: Files>(
         protocol_name: request.protocol_name.as_deref().map(str::to_owned),
         assignments: assignments.collect(),
     };
-    apis.ask_group(context, &group, Request::Sync(sync), answer)
+    apis.call_group(context, &group, Request::Sync(sync), answer)
 }
 
 fn answer(context: &Context<'_>, reply: GroupReply) -> Result<Encoded, Failure> {

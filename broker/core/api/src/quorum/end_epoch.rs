@@ -37,10 +37,10 @@ pub(crate) fn handle<F: Files>(
     successors.extend(asked.preferred_successors.iter().map(|id| ReplicaKey::new(NodeId(id), Uuid::ZERO)));
     let (leader, epoch) = (NodeId(asked.leader_id), LeaderEpoch(asked.leader_epoch));
     let event = Event::EndEpochRequest { leader, epoch, successors };
-    let Some(Answer::Epoch(standing, refusal)) = controller.on_event(context.view.config, event, context.now) else {
+    let Some(Answer::Epoch(epoch_state, refusal)) = controller.on_event(context.view.config, event, context.now) else {
         return Err(Failure::NoController);
     };
-    let (leader_id, leader_epoch) = leader_and_epoch(standing);
+    let (leader_id, leader_epoch) = leader_and_epoch(epoch_state);
     let partition = PartitionData { partition_index: 0, error_code: code_of(refusal), leader_id, leader_epoch };
     let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![partition].into() };
     let endpoint = leader_endpoint(controller, context);

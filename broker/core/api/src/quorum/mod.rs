@@ -10,7 +10,7 @@ pub(crate) mod vote;
 use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_peers::network::Address;
-use ottla_quorum::{Refusal, Standing};
+use ottla_quorum::{EpochState, Refusal};
 use ottla_vocabulary::{NodeId, Uuid};
 use ottla_wire::ErrorCode;
 
@@ -66,8 +66,8 @@ fn leader_endpoint<F: Files>(controller: &Controller<F>, context: &Context<'_>) 
 }
 
 /// Returns the leader id and epoch in their wire form.
-fn leader_and_epoch(standing: Standing) -> (i32, i32) {
-    (standing.leader.unwrap_or(NodeId::NONE).0, standing.epoch.0)
+fn leader_and_epoch(epoch_state: EpochState) -> (i32, i32) {
+    (epoch_state.leader.unwrap_or(NodeId::NONE).0, epoch_state.epoch.0)
 }
 
 /// Returns the error code of a refusal, 0 for none.

@@ -37,7 +37,7 @@ pub(crate) fn handle<F: Files>(
     let Some(Answer::Vote(answer)) = controller.on_event(context.view.config, event, context.now) else {
         return Err(Failure::NoController); // it can no longer persist its vote
     };
-    let (leader_id, leader_epoch) = leader_and_epoch(answer.standing);
+    let (leader_id, leader_epoch) = leader_and_epoch(answer.epoch_state);
     let partition = PartitionData {
         partition_index: 0,
         error_code: code_of(answer.refusal),

@@ -33,7 +33,7 @@ pub(crate) fn handle<F: Files>(
         partitions: vec![partition_of(context, &request.group_id)],
         version: TransactionVersion::ORIGINAL,
     });
-    apis.ask_transaction(context, &request.transactional_id, add, answer)
+    apis.call_transaction(context, &request.transactional_id, add, answer)
 }
 
 /// Returns the group's partition of `__consumer_offsets`. The topic may not exist until the producer looks up the

@@ -26,7 +26,7 @@ pub(crate) fn handle<F: Files>(apis: &Arc<Apis<F>>, context: &Context<'_>, reque
         outcome: Outcome::of(request.committed),
         version: TransactionVersion::of_request(context.version(), EPOCH_BUMP),
     });
-    apis.ask_transaction(context, &request.transactional_id, end, answer)
+    apis.call_transaction(context, &request.transactional_id, end, answer)
 }
 
 fn answer(context: &Context<'_>, reply: Reply) -> Result<Encoded, Failure> {

@@ -26,7 +26,7 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     if let Some(id) = request.transactional_id.as_deref() {
         let request = may(context, Operation::Write, id).and_then(|()| transactional(context, id, request));
-        return apis.ask_transaction(context, id, request, answer);
+        return apis.call_transaction(context, id, request, answer);
     }
     // An idempotent producer always gets a new id, even if it already has one.
     let checked = if may_write(context) { resumes(request) } else { Err(ErrorCode::ClusterAuthorizationFailed) };

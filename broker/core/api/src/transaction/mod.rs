@@ -26,7 +26,7 @@ use crate::response::Encoded;
 impl<F: Files> Apis<F> {
     /// Sends a request to the coordinator of a transactional id, unless it is already refused, and answers with the
     /// reply.
-    fn ask_transaction(
+    fn call_transaction(
         self: &Arc<Self>,
         context: &Context<'_>,
         id: &str,

@@ -31,7 +31,7 @@ const KEYS_AT_ONCE: usize = 1024;
 
 /// The decision about a batch.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum Disposition {
     /// The batch is copied unchanged.
     Keep,
     /// The batch is a marker, and is copied together with its entry in the transaction index.
@@ -185,11 +185,11 @@ impl Filter {
 
     /// Decides the fate of the next batch. A batch that changes may be passed again after [`Filter::place`] is
     /// restored.
-    pub(super) fn decide(&mut self, batch: &BatchView<'_>, is_aborted: bool) -> Result<Fate, CompactionError> {
+    pub(super) fn decide(&mut self, batch: &BatchView<'_>, is_aborted: bool) -> Result<Disposition, CompactionError> {
         let header = batch.header();
         if self.mapped.end <= header.base_offset {
             // Older values of these keys remain, so a tombstone here must not begin to expire.
-            return Ok(if header.attributes.is_control() { Fate::KeepIndexed } else { Fate::Keep });
+            return Ok(if header.attributes.is_control() { Disposition::KeepIndexed } else { Disposition::Keep });
         }
         if header.attributes.is_control() {
             return self.decide_control(batch);
@@ -200,27 +200,27 @@ impl Filter {
         if is_aborted { Ok(self.emptied(header)) } else { self.decide_data(batch) }
     }
 
-    fn decide_control(&mut self, batch: &BatchView<'_>) -> Result<Fate, CompactionError> {
+    fn decide_control(&mut self, batch: &BatchView<'_>) -> Result<Disposition, CompactionError> {
         let header = batch.header();
         if header.records_count == 0 {
             return Ok(self.emptied(header));
         }
         if marker_of(batch).is_none() {
-            return Ok(Fate::Keep);
+            return Ok(Disposition::Keep);
         }
         if self.in_transaction.remove(&header.producer_id) {
-            return Ok(Fate::KeepIndexed);
+            return Ok(Disposition::KeepIndexed);
         }
         if self.has_expired(header) {
             return Ok(self.emptied(header));
         }
         match self.new_horizon(header) {
             Some(horizon) => rebuild(header, self.unpacker.visit(batch, |_| ())?, &[true], Some(horizon)),
-            None => Ok(Fate::Keep),
+            None => Ok(Disposition::Keep),
         }
     }
 
-    fn decide_data(&mut self, batch: &BatchView<'_>) -> Result<Fate, CompactionError> {
+    fn decide_data(&mut self, batch: &BatchView<'_>) -> Result<Disposition, CompactionError> {
         let header = batch.header();
         let is_mapped = self.mapped.start <= header.last_offset();
         self.stays.clear();
@@ -231,7 +231,7 @@ impl Filter {
                 return Ok(self.emptied(header));
             }
             if !has_tombstones && !self.stays.contains(&false) {
-                return Ok(Fate::Keep);
+                return Ok(Disposition::Keep);
             }
         }
         let (has_expired, new_horizon) = (self.has_expired(header), self.new_horizon(header));
@@ -258,7 +258,7 @@ impl Filter {
             self.stays.iter().zip(&self.is_tombstone).any(|(stays, is_tombstone)| stays & is_tombstone);
         let new_horizon = new_horizon.filter(|_| keeps_tombstone);
         if new_horizon.is_none() && !self.stays.contains(&false) {
-            return Ok(Fate::Keep);
+            return Ok(Disposition::Keep);
         }
         rebuild(header, records, &self.stays, new_horizon.or(header.delete_horizon()))
     }
@@ -274,12 +274,12 @@ impl Filter {
     }
 
     /// Decides the fate of a batch that has no records left.
-    fn emptied(&self, header: &BatchHeader) -> Fate {
+    fn emptied(&self, header: &BatchHeader) -> Disposition {
         if header.next_offset() != self.limit && !self.last_batches.contain(header) {
-            return Fate::Drop;
+            return Disposition::Drop;
         }
         if header.records_count == 0 {
-            return Fate::Keep;
+            return Disposition::Keep;
         }
         let mut empty = BatchHeader {
             batch_length: (HEADER_BYTES - PREFIX_BYTES) as i32,
@@ -289,7 +289,7 @@ impl Filter {
             ..*header
         };
         empty.seal(&[]);
-        Fate::Replace(empty.to_bytes().to_vec())
+        Disposition::Replace(empty.to_bytes().to_vec())
     }
 }
 
@@ -300,7 +300,7 @@ fn rebuild(
     records: Records<'_>,
     stays: &[bool],
     delete_horizon: Option<Timestamp>,
-) -> Result<Fate, CompactionError> {
+) -> Result<Disposition, CompactionError> {
     let (attributes, offset) = (header.attributes, header.base_offset);
     let codec = attributes.codec().map_err(|error| CompactionError::batch(offset, error))?;
     let mut builder = BatchBuilder::new(BatchOptions {
@@ -319,7 +319,7 @@ fn rebuild(
         builder.push_record(&record).map_err(|error| CompactionError::batch(offset, error))?;
     }
     let rebuilt = builder.finish_at(header.last_offset_delta);
-    rebuilt.map(Fate::Replace).map_err(|error| CompactionError::batch(offset, error))
+    rebuilt.map(Disposition::Replace).map_err(|error| CompactionError::batch(offset, error))
 }
 
 #[cfg(test)]
@@ -348,7 +348,7 @@ mod tests {
         filter.map_batch(&new).unwrap();
         filter.mapped = dirty;
         for (batch, left) in [(old, 15_000), (new, 5000)] {
-            let Ok(Fate::Replace(bytes)) = filter.decide(&batch, false) else { panic!("the batch changes") };
+            let Ok(Disposition::Replace(bytes)) = filter.decide(&batch, false) else { panic!("the batch changes") };
             assert_eq!(BatchHeader::parse(&bytes).unwrap().records_count, left);
         }
         let key_bytes = filter.keys.capacity() * size_of::<Option<Fingerprint>>();

@@ -8,7 +8,7 @@ use std::ops::Range;
 use ottla_records::HEADER_BYTES;
 use ottla_vocabulary::Offset;
 
-use super::filter::{Fate, Filter};
+use super::filter::{Disposition, Filter};
 use super::output::Output;
 use super::source::Source;
 use super::{CompactionError, CompactionProgress};
@@ -91,15 +91,15 @@ impl<F: Files> Group<F> {
             progress.read_bytes += batch.bytes().len() as u64;
             let (aborted, place) = (source.aborted(batch.header()), filter.place);
             let is_decided = source.position <= self.unchanged_to;
-            let fate = if is_decided { Fate::Keep } else { filter.decide(&batch, aborted.is_some())? };
-            if fate == Fate::KeepIndexed {
+            let disposition = if is_decided { Disposition::Keep } else { filter.decide(&batch, aborted.is_some())? };
+            if disposition == Disposition::KeepIndexed {
                 self.aborted.extend(aborted);
             }
-            let kept = match (&fate, &self.output) {
-                (Fate::Keep | Fate::KeepIndexed, _) => batch.bytes(),
-                (Fate::Drop, Some(_)) => continue,
-                (Fate::Replace(replacement), Some(_)) => replacement,
-                (Fate::Drop | Fate::Replace(_), None) => {
+            let kept = match (&disposition, &self.output) {
+                (Disposition::Keep | Disposition::KeepIndexed, _) => batch.bytes(),
+                (Disposition::Drop, Some(_)) => continue,
+                (Disposition::Replace(replacement), Some(_)) => replacement,
+                (Disposition::Drop | Disposition::Replace(_), None) => {
                     (self.is_changed, self.unchanged_to) = (true, source.position - batch.bytes().len() as u32);
                     filter.place = place;
                     source.rewind();

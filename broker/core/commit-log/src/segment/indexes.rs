@@ -34,9 +34,9 @@ impl<F: Files> Segment<F> {
         self.used = true;
         if self.indexes.is_none() {
             let indexes = self.open_indexes(place)?;
-            let is_sound = self.size == 0 || (!self.is_half_indexed && self.is_plausible(&indexes)?);
+            let is_valid = self.size == 0 || (!self.is_half_indexed && self.is_plausible(&indexes)?);
             self.indexes = Some(indexes);
-            if !is_sound {
+            if !is_valid {
                 self.rebuild_indexes(place)?;
             }
         }
@@ -60,18 +60,18 @@ impl<F: Files> Segment<F> {
     fn open_indexes(&self, place: Place<'_, F>) -> Result<Box<Indexes<F::File>>, FileError> {
         let offset_path = segment_path(place.folder, self.base, OFFSET_INDEX);
         let time_path = segment_path(place.folder, self.base, TIME_INDEX);
-        let offset_facts = place.files.facts(&offset_path)?;
-        let time_facts = place.files.facts(&time_path)?;
+        let offset_metadata = place.files.facts(&offset_path)?;
+        let time_metadata = place.files.facts(&time_path)?;
         let (offset_file, time_file) = (place.files.file(&offset_path), place.files.file(&time_path));
-        let offset_length = offset_facts.map_or(0, |facts| facts.length);
-        let time_length = time_facts.map_or(0, |facts| facts.length);
+        let offset_length = offset_metadata.map_or(0, |metadata| metadata.length);
+        let time_length = time_metadata.map_or(0, |metadata| metadata.length);
         Ok(Box::new(Indexes {
             offset: OffsetIndex::of_length(self.base, offset_length),
             offset_file,
-            offset_file_exists: offset_facts.is_some(),
+            offset_file_exists: offset_metadata.is_some(),
             time: TimeIndex::of_length(self.base, time_length, &time_file)?,
             time_file,
-            time_file_exists: time_facts.is_some(),
+            time_file_exists: time_metadata.is_some(),
             has_torn_entry: offset_length % 8 != 0 || time_length % 12 != 0,
         }))
     }

@@ -107,10 +107,10 @@ impl<'a> Keys<'a> {
     /// Looks up a key that is set for one SASL mechanism of this listener. Returns its name without the listener
     /// prefix, and its value.
     pub(super) fn of_mechanism(&self, mechanism: &str, bare: &str) -> Option<(&str, &str)> {
-        let is_asked = |base: &str| {
+        let is_requested = |base: &str| {
             mechanism_key(base).is_some_and(|(name, key)| name.eq_ignore_ascii_case(mechanism) && key == bare)
         };
-        let base = self.own.keys().map(String::as_str).find(|base| is_asked(base))?;
+        let base = self.own.keys().map(String::as_str).find(|base| is_requested(base))?;
         Some((base, self.texts.get(base)?))
     }
 

@@ -128,8 +128,10 @@ impl Listeners {
         let advertised_controller = controller_names
             .iter()
             .filter_map(|name| {
-                let told = advertised.iter().flatten().find(|one| one.endpoint.name == name.to_uppercase());
-                told.cloned().or_else(|| all.iter().find(|one| one.endpoint.name == *name).map(told_to_voters))
+                let announced = advertised.iter().flatten().find(|one| one.endpoint.name == name.to_uppercase());
+                announced
+                    .cloned()
+                    .or_else(|| all.iter().find(|one| one.endpoint.name == *name).map(advertised_to_voters))
             })
             .collect();
         let inter_broker = inter_broker(values, &protocols).map_err(one)?;
@@ -139,12 +141,12 @@ impl Listeners {
 
 /// Returns how a controller listener is advertised by default: at its own address, with the machine's name in place of
 /// 0.0.0.0.
-fn told_to_voters(listener: &Listener) -> Listener {
-    let mut told = listener.clone();
-    if told.endpoint.host == "0.0.0.0" {
-        told.endpoint.host.clear();
+fn advertised_to_voters(listener: &Listener) -> Listener {
+    let mut advertised = listener.clone();
+    if advertised.endpoint.host == "0.0.0.0" {
+        advertised.endpoint.host.clear();
     }
-    told
+    advertised
 }
 
 fn protocols(values: &Values, controller_names: &[String]) -> Result<BTreeMap<String, SecurityProtocol>, ConfigError> {

@@ -221,9 +221,9 @@ fn foreign_controller(listeners: &Listeners, problems: &mut ErrorList, warnings:
 }
 
 fn broker_listeners(listeners: &Listeners, problems: &mut ErrorList) {
-    let told = names(&listeners.advertised_broker);
+    let advertised = names(&listeners.advertised_broker);
     let open = names(&listeners.all);
-    if told.is_empty() {
+    if advertised.is_empty() {
         problems.add(
             "advertised.listeners",
             "There must be at least one broker advertised listener. Perhaps all listeners appear in \
@@ -231,23 +231,23 @@ fn broker_listeners(listeners: &Listeners, problems: &mut ErrorList) {
         );
         return;
     }
-    if !told.contains(&listeners.inter_broker.as_str()) {
+    if !advertised.contains(&listeners.inter_broker.as_str()) {
         problems.add(
             "inter.broker.listener.name",
             format!(
                 "inter.broker.listener.name must be a listener name defined in advertised.listeners. The valid \
                  options based on currently configured listeners are {}",
-                told.join(",")
+                advertised.join(",")
             ),
         );
     }
-    if !told.iter().all(|name| open.contains(name)) {
+    if !advertised.iter().all(|name| open.contains(name)) {
         problems.add(
             "advertised.listeners",
             format!(
                 "advertised.listeners listener names must be equal to or a subset of the ones defined in listeners. \
                  Found {}. The valid options based on the current configuration are {}",
-                told.join(","),
+                advertised.join(","),
                 open.join(",")
             ),
         );
@@ -255,8 +255,8 @@ fn broker_listeners(listeners: &Listeners, problems: &mut ErrorList) {
 }
 
 fn routable(listeners: &Listeners, problems: &mut ErrorList) {
-    let told = listeners.advertised_broker.iter().chain(&listeners.advertised_controller);
-    if told.into_iter().any(|listener| listener.endpoint.host == "0.0.0.0") {
+    let advertised = listeners.advertised_broker.iter().chain(&listeners.advertised_controller);
+    if advertised.into_iter().any(|listener| listener.endpoint.host == "0.0.0.0") {
         problems.add(
             "advertised.listeners",
             "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address.",

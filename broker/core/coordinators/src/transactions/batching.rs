@@ -18,7 +18,7 @@ use super::COMMIT_TIMEOUT;
 const BATCH_PARTITIONS_MAX: usize = 1000;
 
 /// How long a batch waits for its response: longer than its receiver waits for a commit.
-const PATIENCE: Duration = COMMIT_TIMEOUT.saturating_mul(2);
+const RESPONSE_TIMEOUT: Duration = COMMIT_TIMEOUT.saturating_mul(2);
 
 /// The error code of each partition in a response.
 pub(super) struct Codes<Key>(BTreeMap<(Key, TopicPartition), ErrorCode>);
@@ -92,7 +92,7 @@ impl<T: Batched> Batcher<T> {
         while let Some(batch) = self.next_batch(&to) {
             let request = T::request(batch.iter().map(|(one, _)| one));
             let mut codes = Codes(BTreeMap::new());
-            let answer = self.peers.send(&to, &request, PATIENCE).await;
+            let answer = self.peers.send(&to, &request, RESPONSE_TIMEOUT).await;
             let otherwise = match answer.and_then(|answer| T::read(&answer, &mut codes)) {
                 Ok(()) => ErrorCode::NetworkException,
                 Err(error) => {

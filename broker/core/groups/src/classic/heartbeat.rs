@@ -15,14 +15,14 @@ impl<To> Shard<To> {
             Some(group) => group.check(who).err().unwrap_or(ErrorCode::None),
         };
         if code == ErrorCode::None {
-            self.with_group(now, &who.group, |group, out| code = group.beat(&who.member, out));
+            self.with_group(now, &who.group, |group, out| code = group.accept_heartbeat(&who.member, out));
         }
         self.out(now).reply(to, Reply::Heartbeat(code));
     }
 }
 
 impl<To> Group<To> {
-    fn beat(&mut self, member: &MemberId, out: &mut Out<'_, To>) -> ErrorCode {
+    fn accept_heartbeat(&mut self, member: &MemberId, out: &mut Out<'_, To>) -> ErrorCode {
         self.restart_session(member, out);
         match self.state {
             State::Empty => ErrorCode::UnknownMemberId,
@@ -34,7 +34,7 @@ impl<To> Group<To> {
     /// Restarts a member's session timeout.
     pub(crate) fn restart_session(&mut self, member: &MemberId, out: &mut Out<'_, To>) {
         if let Some(member) = self.members.get_mut(member) {
-            member.heard(&self.id, out);
+            member.keep_alive(&self.id, out);
         }
     }
 

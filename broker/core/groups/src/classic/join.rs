@@ -151,7 +151,7 @@ impl<To> Group<To> {
             Some(Some(old)) => self.rejoin_static(old, id, join, to, out),
             Some(None) => self.add_member(id, join, to, out),
             // KIP-394: a member that never learns its id would be counted once for every retry.
-            None if join.asks_for_id_first => self.give_id(id, join, to, out),
+            None if join.requires_member_id => self.give_id(id, join, to, out),
             None => self.add_member(id, join, to, out),
         }
     }
@@ -190,15 +190,15 @@ impl<To> Group<To> {
     /// Handles a join from an existing member.
     fn join_again(&mut self, join: &Join, to: To, out: &mut Out<'_, To>) {
         let member = &self.members[&join.member];
-        let says_the_same = member.protocols == join.protocols;
+        let is_unchanged = member.protocols == join.protocols;
         let leads = self.is_leader(&join.member);
         match self.state {
             // The member missed the response for this generation, so repeat it.
-            State::CompletingRebalance if says_the_same => {
+            State::CompletingRebalance if is_unchanged => {
                 let joined = self.joined(&join.member, false);
                 out.reply(to, Reply::Join(joined));
             }
-            State::Stable if says_the_same && !leads => {
+            State::Stable if is_unchanged && !leads => {
                 let joined = self.joined(&join.member, false);
                 out.reply(to, Reply::Join(joined));
             }
@@ -223,11 +223,11 @@ impl<To> Group<To> {
     /// fenced (KIP-345).
     fn rejoin_static(&mut self, old: MemberId, new: MemberId, join: Join, to: To, out: &mut Out<'_, To>) {
         if self.state == State::Stable && self.would_choose_the_same(&old, &join) {
-            let mut generation = self.to_kept();
+            let mut generation = self.to_stored();
             let protocol = self.protocol.as_deref().unwrap_or_default();
             for member in generation.members.iter_mut().filter(|member| member.member == old) {
                 let assignment = std::mem::take(&mut member.assignment);
-                *member = GenerationMember { assignment, ..Member::<To>::new(new.clone(), &join).to_kept(protocol) };
+                *member = GenerationMember { assignment, ..Member::<To>::new(new.clone(), &join).to_stored(protocol) };
             }
             if generation.leader.as_ref() == Some(&old) {
                 generation.leader = Some(new.clone());
@@ -240,7 +240,7 @@ impl<To> Group<To> {
         self.rename(&old, &new, out);
         self.expect_again(&new, &join, to, out);
         if let Some(member) = self.members.get_mut(&new) {
-            member.heard(&self.id, out);
+            member.keep_alive(&self.id, out);
         }
         self.rebalance_or_complete(out);
     }
@@ -252,7 +252,7 @@ impl<To> Group<To> {
         self.rename(&old, &new, out);
         let member = self.members.get_mut(&new).expect("the member was just renamed");
         member.update_on_rejoin(&join);
-        member.heard(&self.id, out);
+        member.keep_alive(&self.id, out);
         let mut joined = self.joined(&new, join.can_skip_assignment);
         if led && !join.can_skip_assignment {
             // An old client would compute a new assignment if it were the leader, so report its old id as the leader.

@@ -17,10 +17,11 @@ impl<To> Group<To> {
     /// Takes over a group that was built from its record, at a load or a downgrade. The members' sessions start now.
     pub(crate) fn resume(&mut self, out: &mut Out<'_, To>) {
         for member in self.members.values_mut() {
-            member.heard(&self.id, out);
+            member.keep_alive(&self.id, out);
         }
         // A downgrade names no leader if its assignment is incomplete. Also, `group.max.size` may have been lowered.
-        let is_incomplete = !self.members.is_empty() && self.kept.as_ref().is_some_and(|kept| kept.leader.is_none());
+        let is_incomplete =
+            !self.members.is_empty() && self.kept.as_ref().is_some_and(|stored| stored.leader.is_none());
         if is_incomplete || out.settings.size_max < self.members.len() {
             self.prepare_rebalance(out);
         }
@@ -89,7 +90,7 @@ impl<To> Group<To> {
         if self.members.is_empty() {
             self.protocol = None;
             self.enter(State::Empty, out);
-            let generation = Generation { leader: None, ..self.to_kept() };
+            let generation = Generation { leader: None, ..self.to_stored() };
             let record = Record::Group { group: self.id.clone(), generation: Some(generation) };
             out.append(vec![record], Purpose::Keep);
             return;
@@ -104,7 +105,7 @@ impl<To> Group<To> {
             let joined = self.joined(&id, false);
             let member = self.members.get_mut(&id).expect("the id was just read from the members");
             member.is_new = false;
-            member.heard(&self.id, out);
+            member.keep_alive(&self.id, out);
             member.answer_join(joined, out);
         }
     }

@@ -27,7 +27,8 @@ impl<To> Shard<To> {
 impl<To> Group<To> {
     fn check_sync(&self, sync: &Sync) -> Result<(), ErrorCode> {
         self.check(&sync.who)?;
-        let differs = |said: &Option<String>, ours: &Option<String>| said.is_some() && ours.is_some() && said != ours;
+        let differs =
+            |given: &Option<String>, ours: &Option<String>| given.is_some() && ours.is_some() && given != ours;
         if differs(&sync.protocol_type, &self.protocol_type) || differs(&sync.protocol_name, &self.protocol) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
@@ -42,7 +43,7 @@ impl<To> Group<To> {
         let id = sync.who.member;
         self.unsynced.remove(&id);
         if self.state == State::Stable {
-            self.members.get_mut(&id).expect("check_sync looked the member up").heard(&self.id, out);
+            self.members.get_mut(&id).expect("check_sync looked the member up").keep_alive(&self.id, out);
             let synced = self.synced(&id);
             return out.reply(to, Reply::Sync(synced));
         }
@@ -52,11 +53,11 @@ impl<To> Group<To> {
             out.reply(earlier, Reply::Sync(Synced::refused(ErrorCode::RebalanceInProgress)));
         }
         if leads {
-            let mut generation = self.to_kept();
+            let mut generation = self.to_stored();
             // If a member has two assignments, the last one wins, as in Kafka.
             let mut given: BTreeMap<_, _> = sync.assignments.into_iter().collect();
-            for kept in &mut generation.members {
-                kept.assignment = given.remove(&kept.member).unwrap_or_default();
+            for stored in &mut generation.members {
+                stored.assignment = given.remove(&stored.member).unwrap_or_default();
             }
             let record = Record::Group { group: self.id.clone(), generation: Some(generation) };
             out.append(vec![record], Purpose::Assignment { group: self.id.clone() });
@@ -64,18 +65,18 @@ impl<To> Group<To> {
     }
 
     /// Returns whether a record describes the current generation with its current members.
-    pub(crate) fn is_generation(&self, kept: &Generation) -> bool {
-        self.generation == kept.number
-            && self.members.len() == kept.members.len()
-            && kept.members.iter().all(|member| self.members.contains_key(&member.member))
+    pub(crate) fn is_generation(&self, stored: &Generation) -> bool {
+        self.generation == stored.number
+            && self.members.len() == stored.members.len()
+            && stored.members.iter().all(|member| self.members.contains_key(&member.member))
     }
 
     /// Applies a record of the current generation.
-    pub(crate) fn keep(&mut self, kept: &Generation) {
-        self.kept = Some(Box::new(kept.clone()));
-        self.since = kept.since;
-        self.leader.clone_from(&kept.leader);
-        for member in &kept.members {
+    pub(crate) fn keep(&mut self, stored: &Generation) {
+        self.kept = Some(Box::new(stored.clone()));
+        self.since = stored.since;
+        self.leader.clone_from(&stored.leader);
+        for member in &stored.members {
             if let Some(live) = self.members.get_mut(&member.member) {
                 live.assignment.clone_from(&member.assignment);
             }
@@ -92,7 +93,7 @@ impl<To> Group<To> {
         for id in ids {
             let synced = self.synced(&id);
             let member = self.members.get_mut(&id).expect("the id was just read from the members");
-            member.heard(&self.id, out);
+            member.keep_alive(&self.id, out);
             if let Some(to) = member.syncing.take() {
                 out.reply(to, Reply::Sync(synced));
             }
@@ -111,7 +112,7 @@ impl<To> Group<To> {
         for member in self.members.values_mut() {
             member.assignment.clear();
             if let Some(to) = member.syncing.take() {
-                member.heard(&group, out);
+                member.keep_alive(&group, out);
                 out.reply(to, Reply::Sync(Synced::refused(error)));
             }
         }

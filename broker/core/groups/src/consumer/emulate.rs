@@ -69,7 +69,7 @@ impl Draft<'_> {
         self.check_room(&id, join.instance.as_deref())?;
         let preferred = join.protocols.first().filter(|_| self.group().supports(join));
         let preferred = preferred.ok_or(ErrorCode::InconsistentGroupProtocol)?;
-        if is_new && join.asks_for_id_first {
+        if is_new && join.requires_member_id {
             return Ok(Joined::refused(id, ErrorCode::MemberIdRequired));
         }
         let subscription = self.cluster.read_subscription(&preferred.metadata);
@@ -104,7 +104,7 @@ impl Draft<'_> {
         self.update_epoch(updated.needs_target);
         self.update_target();
         self.reconcile(&id, owned, updated.has_new_subscription)?;
-        self.finish.heard = Some((id.clone(), Step::Begun));
+        self.finish.keep_alive = Some((id.clone(), Step::Begun));
         let generation = self.group().current(&id).epoch;
         Ok(joined(id, generation, Some(preferred.name.clone())))
     }
@@ -131,11 +131,11 @@ impl Draft<'_> {
         let current = group.current(id);
         // A member that must revoke partitions learns that from its assignment, and joins again afterwards.
         if current.epoch < group.target_epoch().epoch && current.state != MemberState::Unrevoked {
-            self.finish.heard = Some((id.clone(), Step::Owed));
+            self.finish.keep_alive = Some((id.clone(), Step::Owed));
             return Ok(Synced::refused(ErrorCode::RebalanceInProgress));
         }
         let assignment = self.cluster.write_assignment(current.assigned.keys().copied(), &preferred.metadata);
-        self.finish.heard = Some((id.clone(), Step::Done));
+        self.finish.keep_alive = Some((id.clone(), Step::Done));
         let (protocol_type, protocol_name) = (sync.protocol_type.clone(), sync.protocol_name.clone());
         Ok(Synced { error: ErrorCode::None, protocol_type, protocol_name, assignment })
     }
@@ -154,7 +154,7 @@ impl Draft<'_> {
             MemberState::Unreleased => group.target(id).iter().all(is_released),
             MemberState::Unrevoked | MemberState::Unknown => true,
         };
-        self.finish.heard = Some((id.clone(), if must_join { Step::Owed } else { Step::Unchanged }));
+        self.finish.keep_alive = Some((id.clone(), if must_join { Step::Owed } else { Step::Unchanged }));
         Ok(if must_join { ErrorCode::RebalanceInProgress } else { ErrorCode::None })
     }
 

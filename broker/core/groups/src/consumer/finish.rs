@@ -16,7 +16,7 @@ use crate::shard::{Purpose, Shard};
 pub(crate) struct Finish {
     pub(super) group: GroupId,
     /// The member whose session is restarted.
-    pub(super) heard: Option<(MemberId, Step)>,
+    pub(super) keep_alive: Option<(MemberId, Step)>,
     /// The end of the metadata image with which the hash of the topics was compared.
     pub(super) hashed_with: Option<Offset>,
     /// The regular expression that was resolved, and the end of the metadata image that was used.
@@ -33,7 +33,7 @@ pub(super) enum Migration {
 
 impl Finish {
     pub(super) fn new(group: GroupId) -> Finish {
-        Finish { group, heard: None, hashed_with: None, resolved: None, migration: None }
+        Finish { group, keep_alive: None, hashed_with: None, resolved: None, migration: None }
     }
 }
 
@@ -67,13 +67,13 @@ impl<To> Shard<To> {
 
     /// Runs after the records were replayed.
     pub(crate) fn finish(&mut self, now: Now, finish: Finish, records: &[Record]) {
-        let Finish { group: id, heard, hashed_with, resolved, migration } = finish;
+        let Finish { group: id, keep_alive, hashed_with, resolved, migration } = finish;
         match migration {
             Some(Migration::Upgrade) => self.start_sessions(now, &id),
             Some(Migration::Downgrade) => self.with_group(now, &id, |group, out| group.resume(out)),
             None => {}
         }
-        if let Some((member, step)) = heard {
+        if let Some((member, step)) = keep_alive {
             self.touch_member(now, &id, &member, step);
         }
         let Some(group) = self.consumers.get_mut(&id) else { return };
@@ -88,7 +88,7 @@ impl<To> Shard<To> {
 
     /// Runs if the append failed. The member's session is still restarted, but its step remains pending.
     pub(crate) fn abandon(&mut self, now: Now, finish: &Finish) {
-        if let Some((member, _)) = &finish.heard {
+        if let Some((member, _)) = &finish.keep_alive {
             self.touch_member(now, &finish.group, member, Step::Unchanged);
         }
     }

@@ -79,11 +79,11 @@ impl Draft<'_> {
             (MemberState::Unrevoked, None) => Step::Owed,
             _ => Step::Done,
         };
-        let is_news = is_joining || is_full || before.is_some_and(|before| before.assigned != current.assigned);
-        let assignment = is_news.then(|| current.assigned.keys().copied().collect());
+        let is_new = is_joining || is_full || before.is_some_and(|before| before.assigned != current.assigned);
+        let assignment = is_new.then(|| current.assigned.keys().copied().collect());
         let accepted =
             Accepted { member: id.clone(), epoch: current.epoch, interval: self.heartbeat_interval(&id), assignment };
-        self.finish.heard = Some((id, step));
+        self.finish.keep_alive = Some((id, step));
         Ok(Answer::Accepted(accepted))
     }
 

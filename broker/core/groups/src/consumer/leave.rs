@@ -18,7 +18,7 @@ impl Draft<'_> {
             let assigned = current.assigned.keys().map(|partition| (*partition, 0)).collect();
             let away = Current { epoch: LEAVE_TEMPORARILY, assigned, revoking: Held::new(), ..*current };
             self.write(Change::Current(id.clone(), Some(away)));
-            self.finish.heard = Some((id.clone(), Step::Done));
+            self.finish.keep_alive = Some((id.clone(), Step::Done));
         } else {
             self.remove_members(std::slice::from_ref(id));
         }

@@ -61,20 +61,20 @@ impl<To> Shard<To> {
             if !assigned.iter().all(|partition| claimed.insert(*partition)) {
                 return Err("a partition is assigned to two of its members");
             }
-            let kept = member.to_kept(&protocol);
+            let stored = member.to_stored(&protocol);
             let classic =
-                ClassicProfile { session_timeout_ms: kept.session_timeout_ms, protocols: member.protocols.clone() };
+                ClassicProfile { session_timeout_ms: stored.session_timeout_ms, protocols: member.protocols.clone() };
             let profile = Profile {
-                instance: kept.instance,
+                instance: stored.instance,
                 rack: subscription.rack,
-                client_id: kept.client_id,
-                client_host: kept.client_host,
+                client_id: stored.client_id,
+                client_host: stored.client_host,
                 topics: subscription.topics,
-                rebalance_timeout_ms: kept.rebalance_timeout_ms,
+                rebalance_timeout_ms: stored.rebalance_timeout_ms,
                 classic: Some(classic),
                 ..Profile::default()
             };
-            members.push((kept.member, profile, assigned, subscription.owned));
+            members.push((stored.member, profile, assigned, subscription.owned));
         }
         let epoch = group.generation;
         let mut changes = vec![Change::TargetEpoch(Some(TargetEpoch { epoch, at: Timestamp(0) }))];

@@ -24,7 +24,7 @@ fn join(client_id: &str, unique: usize) -> Join {
         protocols: vec![Protocol { name: "range".to_owned(), metadata: Vec::new() }],
         session_timeout: Duration::from_secs(10),
         rebalance_timeout: Duration::from_secs(60),
-        asks_for_id_first: true,
+        requires_member_id: true,
         can_skip_assignment: false,
         unique: format!("u{unique}"),
     }
@@ -48,7 +48,7 @@ fn ask(shard: &mut Shard<()>, now: Now, join: Join) -> Option<(ErrorCode, Member
 #[test]
 fn heartbeats_set_no_timers() {
     let mut shard = loaded();
-    let _ = ask(&mut shard, at(0), Join { asks_for_id_first: false, ..join("a", 1) });
+    let _ = ask(&mut shard, at(0), Join { requires_member_id: false, ..join("a", 1) });
     let _ = shard.on_time(at(3000));
     let _ = shard.on_time(at(6000));
     let who = Identity { group: GroupId::new("g"), member: MemberId::new("a-u1"), instance: None, generation: 1 };
@@ -69,7 +69,7 @@ fn rebalances_leave_no_timers_behind() {
     for round in 0..100 {
         let patient = Join { rebalance_timeout: Duration::from_secs(2_000_000), ..join("a", round) };
         let now = at(10_000 * round as u64);
-        let _ = ask(&mut shard, now, Join { asks_for_id_first: false, ..patient });
+        let _ = ask(&mut shard, now, Join { requires_member_id: false, ..patient });
         let _ = shard.on_time(at(10_000 * round as u64 + 3000));
         let _ = shard.on_time(at(10_000 * round as u64 + 6000));
         let id = MemberId::new(&format!("a-u{round}"));
@@ -111,7 +111,7 @@ fn ids_that_nobody_uses_are_bounded_in_memory() {
 fn an_id_that_no_answer_could_carry_is_refused() {
     let mut shard = loaded();
     let longest = "n".repeat(32_767 - "-u1".len());
-    let named = |name: &str| Join { instance: Some(name.to_owned()), asks_for_id_first: false, ..join("c", 1) };
+    let named = |name: &str| Join { instance: Some(name.to_owned()), requires_member_id: false, ..join("c", 1) };
     let refused = Some((ErrorCode::InvalidRequest, MemberId::new("")));
     assert_eq!(ask(&mut shard, at(0), join(&format!("{longest}n"), 1)), refused);
     assert_eq!(ask(&mut shard, at(0), named(&format!("{longest}n"))), refused);
@@ -126,7 +126,7 @@ fn the_metadata_of_a_group_is_bounded_by_what_its_log_can_keep() {
     shard.set_record_bytes_max(1000);
     let with = |client: &str, unique, metadata: usize| Join {
         protocols: vec![Protocol { name: "range".to_owned(), metadata: vec![7; metadata] }],
-        asks_for_id_first: false,
+        requires_member_id: false,
         ..join(client, unique)
     };
     let refused = |id: &str| Some((ErrorCode::GroupMaxSizeReached, MemberId::new(id)));
@@ -192,7 +192,7 @@ fn any_request(dice: &mut Dice, id: &MemberId, generation: i32, unique: usize) -
         partition: PartitionIndex(unique as i32 % 5),
     };
     match dice.below(10) {
-        0 | 1 => Request::Join(Join { instance, asks_for_id_first: dice.below(2) == 0, ..join("c", unique) }),
+        0 | 1 => Request::Join(Join { instance, requires_member_id: dice.below(2) == 0, ..join("c", unique) }),
         2 | 3 => Request::Join(Join {
             member: id.clone(),
             instance,

@@ -64,7 +64,7 @@ fn join(words: &Words<'_>, who: Identity, unique: usize) -> Join {
         protocols: protocols(&offered, words.subscription().as_deref()),
         session_timeout: millis("session", 10_000),
         rebalance_timeout: millis("rebalance", 60_000),
-        asks_for_id_first: words.number("version") != Some(3),
+        requires_member_id: words.number("version") != Some(3),
         can_skip_assignment: words.number("version") == Some(9),
         unique: format!("u{unique}"),
     }

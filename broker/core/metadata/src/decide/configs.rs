@@ -286,7 +286,7 @@ fn check_whole(
                 Refusal::new(ErrorCode::InvalidTopicException, format!("Topic name is invalid: {error}"))
             })?;
             validate_topic_configs(before, after, &context.config.values)
-                .map_err(|complaint| Refusal::new(ErrorCode::InvalidConfig, complaint.message))
+                .map_err(|problem| Refusal::new(ErrorCode::InvalidConfig, problem.message))
         }
         ResourceType::BROKER => broker_id(&resource.name).map(drop),
         ResourceType::CLIENT_METRICS => check_client_metrics(&resource.name, after),

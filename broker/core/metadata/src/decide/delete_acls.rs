@@ -9,22 +9,22 @@ use ottla_wire::{ErrorCode, RemoveAccessControlEntryRecord};
 use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 
 /// The maximum number of rules in the reply. Many filters can match the same rules.
-const TOLD_MAX: usize = 10 * RECORDS_MAX;
+const REPORTED_MAX: usize = 10 * RECORDS_MAX;
 
 /// The rules that a filter matched, or why the filter is invalid.
 pub type Selected = Result<Vec<Arc<Rule>>, Refusal>;
 
 /// Deletes access rules. The reply lists the matches of each filter.
 pub fn decide_delete_acls(context: Context<'_>, filters: &[Filter]) -> Outcome<Vec<Selected>> {
-    let (mut deleted, mut results, mut told) = (BTreeSet::new(), Vec::with_capacity(filters.len()), 0);
+    let (mut deleted, mut results, mut reported) = (BTreeSet::new(), Vec::with_capacity(filters.len()), 0);
     for filter in filters {
         results.push(check(filter).map(|()| {
             let selected = context.image.access_rules.matching(filter);
             deleted.extend(selected.iter().map(|(id, _)| *id));
-            told += selected.len();
+            reported += selected.len();
             selected.into_iter().map(|(_, rule)| Arc::clone(rule)).collect()
         }));
-        if RECORDS_MAX < deleted.len() || TOLD_MAX < told {
+        if RECORDS_MAX < deleted.len() || REPORTED_MAX < reported {
             let message = format!("Cannot remove more than {RECORDS_MAX} acls in a single delete operation.");
             return outcome(Err(Refusal::new(ErrorCode::InvalidRequest, message)));
         }

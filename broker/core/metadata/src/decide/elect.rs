@@ -37,11 +37,11 @@ pub fn decide_elect_leaders(
             elections.push((topic.clone(), results.collect()));
         }
     } else {
-        let is_told = |(_, result): &(PartitionIndex, Result<(), Refusal>)| {
+        let is_reported = |(_, result): &(PartitionIndex, Result<(), Refusal>)| {
             !matches!(result, Err(Refusal { code: ErrorCode::ElectionNotNeeded, .. }))
         };
         for topic in context.image.topics.sorted() {
-            let results = topic.partitions.keys().map(|index| elect(topic.name.as_str(), *index)).filter(is_told);
+            let results = topic.partitions.keys().map(|index| elect(topic.name.as_str(), *index)).filter(is_reported);
             let results: Vec<_> = results.collect();
             if !results.is_empty() {
                 elections.push((topic.name.as_str().to_owned(), results));

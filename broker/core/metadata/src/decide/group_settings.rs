@@ -30,7 +30,7 @@ pub(super) fn check_group(after: &Properties, broker: &Values) -> Result<(), Ref
     }
     for (name, text) in after.iter() {
         let key = catalogue::group_key(name).expect("checked above");
-        let value = key.parse(text).map_err(|complaint| refuse(complaint.message))?;
+        let value = key.parse(text).map_err(|problem| refuse(problem.message))?;
         if let Value::Integer(number) = value {
             check_limits(name, number, broker).map_err(refuse)?;
         }

@@ -23,7 +23,7 @@ pub struct HeartbeatReply {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Standing {
+enum BrokerStatus {
     Fenced,
     Unfenced,
     ControlledShutdown,
@@ -47,26 +47,26 @@ fn heartbeat(
     let broker = context.broker_in_epoch(NodeId(request.broker_id), BrokerEpoch(request.broker_epoch))?;
     let is_caught_up = broker.registered_at.0 <= request.current_metadata_offset;
     let now = match broker {
-        Broker { fenced: true, .. } => Standing::Fenced,
-        Broker { in_controlled_shutdown: true, .. } => Standing::ControlledShutdown,
-        _ => Standing::Unfenced,
+        Broker { fenced: true, .. } => BrokerStatus::Fenced,
+        Broker { in_controlled_shutdown: true, .. } => BrokerStatus::ControlledShutdown,
+        _ => BrokerStatus::Unfenced,
     };
     let offline = match context.metadata_version().has_directories() {
         true => request.offline_log_dirs.iter().filter(|id| broker.directories.contains(id)).collect(),
         false => BTreeSet::new(),
     };
-    let next = match next_standing(context, sessions, broker, request, now, is_caught_up) {
+    let next = match next_status(context, sessions, broker, request, now, is_caught_up) {
         // What the broker may lead depends on its directories, so it is unfenced only by the next heartbeat.
-        Standing::Unfenced if now == Standing::Fenced && !offline.is_empty() => now,
+        BrokerStatus::Unfenced if now == BrokerStatus::Fenced && !offline.is_empty() => now,
         next => next,
     };
     let mut records = match next {
         _ if now == next => Vec::new(),
-        Standing::Fenced => fenced(context, broker),
+        BrokerStatus::Fenced => fenced(context, broker),
         // Kafka writes this record even for a broker that is already fenced.
-        Standing::ShutdownNow => fenced(context, broker),
-        Standing::Unfenced => unfenced(context, broker),
-        Standing::ControlledShutdown => going_down(context, broker),
+        BrokerStatus::ShutdownNow => fenced(context, broker),
+        BrokerStatus::Unfenced => unfenced(context, broker),
+        BrokerStatus::ControlledShutdown => going_down(context, broker),
     };
     records.extend(directories_offline(context, broker, &offline));
     if context.metadata_version().has_cordoned_directories()
@@ -76,34 +76,34 @@ fn heartbeat(
     }
     let reply = HeartbeatReply {
         is_caught_up,
-        is_fenced: matches!(next, Standing::Fenced | Standing::ShutdownNow),
-        should_shut_down: next == Standing::ShutdownNow,
+        is_fenced: matches!(next, BrokerStatus::Fenced | BrokerStatus::ShutdownNow),
+        should_shut_down: next == BrokerStatus::ShutdownNow,
     };
     Ok((records, reply))
 }
 
-fn next_standing(
+fn next_status(
     context: Context<'_>,
     sessions: &Sessions,
     broker: &Broker,
     request: &BrokerHeartbeatRequest<'_>,
-    now: Standing,
+    now: BrokerStatus,
     is_caught_up: bool,
-) -> Standing {
+) -> BrokerStatus {
     let leads = || context.image.topics.has_leaderships(broker.id);
     match now {
-        Standing::Fenced if request.want_shut_down => Standing::ShutdownNow,
-        Standing::Fenced if !request.want_fence && is_caught_up => Standing::Unfenced,
-        Standing::Unfenced if request.want_fence && request.want_shut_down => Standing::ShutdownNow,
-        Standing::Unfenced if request.want_fence => Standing::Fenced,
-        Standing::Unfenced if request.want_shut_down && leads() => Standing::ControlledShutdown,
-        Standing::Unfenced if request.want_shut_down => Standing::ShutdownNow,
-        Standing::ControlledShutdown if leads() => Standing::ControlledShutdown,
-        Standing::ControlledShutdown => {
+        BrokerStatus::Fenced if request.want_shut_down => BrokerStatus::ShutdownNow,
+        BrokerStatus::Fenced if !request.want_fence && is_caught_up => BrokerStatus::Unfenced,
+        BrokerStatus::Unfenced if request.want_fence && request.want_shut_down => BrokerStatus::ShutdownNow,
+        BrokerStatus::Unfenced if request.want_fence => BrokerStatus::Fenced,
+        BrokerStatus::Unfenced if request.want_shut_down && leads() => BrokerStatus::ControlledShutdown,
+        BrokerStatus::Unfenced if request.want_shut_down => BrokerStatus::ShutdownNow,
+        BrokerStatus::ControlledShutdown if leads() => BrokerStatus::ControlledShutdown,
+        BrokerStatus::ControlledShutdown => {
             // All other brokers must know the new leaders before the old one stops.
             let known = sessions.lowest_active_offset(context.image).unwrap_or(Offset(i64::MAX));
             let began = broker.shutdown_at.unwrap_or(Offset::NONE);
-            if began <= known { Standing::ShutdownNow } else { Standing::ControlledShutdown }
+            if began <= known { BrokerStatus::ShutdownNow } else { BrokerStatus::ControlledShutdown }
         }
         other => other,
     }
@@ -158,13 +158,13 @@ fn directories_cordoned(broker: &Broker, cordoned: Vec<Uuid>) -> Option<Record> 
 
 fn change(
     broker: &Broker,
-    say: impl FnOnce(&mut BrokerRegistrationChangeRecord<'static>),
+    fill: impl FnOnce(&mut BrokerRegistrationChangeRecord<'static>),
 ) -> BrokerRegistrationChangeRecord<'static> {
     let mut record = BrokerRegistrationChangeRecord {
         broker_id: broker.id.0,
         broker_epoch: broker.epoch.0,
         ..BrokerRegistrationChangeRecord::default()
     };
-    say(&mut record);
+    fill(&mut record);
     record
 }

@@ -19,23 +19,23 @@ use crate::image::{LevelRange, directory};
 use crate::sessions::Sessions;
 
 /// Registers a broker, and replies with its epoch. `end` is the offset of the next record in the log.
-/// `says_previous_epoch` is whether the request's version (3 or later) can report a clean shutdown.
+/// `has_previous_epoch` is whether the request's version (3 or later) can report a clean shutdown.
 pub fn decide_register_broker(
     context: Context<'_>,
     sessions: &Sessions,
     request: &BrokerRegistrationRequest<'_>,
-    says_previous_epoch: bool,
+    has_previous_epoch: bool,
     end: Offset,
     now: Instant,
 ) -> Outcome<BrokerEpoch> {
-    outcome(register_broker(context, sessions, request, says_previous_epoch, end, now))
+    outcome(register_broker(context, sessions, request, has_previous_epoch, end, now))
 }
 
 fn register_broker(
     context: Context<'_>,
     sessions: &Sessions,
     request: &BrokerRegistrationRequest<'_>,
-    says_previous_epoch: bool,
+    has_previous_epoch: bool,
     end: Offset,
     now: Instant,
 ) -> Result<(Vec<Record>, BrokerEpoch), Refusal> {
@@ -74,7 +74,7 @@ fn register_broker(
         }
         None => {
             let former_epoch = existing.map_or(-2, |broker| broker.epoch.0);
-            let stopped_cleanly = says_previous_epoch && former_epoch == request.previous_broker_epoch;
+            let stopped_cleanly = has_previous_epoch && former_epoch == request.previous_broker_epoch;
             let keeps_elr = context.image.features.elr_enabled();
             let change = match stopped_cleanly || !keeps_elr {
                 true => BrokerChange::Leaves(id),

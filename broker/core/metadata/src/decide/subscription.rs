@@ -16,7 +16,7 @@ pub(super) fn check_client_metrics(name: &str, after: &Properties) -> Result<(),
             let message = format!("Unknown client metrics configuration: {key}");
             return Err(Refusal::new(ErrorCode::InvalidRequest, message));
         };
-        row.parse(text).map_err(|complaint| Refusal::new(ErrorCode::InvalidConfig, complaint.message))?;
+        row.parse(text).map_err(|problem| Refusal::new(ErrorCode::InvalidConfig, problem.message))?;
     }
     if let Some(interval) = after.get("interval.ms").and_then(|text| text.trim().parse::<i64>().ok())
         && !(100..=3_600_000).contains(&interval)

@@ -166,9 +166,9 @@ impl Partition {
     /// values.
     pub(crate) fn changed(&self, record: &PartitionChangeRecord<'_>) -> Option<Partition> {
         let mut changed = self.clone();
-        let merge = |own: &mut Vec<NodeId>, said: &Option<Array<'_, i32>>| {
-            if let Some(said) = said {
-                *own = nodes(said);
+        let merge = |own: &mut Vec<NodeId>, recorded: &Option<Array<'_, i32>>| {
+            if let Some(recorded) = recorded {
+                *own = nodes(recorded);
             }
         };
         merge(&mut changed.replicas, &record.replicas);
@@ -178,7 +178,7 @@ impl Partition {
         merge(&mut changed.elr, &record.eligible_leader_replicas);
         merge(&mut changed.last_known_elr, &record.last_known_elr);
         changed.directories = match &record.directories {
-            Some(said) => directories(said, changed.replicas.len())?,
+            Some(recorded) => directories(recorded, changed.replicas.len())?,
             None if changed.replicas.len() == self.directories.len() => self.directories.clone(),
             None => vec![directory::MIGRATING; changed.replicas.len()],
         };
@@ -212,10 +212,10 @@ pub(crate) fn ids(nodes: &[NodeId]) -> Array<'static, i32> {
 }
 
 /// Returns one directory per replica. Records from before KIP-858 have none.
-fn directories(said: &Array<'_, Uuid>, replicas: usize) -> Option<Vec<Uuid>> {
-    match said.len() {
+fn directories(recorded: &Array<'_, Uuid>, replicas: usize) -> Option<Vec<Uuid>> {
+    match recorded.len() {
         0 => Some(vec![directory::MIGRATING; replicas]),
-        count => (count == replicas).then(|| said.iter().collect()),
+        count => (count == replicas).then(|| recorded.iter().collect()),
     }
 }
 

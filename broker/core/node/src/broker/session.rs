@@ -26,19 +26,19 @@ const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(10);
 impl<F: Files> Broker<F> {
     /// Registers and sends heartbeats until the broker stops.
     pub(crate) async fn live(self: Arc<Self>) {
-        let mut told = None; // a repeated error is logged only once
+        let mut logged = None; // a repeated error is logged only once
         while self.stage() != Stage::ShuttingDown {
             self.controller.is_led().await;
             match self.register().await {
                 Ok(epoch) => {
-                    told = None;
+                    logged = None;
                     tracing::info!(epoch = epoch.0, "registered with the controller");
                     self.view.set_broker_epoch(Some(epoch));
                     self.send_heartbeats(epoch).await;
                     self.view.set_broker_epoch(None);
                 }
                 Err(code) => {
-                    if told.replace(code) != Some(code) {
+                    if logged.replace(code) != Some(code) {
                         tracing::warn!("the controller refused the registration: {}", code.name());
                     }
                     self.disks.sleep(REGISTRATION_BACKOFF).await;
@@ -52,12 +52,14 @@ impl<F: Files> Broker<F> {
             let response: BrokerRegistrationResponse = answer.read()?;
             Ok(accepted(response.error_code).map(|()| BrokerEpoch(response.broker_epoch)))
         };
-        self.controller.call_active_over(&self.lifeline, self.registration(), Controller::register_own, read).await
+        self.controller
+            .call_active_over(&self.heartbeat_peers, self.registration(), Controller::register_own, read)
+            .await
     }
 
     /// Sends heartbeats until the registration is no longer valid.
     async fn send_heartbeats(&self, epoch: BrokerEpoch) {
-        let mut told = None;
+        let mut logged = None;
         loop {
             let (sent, interval) = (self.now(), self.view.config().session.heartbeat_interval);
             let failed = self.life.read(|life| life.offline.len());
@@ -68,29 +70,29 @@ impl<F: Files> Broker<F> {
             // The response may be delayed by a slow disk. The next heartbeat is still sent on time, or the session
             // would expire.
             let next = self.disks.runtime().sleep_until(sent + interval);
-            let heard = async {
-                let heard = self
+            let reply = async {
+                let reply = self
                     .controller
-                    .call_active_over(&self.lifeline, request, Controller::heartbeat, read_heartbeat)
+                    .call_active_over(&self.heartbeat_peers, request, Controller::heartbeat, read_heartbeat)
                     .await?;
                 // The broker must know its leaderships before it reports itself as running.
-                if self.stage() == Stage::Starting && !heard.is_fenced {
+                if self.stage() == Stage::Starting && !reply.is_fenced {
                     before(self.disks.sleep(OWN_TIMEOUT), self.wait_until_unfenced()).await;
                 }
-                Ok(heard)
+                Ok(reply)
             };
-            match before(next, heard).await {
+            match before(next, reply).await {
                 None => continue,
-                Some(Ok(heard)) => {
-                    told = None;
-                    self.on_heartbeat_reply(&heard, &offline);
+                Some(Ok(reply)) => {
+                    logged = None;
+                    self.on_heartbeat_reply(&reply, &offline);
                     if self.registered_without_directories() {
                         return;
                     }
                 }
                 Some(Err(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered)) => return,
                 Some(Err(_)) if self.stage() == Stage::ShuttingDown => return,
-                Some(Err(code)) if told.replace(code) != Some(code) => {
+                Some(Err(code)) if logged.replace(code) != Some(code) => {
                     tracing::warn!("a heartbeat failed: {}", code.name());
                 }
                 Some(Err(_)) => {}
@@ -103,13 +105,13 @@ impl<F: Files> Broker<F> {
             };
             // The next heartbeat is sent early when a starting broker has replayed more metadata, when the stage
             // changes, and when a log directory fails or is cordoned.
-            let has_news = self.life.until(shown, |life, end| {
+            let has_update = self.life.until(shown, |life, end| {
                 let is_caught_up = stage == Stage::Starting && shown < end;
                 let directories_changed = life.offline.len() != failed || self.cordoned_directories() != cordoned;
                 (life.stage != stage || is_caught_up || directories_changed).then_some(())
             });
             // A new controller has not received any heartbeat yet.
-            let calls = before(self.controller.moves_from(asked), has_news);
+            let calls = before(self.controller.moves_from(asked), has_update);
             before(self.disks.runtime().sleep_until(sent + pause), calls).await;
         }
     }
@@ -132,17 +134,17 @@ impl<F: Files> Broker<F> {
     }
 
     /// Handles the response to a heartbeat that reported the `offline` directories.
-    fn on_heartbeat_reply(&self, heard: &HeartbeatReply, offline: &[Uuid]) {
-        let is_news = |life: &Life| {
-            (heard.should_shut_down && !life.may_stop)
-                || (life.stage == Stage::Starting && !heard.is_fenced)
+    fn on_heartbeat_reply(&self, reply: &HeartbeatReply, offline: &[Uuid]) {
+        let is_new = |life: &Life| {
+            (reply.should_shut_down && !life.may_stop)
+                || (life.stage == Stage::Starting && !reply.is_fenced)
                 || offline.iter().any(|id| life.offline.get(id) == Some(&false))
         };
-        if self.life.read(is_news) {
+        if self.life.read(is_new) {
             self.change(|life| {
                 life.offline.extend(offline.iter().map(|id| (*id, true)));
-                life.may_stop |= heard.should_shut_down;
-                if life.stage == Stage::Starting && !heard.is_fenced {
+                life.may_stop |= reply.should_shut_down;
+                if life.stage == Stage::Starting && !reply.is_fenced {
                     life.stage = Stage::Running;
                 }
             });

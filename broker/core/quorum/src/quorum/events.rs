@@ -24,7 +24,7 @@ impl Quorum {
     /// Starts a pre-vote soon, which succeeds if others have lost the leader too. Does so only once per successful
     /// fetch, because the fault may be in our own network.
     pub(super) fn on_leader_lost(&mut self, step: &mut Step<'_, impl LogView>) {
-        let soon = self.draw_soon(step);
+        let soon = self.jittered_deadline(step);
         if let Role::Follower(follower) = &mut self.role
             && follower.has_fetched
         {
@@ -96,7 +96,7 @@ impl Quorum {
     }
 
     pub(super) fn on_vote_answer(&mut self, step: &mut Step<'_, impl LogView>, from: NodeId, answer: VoteAnswer) {
-        if self.on_standing(step, answer.standing, answer.refusal) || answer.refusal.is_some() {
+        if self.on_epoch_state(step, answer.epoch_state, answer.refusal) || answer.refusal.is_some() {
             return;
         }
         match &mut self.role {
@@ -127,10 +127,10 @@ impl Quorum {
     ) {
         let mut refusal = self.refuse_leader(leader, epoch);
         if refusal.is_none() {
-            self.learn_of(step, Standing { epoch, leader: Some(leader) });
+            self.learn_of(step, EpochState { epoch, leader: Some(leader) });
             refusal = voter.filter(|voter| !voter.matches(&self.own.key)).map(|_| Refusal::InvalidVoterKey);
         }
-        step.actions.push(Action::Answer(Answer::Epoch(self.standing(), refusal)));
+        step.actions.push(Action::Answer(Answer::Epoch(self.epoch_state(), refusal)));
     }
 
     pub(super) fn on_end_epoch(
@@ -142,7 +142,7 @@ impl Quorum {
     ) {
         let refusal = self.refuse_leader(leader, epoch);
         if refusal.is_none() {
-            self.learn_of(step, Standing { epoch, leader: Some(leader) });
+            self.learn_of(step, EpochState { epoch, leader: Some(leader) });
             let own = self.own.key;
             if let Role::Follower(follower) = &mut self.role
                 && follower.leader == leader
@@ -154,7 +154,7 @@ impl Quorum {
                 follower.fetch_by = step.now.instant + Follower::succession_wait(place, successors.len(), longest);
             }
         }
-        step.actions.push(Action::Answer(Answer::Epoch(self.standing(), refusal)));
+        step.actions.push(Action::Answer(Answer::Epoch(self.epoch_state(), refusal)));
     }
 
     pub(super) fn on_fetch_request(&mut self, step: &mut Step<'_, impl LogView>, request: FetchRequest) {
@@ -171,10 +171,10 @@ impl Quorum {
         let wait = self.check_quorum_wait();
         let Role::Leader(leader) = &mut self.role else {
             let refusal = refusal.unwrap_or(Refusal::NotLeaderOrFollower);
-            return step.actions.push(Action::Answer(Answer::Fetch(self.standing(), Err(refusal))));
+            return step.actions.push(Action::Answer(Answer::Fetch(self.epoch_state(), Err(refusal))));
         };
         if let Some(refusal) = refusal {
-            return step.actions.push(Action::Answer(Answer::Fetch(self.standing(), Err(refusal))));
+            return step.actions.push(Action::Answer(Answer::Fetch(self.epoch_state(), Err(refusal))));
         }
         let continuity = continuity(step.log, request.offset, request.last_epoch);
         if continuity == crate::log_view::Continuity::Follows {
@@ -183,7 +183,7 @@ impl Quorum {
         } else {
             leader.on_contact(step.now.instant, request.replica, wait);
         }
-        let answer = Answer::Fetch(self.standing(), Ok((self.reported_high_watermark(), continuity)));
+        let answer = Answer::Fetch(self.epoch_state(), Ok((self.reported_high_watermark(), continuity)));
         step.actions.push(Action::Answer(answer));
     }
 
@@ -195,13 +195,13 @@ impl Quorum {
     }
 
     pub(super) fn on_fetch_answer(&mut self, step: &mut Step<'_, impl LogView>, answer: FetchAnswer) {
-        if self.on_standing(step, answer.standing, answer.refusal) || answer.refusal.is_some() {
+        if self.on_epoch_state(step, answer.epoch_state, answer.refusal) || answer.refusal.is_some() {
             return;
         }
         let fetch_by = step.now.instant + self.timeouts.fetch;
         let synced = self.synced;
         let Role::Follower(follower) = &mut self.role else { return };
-        if answer.standing.leader != Some(follower.leader) {
+        if answer.epoch_state.leader != Some(follower.leader) {
             return;
         }
         if !follower.leader_resigned {
@@ -213,7 +213,7 @@ impl Quorum {
                 self.high_watermark.is_none_or(|committed| committed <= cut),
                 "what is committed is never cut off: {:?} is, and {:?} says {diverging:?}, which would leave {cut:?}",
                 self.high_watermark,
-                answer.standing
+                answer.epoch_state
             );
             self.synced = synced.min(cut);
             return step.actions.push(Action::Truncate(cut));

@@ -37,7 +37,7 @@ fn one_voter_alone_leads_at_once_and_commits_what_is_synced() {
         write_voters: Some(quorum.voters().clone()),
     };
     assert_eq!(append, &Action::AppendEpochStart(start), "voters of the formatting snapshot go into the log");
-    assert_eq!(changed, &Action::LeaderChanged(Standing { epoch: LeaderEpoch(1), leader: Some(NodeId(1)) }));
+    assert_eq!(changed, &Action::LeaderChanged(EpochState { epoch: LeaderEpoch(1), leader: Some(NodeId(1)) }));
     assert_eq!((quorum.high_watermark(), quorum.next_timeout()), (None, None));
 
     log.0.extend([1, 1, 1]);
@@ -118,7 +118,7 @@ fn open_of_three(stored: Option<ElectionState>, log: &Epochs) -> Quorum {
 }
 
 fn granted(epoch: i32) -> VoteAnswer {
-    VoteAnswer { standing: Standing { epoch: LeaderEpoch(epoch), leader: None }, granted: true, refusal: None }
+    VoteAnswer { epoch_state: EpochState { epoch: LeaderEpoch(epoch), leader: None }, granted: true, refusal: None }
 }
 
 #[test]
@@ -266,11 +266,11 @@ fn an_observer_follows_a_learned_leader_and_never_stands_for_election() {
     let log = Epochs::default();
     let others = Voters::new([voter(2), voter(3)], Offset(0));
     let mut quorum = Quorum::open(voter(1), Timeouts::default(), others, None, now(0), 0, &log).0;
-    let standing = Standing { epoch: LeaderEpoch(4), leader: Some(NodeId(3)) };
+    let epoch_state = EpochState { epoch: LeaderEpoch(4), leader: Some(NodeId(3)) };
     let refusal = Some(Refusal::NotLeaderOrFollower);
-    let answer = FetchAnswer { standing, refusal, high_watermark: None, diverging: None };
+    let answer = FetchAnswer { epoch_state, refusal, high_watermark: None, diverging: None };
     let actions = quorum.step(now(1), 0, &log, Event::FetchAnswer(answer));
-    assert_eq!(actions.last(), Some(&Action::LeaderChanged(standing)));
+    assert_eq!(actions.last(), Some(&Action::LeaderChanged(epoch_state)));
     assert_eq!((quorum.role().name(), quorum.next_timeout()), ("follower", None));
     quorum.step(now(1_000_000), 0, &log, Event::Time);
     assert_eq!((quorum.role().name(), quorum.epoch()), ("follower", LeaderEpoch(4)));
@@ -303,8 +303,9 @@ fn a_follower_whose_leader_resigned_grants_a_pre_vote_whatever_it_fetched_before
     let mut quorum = open_of_three(None, &log);
     let (leader, epoch) = (NodeId(3), LeaderEpoch(2));
     quorum.step(now(10), 0, &log, Event::BeginEpochRequest { leader, epoch, voter: Some(voter(1).key) });
-    let standing = Standing { epoch, leader: Some(leader) };
-    let fetched = || Event::FetchAnswer(FetchAnswer { standing, refusal: None, high_watermark: None, diverging: None });
+    let epoch_state = EpochState { epoch, leader: Some(leader) };
+    let fetched =
+        || Event::FetchAnswer(FetchAnswer { epoch_state, refusal: None, high_watermark: None, diverging: None });
     let asks = |quorum: &mut Quorum| {
         let (last, candidate) = (log.end(), voter(2).key);
         let request = VoteRequest { candidate, voter: None, epoch, last, pre_vote: true };
@@ -360,7 +361,7 @@ fn an_observer_without_a_voter_set_follows_its_stored_leader_once_it_responds() 
     let (mut quorum, _) = Quorum::open(voter(1), Timeouts::default(), Voters::default(), Some(stored), now(0), 0, &log);
     assert!(matches!(quorum.role(), Role::Unattached(_)));
     let answer = FetchAnswer {
-        standing: Standing { epoch: LeaderEpoch(3), leader: Some(NodeId(2)) },
+        epoch_state: EpochState { epoch: LeaderEpoch(3), leader: Some(NodeId(2)) },
         refusal: None,
         high_watermark: None,
         diverging: None,

@@ -12,7 +12,7 @@ impl Quorum {
         }
         // Not persisted: on disk this node remains the leader of the epoch, so it starts as resigned after a restart.
         self.role = Role::Resigned(Resigned { election_at: self.draw_election(step) });
-        step.actions.push(Action::LeaderChanged(Standing { epoch: self.epoch, leader: None }));
+        step.actions.push(Action::LeaderChanged(EpochState { epoch: self.epoch, leader: None }));
     }
 
     pub(super) fn become_unattached(
@@ -36,7 +36,7 @@ impl Quorum {
         self.epoch = epoch;
         self.role = Role::Unattached(Unattached { leader, voted, election_at });
         self.persist(step);
-        step.actions.push(Action::LeaderChanged(self.standing()));
+        step.actions.push(Action::LeaderChanged(self.epoch_state()));
     }
 
     pub(super) fn become_follower(&mut self, step: &mut Step<'_, impl LogView>, epoch: LeaderEpoch, leader: NodeId) {
@@ -45,7 +45,7 @@ impl Quorum {
         self.epoch = epoch;
         self.role = Role::Follower(Follower::new(leader, voted, step.now.instant, self.timeouts.fetch));
         self.persist(step);
-        step.actions.push(Action::LeaderChanged(self.standing()));
+        step.actions.push(Action::LeaderChanged(self.epoch_state()));
     }
 
     pub(super) fn become_prospective(&mut self, step: &mut Step<'_, impl LogView>) {
@@ -64,7 +64,7 @@ impl Quorum {
         let votes = Votes::new(&self.voters, self.own.key.id);
         self.role = Role::Candidate(Candidate { votes, election_at: self.draw_election(step) });
         self.persist(step);
-        step.actions.push(Action::LeaderChanged(self.standing()));
+        step.actions.push(Action::LeaderChanged(self.epoch_state()));
         self.request_votes_or_win(step);
     }
 
@@ -84,7 +84,7 @@ impl Quorum {
         self.role = Role::Leader(Leader::new(self.own.key, &self.voters, end, step.now.instant, wait));
         self.persist(step);
         step.actions.push(Action::AppendEpochStart(start));
-        step.actions.push(Action::LeaderChanged(self.standing()));
+        step.actions.push(Action::LeaderChanged(self.epoch_state()));
         self.assert_leadership(step);
     }
 
@@ -128,36 +128,38 @@ impl Quorum {
     }
 
     /// Handles the epoch and leader in a response. Returns whether the rest of the response must be ignored.
-    pub(super) fn on_standing(
+    pub(super) fn on_epoch_state(
         &mut self,
         step: &mut Step<'_, impl LogView>,
-        standing: Standing,
+        epoch_state: EpochState,
         refusal: Option<Refusal>,
     ) -> bool {
-        if standing.epoch < self.epoch || self.is_absurd(standing.epoch) || refusal == Some(Refusal::UnknownLeaderEpoch)
+        if epoch_state.epoch < self.epoch
+            || self.is_absurd(epoch_state.epoch)
+            || refusal == Some(Refusal::UnknownLeaderEpoch)
         {
             return true;
         }
         let overtaken = matches!(refusal, Some(Refusal::FencedLeaderEpoch | Refusal::NotLeaderOrFollower));
-        if self.epoch < standing.epoch || overtaken {
-            self.learn_of(step, standing);
+        if self.epoch < epoch_state.epoch || overtaken {
+            self.learn_of(step, epoch_state);
             return true;
         }
         // A replica that remembers the leader's id from before a restart, but not its address, follows it when it next
         // responds.
         if self.leader().is_none() || matches!(self.role, Role::Unattached(_)) {
-            self.learn_of(step, standing);
+            self.learn_of(step, epoch_state);
         }
         false
     }
 
     /// Follows a newly learned leader, or enters a newer epoch.
-    pub(super) fn learn_of(&mut self, step: &mut Step<'_, impl LogView>, standing: Standing) {
-        let leader = standing.leader.filter(|leader| *leader != self.own.key.id);
-        if self.epoch < standing.epoch {
+    pub(super) fn learn_of(&mut self, step: &mut Step<'_, impl LogView>, epoch_state: EpochState) {
+        let leader = epoch_state.leader.filter(|leader| *leader != self.own.key.id);
+        if self.epoch < epoch_state.epoch {
             match leader {
-                Some(leader) => self.become_follower(step, standing.epoch, leader),
-                None => self.become_unattached(step, standing.epoch, None),
+                Some(leader) => self.become_follower(step, epoch_state.epoch, leader),
+                None => self.become_unattached(step, epoch_state.epoch, None),
             }
         } else if let Some(leader) = leader {
             let waits_for_it = match &self.role {
@@ -167,7 +169,7 @@ impl Quorum {
                 Role::Leader(_) | Role::Follower(_) | Role::Resigned(_) => false,
             };
             if waits_for_it {
-                self.become_follower(step, standing.epoch, leader);
+                self.become_follower(step, epoch_state.epoch, leader);
             }
         }
     }

@@ -52,7 +52,7 @@ enum Body {
         pre_vote: bool,
     },
     VoteAnswer {
-        standing: (i32, Option<i32>),
+        epoch_state: (i32, Option<i32>),
         granted: bool,
         refused: Option<i16>,
     },
@@ -64,7 +64,7 @@ enum Body {
         successors: Vec<i32>,
     },
     EpochAnswer {
-        standing: (i32, Option<i32>),
+        epoch_state: (i32, Option<i32>),
         refused: Option<i16>,
     },
     Fetch {
@@ -73,7 +73,7 @@ enum Body {
         last_epoch: i32,
     },
     FetchAnswer {
-        standing: (i32, Option<i32>),
+        epoch_state: (i32, Option<i32>),
         refused: Option<i16>,
         committed: Option<i64>,
         diverging: Option<LogEnd>,
@@ -81,12 +81,12 @@ enum Body {
     },
 }
 
-fn standing((epoch, leader): (i32, Option<i32>)) -> Standing {
-    Standing { epoch: LeaderEpoch(epoch), leader: leader.map(NodeId) }
+fn epoch_state((epoch, leader): (i32, Option<i32>)) -> EpochState {
+    EpochState { epoch: LeaderEpoch(epoch), leader: leader.map(NodeId) }
 }
 
-fn plain(standing: Standing) -> (i32, Option<i32>) {
-    (standing.epoch.0, standing.leader.map(|leader| leader.0))
+fn plain(epoch_state: EpochState) -> (i32, Option<i32>) {
+    (epoch_state.epoch.0, epoch_state.leader.map(|leader| leader.0))
 }
 
 fn refusal(code: i16) -> Refusal {
@@ -180,8 +180,8 @@ impl World {
                 last,
                 pre_vote,
             }),
-            Body::VoteAnswer { standing: known, granted, refused } => {
-                let answer = VoteAnswer { standing: standing(known), granted, refusal: refused.map(refusal) };
+            Body::VoteAnswer { epoch_state: known, granted, refused } => {
+                let answer = VoteAnswer { epoch_state: epoch_state(known), granted, refusal: refused.map(refusal) };
                 Event::VoteAnswer { from: NodeId(from), answer }
             }
             Body::BeginEpoch { epoch } => {
@@ -192,8 +192,8 @@ impl World {
                 epoch: LeaderEpoch(epoch),
                 successors: successors.into_iter().map(key).collect(),
             },
-            Body::EpochAnswer { standing: known, refused } => {
-                Event::EpochAnswer { standing: standing(known), refusal: refused.map(refusal) }
+            Body::EpochAnswer { epoch_state: known, refused } => {
+                Event::EpochAnswer { epoch_state: epoch_state(known), refusal: refused.map(refusal) }
             }
             Body::Fetch { epoch, offset, last_epoch } => Event::FetchRequest(FetchRequest {
                 replica: key(from),
@@ -201,9 +201,9 @@ impl World {
                 offset: Offset(offset),
                 last_epoch: LeaderEpoch(last_epoch),
             }),
-            Body::FetchAnswer { standing: known, refused, committed, diverging, records } => {
+            Body::FetchAnswer { epoch_state: known, refused, committed, diverging, records } => {
                 self.nodes[to as usize].fetching = false;
-                return self.take_fetched(to, standing(known), refused, committed, diverging, records, now, draw);
+                return self.take_fetched(to, epoch_state(known), refused, committed, diverging, records, now, draw);
             }
         };
         self.step(to, event, Some(from), now, draw);
@@ -213,7 +213,7 @@ impl World {
     fn take_fetched(
         &mut self,
         id: i32,
-        standing: Standing,
+        epoch_state: EpochState,
         refused: Option<i16>,
         committed: Option<i64>,
         diverging: Option<LogEnd>,
@@ -223,14 +223,18 @@ impl World {
     ) {
         let node = &mut self.nodes[id as usize];
         let follows =
-            matches!(node.quorum.role(), Role::Follower(follower) if Some(follower.leader) == standing.leader);
-        if follows && node.quorum.epoch() == standing.epoch && refused.is_none() {
+            matches!(node.quorum.role(), Role::Follower(follower) if Some(follower.leader) == epoch_state.leader);
+        if follows && node.quorum.epoch() == epoch_state.epoch && refused.is_none() {
             node.log.0.extend(records);
             let end = node.log.end().offset;
             self.step(id, Event::Synced { end }, None, now, draw);
         }
-        let answer =
-            FetchAnswer { standing, refusal: refused.map(refusal), high_watermark: committed.map(Offset), diverging };
+        let answer = FetchAnswer {
+            epoch_state,
+            refusal: refused.map(refusal),
+            high_watermark: committed.map(Offset),
+            diverging,
+        };
         self.step(id, Event::FetchAnswer(answer), None, now, draw);
     }
 
@@ -312,20 +316,20 @@ impl World {
 
     fn answer_body(&self, id: i32, answer: &Answer, asker: i32) -> Body {
         match *answer {
-            Answer::Vote(VoteAnswer { standing, granted, refusal }) => {
-                Body::VoteAnswer { standing: plain(standing), granted, refused: refusal.map(Refusal::code) }
+            Answer::Vote(VoteAnswer { epoch_state, granted, refusal }) => {
+                Body::VoteAnswer { epoch_state: plain(epoch_state), granted, refused: refusal.map(Refusal::code) }
             }
-            Answer::Epoch(standing, refusal) => {
-                Body::EpochAnswer { standing: plain(standing), refused: refusal.map(Refusal::code) }
+            Answer::Epoch(epoch_state, refusal) => {
+                Body::EpochAnswer { epoch_state: plain(epoch_state), refused: refusal.map(Refusal::code) }
             }
-            Answer::Fetch(standing, Err(refusal)) => Body::FetchAnswer {
-                standing: plain(standing),
+            Answer::Fetch(epoch_state, Err(refusal)) => Body::FetchAnswer {
+                epoch_state: plain(epoch_state),
                 refused: Some(refusal.code()),
                 committed: None,
                 diverging: None,
                 records: vec![],
             },
-            Answer::Fetch(standing, Ok((committed, continuity))) => {
+            Answer::Fetch(epoch_state, Ok((committed, continuity))) => {
                 let log = &self.nodes[id as usize].log.0;
                 let from = self.nodes[asker as usize].log.0.len();
                 let (diverging, records) = match continuity {
@@ -334,7 +338,7 @@ impl World {
                     Continuity::NeedsSnapshot(_) => unreachable!("there are none here"),
                 };
                 let committed = committed.map(|offset| offset.0);
-                Body::FetchAnswer { standing: plain(standing), refused: None, committed, diverging, records }
+                Body::FetchAnswer { epoch_state: plain(epoch_state), refused: None, committed, diverging, records }
             }
         }
     }

@@ -9,12 +9,12 @@ impl<F: Files> Partition<F> {
     /// Returns the log's backlog, after rolling the active segment if it is due for compaction.
     pub(crate) fn compaction_backlog(&self, wall: Option<Timestamp>, now: Now) -> Result<CompactionBacklog, FileError> {
         let (backlog, _woken) = self.log.with(|slot| {
-            let Some(kept) = slot else { return (Ok(CompactionBacklog::default()), None) };
-            let rolled = kept.log.decide_compaction_roll(wall).and_then(|is_due| Ok(is_due && kept.log.roll(now)?));
-            kept.rolled |= rolled == Ok(true);
+            let Some(state) = slot else { return (Ok(CompactionBacklog::default()), None) };
+            let rolled = state.log.decide_compaction_roll(wall).and_then(|is_due| Ok(is_due && state.log.roll(now)?));
+            state.rolled |= rolled == Ok(true);
             // The error may have failed the log.
-            let woken = rolled.is_err().then(|| self.show(kept).1);
-            (rolled.and_then(|_| kept.log.compaction_backlog(wall)), woken)
+            let woken = rolled.is_err().then(|| self.show(state).1);
+            (rolled.and_then(|_| state.log.compaction_backlog(wall)), woken)
         });
         backlog
     }

@@ -8,7 +8,7 @@ use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, 
 use ottla_waiting::{Inbox, Seen, Ticket};
 use ottla_wire::ErrorCode;
 
-use super::{Partition, Phase, Standing};
+use super::{Partition, PartitionStatus, Phase};
 
 /// Which records a reader may see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -164,29 +164,29 @@ impl<F: Files> Partition<F> {
     pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched<F>> {
         let isolation = scope.isolation;
         let appended = self.appended.seen(); // taken first, so that no later append is missed
-        let (standing, seen) = self.standing.read_and_mark(|standing, _| *standing);
+        let (status, seen) = self.status.read_and_mark(|status, _| *status);
         let (end, last_epoch) = match isolation {
-            Isolation::Replicate => (standing.log_end, standing.last_epoch),
+            Isolation::Replicate => (status.log_end, status.last_epoch),
             Isolation::ReadUncommitted | Isolation::ReadCommitted => (seen.mark, LeaderEpoch::NONE),
         };
-        let is_at_end = standing.phase == Phase::Open
-            && self.check_reader(&standing, asked.current_epoch, scope).is_ok()
+        let is_at_end = status.phase == Phase::Open
+            && self.check_reader(&status, asked.current_epoch, scope).is_ok()
             && asked.last_fetched_epoch == last_epoch
             // A consumer that comes from the leader may know more than a follower's high watermark.
-            && (end..=standing.log_end).contains(&asked.offset)
-            && standing.log_start <= asked.offset;
+            && (end..=status.log_end).contains(&asked.offset)
+            && status.log_start <= asked.offset;
         let aborted = (isolation == Isolation::ReadCommitted).then(Vec::new);
-        let read = || Read { aborted, ..standing.empty(seen.mark) };
+        let read = || Read { aborted, ..status.empty(seen.mark) };
         let seen = if isolation == Isolation::Replicate { appended } else { seen };
         is_at_end.then(|| Fetched { read: read(), span: None, seen })
     }
 
     /// Returns the response for a partition that was not read in time.
     pub(crate) fn unread(&self) -> Read {
-        let (standing, seen) = self.standing.read_and_mark(|standing, _| *standing);
-        match standing.phase {
-            Phase::Open | Phase::Opening => standing.empty(seen.mark),
-            Phase::Refused | Phase::Closed => Read::failed(standing.absence()),
+        let (status, seen) = self.status.read_and_mark(|status, _| *status);
+        match status.phase {
+            Phase::Open | Phase::Opening => status.empty(seen.mark),
+            Phase::Refused | Phase::Closed => Read::failed(status.absence()),
         }
     }
 
@@ -195,7 +195,7 @@ impl<F: Files> Partition<F> {
         match isolation {
             Isolation::ReadUncommitted => read.high_watermark,
             Isolation::ReadCommitted => read.last_stable,
-            Isolation::Replicate => self.standing().log_end,
+            Isolation::Replicate => self.status().log_end,
         }
     }
 
@@ -203,13 +203,13 @@ impl<F: Files> Partition<F> {
     ///
     /// A follower that is not replicating, because it has no leader or its disk has failed, rejects consumers. They
     /// would otherwise wait for records that never arrive.
-    fn check_reader(&self, standing: &Standing, known: LeaderEpoch, scope: Scope) -> Result<(), ErrorCode> {
-        let role = standing.role;
+    fn check_reader(&self, status: &PartitionStatus, known: LeaderEpoch, scope: Scope) -> Result<(), ErrorCode> {
+        let role = status.role;
         if role.is_leader || !scope.any_replica || role.leader.is_none() {
             return role.check(known);
         }
         role.check_epoch(known)?;
-        let has_failed = standing.has_failed || self.directory().health.failure().is_some();
+        let has_failed = status.has_failed || self.directory().health.failure().is_some();
         if has_failed { Err(ErrorCode::KafkaStorageError) } else { Ok(()) }
     }
 
@@ -224,13 +224,13 @@ impl<F: Files> Partition<F> {
 
     /// Notifies an inbox when the high watermark passes `seen`.
     pub(crate) fn watch_committed(&self, seen: Seen, inbox: &Arc<Inbox>, key: u32) -> Watch {
-        Watch::Committed(self.standing.watch(seen, inbox, key))
+        Watch::Committed(self.status.watch(seen, inbox, key))
     }
 
     pub(crate) fn unwatch(&self, watch: Watch) {
         match watch {
             Watch::Appended(ticket) => self.appended.unwatch(ticket),
-            Watch::Committed(ticket) => self.standing.unwatch(ticket),
+            Watch::Committed(ticket) => self.status.unwatch(ticket),
         }
     }
 
@@ -245,19 +245,20 @@ impl<F: Files> Partition<F> {
         let isolation = scope.isolation;
         self.log.with(|slot| {
             let appended = self.appended.seen();
-            let (standing, seen) = self.standing.read_and_mark(|standing, _| *standing);
+            let (status, seen) = self.status.read_and_mark(|status, _| *status);
             let seen = if isolation == Isolation::Replicate { appended } else { seen };
-            let role = standing.role;
-            if let Err(code) = self.check_reader(&standing, asked.current_epoch, scope) {
-                let tells_leader = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
-                let leader = role.leader.filter(|_| tells_leader).map(|leader| (leader, role.epoch));
+            let role = status.role;
+            if let Err(code) = self.check_reader(&status, asked.current_epoch, scope) {
+                let reports_leader = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
+                let leader = role.leader.filter(|_| reports_leader).map(|leader| (leader, role.epoch));
                 return Fetched { read: Read { leader, ..Read::failed(code) }, span: None, seen };
             }
-            let Some(kept) = slot else { return Fetched { read: Read::failed(standing.absence()), span: None, seen } };
-            let (read, span) = read(&mut kept.log, role.epoch, asked, isolation, bytes_max, at_least_one)
+            let Some(state) = slot else { return Fetched { read: Read::failed(status.absence()), span: None, seen } };
+            let (read, span) = read(&mut state.log, role.epoch, asked, isolation, bytes_max, at_least_one)
                 .unwrap_or_else(|error| {
                     // A follower whose log ends before our log start needs to know where to continue.
-                    let log_start = if isolation == Isolation::Replicate { kept.log.log_start() } else { Offset::NONE };
+                    let log_start =
+                        if isolation == Isolation::Replicate { state.log.log_start() } else { Offset::NONE };
                     (Read { log_start, ..Read::failed(read_code(&error, &self.name)) }, None)
                 });
             Fetched { read, span, seen }
@@ -274,9 +275,9 @@ impl<F: Files> Partition<F> {
         known: LeaderEpoch,
         spec: OffsetSpec,
     ) -> Result<ListedOffset, ErrorCode> {
-        self.serve(known, |kept, role| {
-            let found_end = kept.found_end;
-            let log = &mut kept.log;
+        self.serve(known, |state, role| {
+            let found_end = state.found_end;
+            let log = &mut state.log;
             let end = match isolation {
                 Isolation::ReadUncommitted | Isolation::Replicate => log.high_watermark(),
                 Isolation::ReadCommitted => log.last_stable_offset(),
@@ -292,7 +293,7 @@ impl<F: Files> Partition<F> {
             };
             // A new or restarted leader may have a lower high watermark than the one that clients have already seen
             // (KIP-207).
-            let led_from = self.standing().led_from().map(|led_from| led_from.max(found_end));
+            let led_from = self.status().led_from().map(|led_from| led_from.max(found_end));
             let knows_end = 1 == role.replicas || led_from.is_some_and(|led_from| led_from <= log.high_watermark());
             match spec {
                 OffsetSpec::Latest | OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp if !knows_end => {
@@ -327,11 +328,11 @@ impl<F: Files> Partition<F> {
         known: LeaderEpoch,
         epoch: LeaderEpoch,
     ) -> Result<Option<(LeaderEpoch, Offset)>, ErrorCode> {
-        self.serve(known, |kept, role| {
+        self.serve(known, |state, role| {
             if epoch == role.epoch {
-                return Ok(Some((epoch, kept.log.log_end())));
+                return Ok(Some((epoch, state.log.log_end())));
             }
-            Ok(end_of_epoch(&kept.log, epoch, role.epoch))
+            Ok(end_of_epoch(&state.log, epoch, role.epoch))
         })
     }
 
@@ -340,13 +341,13 @@ impl<F: Files> Partition<F> {
     /// # Errors
     /// When the partition is not led here.
     pub fn producers<T>(&self, form: impl Fn(ProducerId, &ProducerEntry) -> T) -> Result<Vec<T>, ErrorCode> {
-        self.serve(LeaderEpoch::NONE, |kept, _| {
-            Ok(kept.log.producers().producers().map(|(id, entry)| form(id, entry)).collect())
+        self.serve(LeaderEpoch::NONE, |state, _| {
+            Ok(state.log.producers().producers().map(|(id, entry)| form(id, entry)).collect())
         })
     }
 }
 
-impl Standing {
+impl PartitionStatus {
     /// Returns a read without records.
     fn empty(&self, high_watermark: Offset) -> Read {
         Read { high_watermark, last_stable: self.last_stable, log_start: self.log_start, ..Read::default() }

@@ -112,24 +112,24 @@ impl<F: Files> Partition<F> {
     ) -> Result<Replaced, NotRelocated> {
         let (replaced, woken) = self.log.with(|slot| {
             // A deleted partition keeps its log until the disk thread gets to it.
-            let kept = slot.as_mut().filter(|_| self.standing().phase != Phase::Closed).ok_or(NotRelocated::Closed)?;
-            if let Some(failure) = kept.log.failure() {
+            let state = slot.as_mut().filter(|_| self.status().phase != Phase::Closed).ok_or(NotRelocated::Closed)?;
+            if let Some(failure) = state.log.failure() {
                 return Err(NotRelocated::Storage(failure.clone()));
             }
-            let bytes_max = kept.log.settings().segment_bytes;
+            let bytes_max = state.log.settings().segment_bytes;
             loop {
-                match lacking(&mut kept.log, end_of(&copy.log), bytes_max)?.read()? {
+                match lacking(&mut state.log, end_of(&copy.log), bytes_max)?.read()? {
                     Lacking::Nothing => break,
                     lacking => follow(&mut copy, &lacking, now)?,
                 }
             }
-            if copy.log.log_end() != kept.log.log_end() {
+            if copy.log.log_end() != state.log.log_end() {
                 return Err(NotRelocated::Incomplete);
             }
-            let replaced = copy.replace(&mut kept.log, unique, now)?;
+            let replaced = copy.replace(&mut state.log, unique, now)?;
             self.directory.store(Arc::clone(to));
-            (kept.unsynced_since, kept.rolled) = (None, false);
-            Ok((replaced, self.show(kept).1))
+            (state.unsynced_since, state.rolled) = (None, false);
+            Ok((replaced, self.show(state).1))
         })?;
         drop(woken);
         Ok(replaced)

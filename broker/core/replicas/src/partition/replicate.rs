@@ -40,18 +40,18 @@ pub(crate) struct Copied<'a> {
 impl<F: Files> Partition<F> {
     /// Returns what to fetch from this leader; `None` if another broker leads, or the log cannot be written now.
     pub(crate) fn wanted(&self, leader: NodeId) -> Option<Wanted> {
-        let standing = self.standing();
-        let role = standing.role;
+        let status = self.status();
+        let role = status.role;
         let follows = role.leader == Some(leader) && !role.is_leader;
         let is_taking = self.is_taking.load(Ordering::Acquire);
-        let is_sound = !standing.has_failed && self.directory().health.failure().is_none();
+        let is_healthy = !status.has_failed && self.directory().health.failure().is_none();
         // A fetch acknowledges everything before its offset.
-        let can_write = standing.phase == Phase::Open && is_sound && !is_taking && !standing.must_sync;
+        let can_write = status.phase == Phase::Open && is_healthy && !is_taking && !status.must_sync;
         (follows && can_write).then_some(Wanted {
             leader_epoch: role.epoch,
-            offset: standing.log_end,
-            last_epoch: standing.last_epoch,
-            log_start: standing.log_start,
+            offset: status.log_end,
+            last_epoch: status.last_epoch,
+            log_start: status.log_start,
         })
     }
 
@@ -67,9 +67,9 @@ impl<F: Files> Partition<F> {
         let this = Arc::clone(self);
         let (records, copied) = (copied.records.to_vec(), Copied { records: &[], ..copied });
         disks.later(self.disk(), Work::Serve, move || {
-            let is_sound = this.take_copies(&asked, Copied { records: &records, ..copied }, now);
+            let is_healthy = this.take_copies(&asked, Copied { records: &records, ..copied }, now);
             this.is_taking.store(false, Ordering::Release);
-            is_sound
+            is_healthy
         })
     }
 
@@ -79,41 +79,41 @@ impl<F: Files> Partition<F> {
         let taken = self.log.with(|slot| {
             let directory = self.directory();
             let Some(recovery_points) = &directory.recovery_points else { return Ok(None) };
-            let role = self.standing().role;
-            let Some(kept) = slot.as_mut().filter(|kept| {
-                !role.is_leader && role.epoch == asked.leader_epoch && kept.log.log_end() == asked.offset
+            let role = self.status().role;
+            let Some(state) = slot.as_mut().filter(|state| {
+                !role.is_leader && role.epoch == asked.leader_epoch && state.log.log_end() == asked.offset
             }) else {
                 return Ok(None); // the leader or the log has changed since the fetch
             };
-            let log = &mut kept.log;
+            let log = &mut state.log;
             let is_cut = copied.diverging.is_some() || copied.is_out_of_range;
             if let Some(diverging) = copied.diverging {
                 let end = divergence_point(log, diverging);
                 tracing::info!(partition = %self.name, end = end.0, from = asked.offset.0, "truncating the log to match the leader");
                 recovery_points.truncate(&self.name, log, end, now)?;
-                kept.found_end = kept.found_end.min(kept.log.log_end());
+                state.found_end = state.found_end.min(state.log.log_end());
             } else if copied.is_out_of_range {
                 tracing::info!(partition = %self.name, start = copied.log_start.0, "restarting the log at the leader's log start offset");
                 recovery_points.reset_to(&self.name, log, copied.log_start, now)?;
-                kept.found_end = Offset::ZERO;
+                state.found_end = Offset::ZERO;
             } else {
                 if let Some(start) = log.start_for(copied.records) {
                     recovery_points.reset_to(&self.name, log, start, now)?;
                 }
-                kept.rolled |= log.append_replicated(copied.records, now)?;
+                state.rolled |= log.append_replicated(copied.records, now)?;
                 log.advance_high_watermark(copied.high_watermark);
                 if log.log_start() < copied.log_start {
                     log.advance_log_start(copied.log_start.min(log.log_end()))?;
                 }
-                kept.unsynced_since.get_or_insert(now.instant);
+                state.unsynced_since.get_or_insert(now.instant);
             }
-            let (is_due, woken) = self.show(kept);
+            let (is_due, woken) = self.show(state);
             if !is_cut {
                 return Ok(Some((is_due, woken)));
             }
             // Truncated offsets may be reused for other records, so the mark that producers wait on must move back.
-            let committed = kept.log.high_watermark();
-            Ok(Some((is_due, woken.and(self.standing.reset_and_wake(committed, |_| ()).1))))
+            let committed = state.log.high_watermark();
+            Ok(Some((is_due, woken.and(self.status.reset_and_wake(committed, |_| ()).1))))
         });
         match taken {
             Ok(Some((mut is_due, woken))) => {
@@ -140,18 +140,18 @@ impl<F: Files> Partition<F> {
 impl<F: Files> Partition<F> {
     /// Handles a fetch of a follower, which can raise the high watermark. Returns the high watermark.
     pub(crate) fn on_follower(self: &Arc<Self>, disks: &Disks, follower: Follower, asked: &PartitionRequest) -> Seen {
-        let (standing, seen) = self.read_and_mark();
+        let (status, seen) = self.read_and_mark();
         let now = disks.runtime().now().instant;
         let (committed, start) = self.followers.with(|followers| {
-            followers.on_fetch(follower, asked, (standing.led_from(), standing.log_end), now);
-            let committed = followers.committed(standing.accepted, self.settings.load().in_sync_min);
-            (committed, followers.start_in_sync(standing.log_start))
+            followers.on_fetch(follower, asked, (status.led_from(), status.log_end), now);
+            let committed = followers.committed(status.accepted, self.settings.load().in_sync_min);
+            (committed, followers.start_in_sync(status.log_start))
         });
-        let is_news = committed.is_some_and(|committed| seen.mark < committed) || standing.start_in_sync < start;
-        if is_news && self.now(disks, Partition::refresh).is_none() {
+        let is_new = committed.is_some_and(|committed| seen.mark < committed) || status.start_in_sync < start;
+        if is_new && self.now(disks, Partition::refresh).is_none() {
             self.refresh_later(disks);
         }
-        self.standing.seen()
+        self.status.seen()
     }
 
     /// Returns the follower that a consumer near these nodes should read from instead, if there is one.
@@ -159,8 +159,8 @@ impl<F: Files> Partition<F> {
         if near.is_empty() {
             return None;
         }
-        let standing = self.standing();
-        let leads = standing.phase == Phase::Open && standing.role.check(asked.current_epoch).is_ok();
+        let status = self.status();
+        let leads = status.phase == Phase::Open && status.role.check(asked.current_epoch).is_ok();
         if leads { self.followers.with(|followers| followers.nearest(near, asked.offset)) } else { None }
     }
 
@@ -179,14 +179,14 @@ impl<F: Files> Partition<F> {
         lag_max: Duration,
         is_eligible: impl Fn(NodeId, Option<BrokerEpoch>) -> bool,
     ) -> Option<InSync> {
-        let (now, (standing, seen)) = (disks.runtime().now().instant, self.read_and_mark());
-        if !standing.role.is_leader || standing.role.replicas < 2 || standing.phase != Phase::Open {
+        let (now, (status, seen)) = (disks.runtime().now().instant, self.read_and_mark());
+        if !status.role.is_leader || status.role.replicas < 2 || status.phase != Phase::Open {
             return None;
         }
-        let (place, ends) = ((topic, self.index()), (standing.led_from(), standing.log_end));
+        let (place, ends) = ((topic, self.index()), (status.led_from(), status.log_end));
         let (proposed, committed) = self.followers.with(|followers| {
             let proposed = followers.propose(place, ends, lag_max, now, is_eligible);
-            (proposed, followers.committed(standing.accepted, self.settings.load().in_sync_min))
+            (proposed, followers.committed(status.accepted, self.settings.load().in_sync_min))
         });
         // A replica that no longer joins may have held back the high watermark.
         if committed.is_some_and(|committed| seen.mark < committed) {

@@ -8,7 +8,7 @@ use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
 use ottla_waiting::{Disks, Woken, Work};
 use ottla_wire::ErrorCode;
 
-use super::{Partition, Phase, Standing};
+use super::{Partition, PartitionStatus, Phase};
 
 impl<F: Files> Partition<F> {
     /// Returns whether so many records are unsynced that the next acknowledgement must wait for a sync.
@@ -18,7 +18,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Queues a sync on a disk thread. It covers everything appended before it starts.
-    pub(super) fn sync_soon(self: &Arc<Self>, disks: &Disks) {
+    pub(super) fn queue_sync(self: &Arc<Self>, disks: &Disks) {
         if !self.is_syncing.swap(true, Ordering::AcqRel) {
             let this = Arc::clone(self);
             disks.queue(self.disk(), Work::Sync, move || {
@@ -43,10 +43,10 @@ impl<F: Files> Partition<F> {
         let flush_ms = self.settings.load().flush_ms;
         let allowed = Duration::from_millis(u64::try_from(flush_ms).unwrap_or(u64::MAX));
         let (is_late, has_rolled) = self.log.with(|slot| {
-            let Some(kept) = slot else { return (false, false) };
-            let is_late = kept.unsynced_since.is_some_and(|since| allowed <= now.since(since));
+            let Some(state) = slot else { return (false, false) };
+            let is_late = state.unsynced_since.is_some_and(|since| allowed <= now.since(since));
             // This also retries a sync that failed for lack of a file descriptor.
-            (is_late || self.is_sync_due(&kept.log), std::mem::take(&mut kept.rolled))
+            (is_late || self.is_sync_due(&state.log), std::mem::take(&mut state.rolled))
         });
         match (is_late, has_rolled) {
             (true, _) => self.flush().map(drop),
@@ -63,8 +63,8 @@ impl<F: Files> Partition<F> {
     /// Syncs the log up to its end without holding its lock. Returns whether another sync is already due.
     fn flush(&self) -> Result<bool, FileError> {
         let (begun, since) = self.log.with(|slot| {
-            let Some(kept) = slot else { return (Ok(None), None) };
-            (kept.log.begin_flush(), kept.unsynced_since.take())
+            let Some(state) = slot else { return (Ok(None), None) };
+            (state.log.begin_flush(), state.unsynced_since.take())
         });
         self.finish_flush(begun.map(|work| work.map(FlushWork::run)), since)
     }
@@ -82,17 +82,17 @@ impl<F: Files> Partition<F> {
         since: Option<Instant>,
     ) -> Result<bool, FileError> {
         let (flushed, woken) = self.log.with(|slot| {
-            let Some(kept) = slot else { return (Ok(false), Woken::default()) };
+            let Some(state) = slot else { return (Ok(false), Woken::default()) };
             let finished = match outcome {
-                Ok(Some(outcome)) => kept.log.finish_flush(outcome),
+                Ok(Some(outcome)) => state.log.finish_flush(outcome),
                 Ok(None) => Ok(()),
                 Err(error) => Err(error),
             };
             if finished.is_err() {
-                kept.unsynced_since = since.or(kept.unsynced_since);
-                kept.rolled = true;
+                state.unsynced_since = since.or(state.unsynced_since);
+                state.rolled = true;
             }
-            let (is_due, woken) = self.show(kept);
+            let (is_due, woken) = self.show(state);
             (finished.map(|()| is_due), woken)
         });
         drop(woken);
@@ -108,44 +108,44 @@ impl<F: Files> Partition<F> {
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if the log has failed.
     pub async fn committed(&self, last_offset: Offset, led_since: LeaderEpoch) -> Result<(), ErrorCode> {
-        let is_decided = |standing: &mut Standing, high_watermark: Offset| {
-            let role = standing.role;
+        let is_decided = |status: &mut PartitionStatus, high_watermark: Offset| {
+            let role = status.role;
             if !role.is_leader || role.led_since != led_since {
                 Some(Err(ErrorCode::NotLeaderOrFollower))
             } else if last_offset < high_watermark {
                 Some(Ok(()))
-            } else if standing.has_failed {
+            } else if status.has_failed {
                 Some(Err(ErrorCode::KafkaStorageError))
             } else {
-                (standing.phase != Phase::Open).then_some(Err(ErrorCode::NotLeaderOrFollower))
+                (status.phase != Phase::Open).then_some(Err(ErrorCode::NotLeaderOrFollower))
             }
         };
-        self.standing.until(last_offset, is_decided).await
+        self.status.until(last_offset, is_decided).await
     }
 
     /// Waits until the leader has accepted an offset, regardless of its followers.
     pub(crate) async fn accepted(&self, last_offset: Offset, led_since: LeaderEpoch) -> Result<(), ErrorCode> {
         let is_decided = |(): &mut (), _| {
-            let standing = self.standing();
-            if !standing.role.is_leader || standing.role.led_since != led_since || standing.phase != Phase::Open {
+            let status = self.status();
+            if !status.role.is_leader || status.role.led_since != led_since || status.phase != Phase::Open {
                 return Some(Err(ErrorCode::NotLeaderOrFollower));
             }
-            if standing.has_failed {
+            if status.has_failed {
                 return Some(Err(ErrorCode::KafkaStorageError));
             }
-            (last_offset < standing.accepted).then_some(Ok(()))
+            (last_offset < status.accepted).then_some(Ok(()))
         };
         self.appended.until(Offset(i64::MAX), is_decided).await
     }
 
     /// Returns whether the leader has accepted an offset.
     pub(crate) fn is_accepted(&self, last_offset: Offset) -> bool {
-        self.standing.read(|standing| last_offset < standing.accepted)
+        self.status.read(|status| last_offset < status.accepted)
     }
 
     /// Returns whether an offset is committed, and the leadership that began in `led_since` still holds.
     pub fn is_committed(&self, last_offset: Offset, led_since: LeaderEpoch) -> bool {
-        let (role, seen) = self.standing.read_and_mark(|standing, _| standing.role);
+        let (role, seen) = self.status.read_and_mark(|status, _| status.role);
         role.is_leader && role.led_since == led_since && last_offset < seen.mark
     }
 }

@@ -183,16 +183,16 @@ impl<F: Files> Partition<F> {
     /// When the partition is not led here, or its log is not open.
     pub fn admission(&self, first: FirstBatch, now: Instant) -> Result<Admission, NotWritten> {
         self.log.with(|slot| {
-            let standing = self.standing();
-            if !standing.role.is_leader {
-                return Err(NotWritten::not_leader(standing.role));
+            let status = self.status();
+            if !status.role.is_leader {
+                return Err(NotWritten::not_leader(status.role));
             }
-            let kept = slot.as_mut().ok_or_else(|| standing.absence())?;
-            let (entry, epoch) = (kept.log.producers().get(first.producer.id), first.producer.epoch);
+            let state = slot.as_mut().ok_or_else(|| status.absence())?;
+            let (entry, epoch) = (state.log.producers().get(first.producer.id), first.producer.epoch);
             if is_open(entry, epoch) || is_fenced(entry, epoch) {
                 return Ok(Admission::Open);
             }
-            Ok(Admission::Guarded(kept.guards.issue(first, standing.role.led_since, now)))
+            Ok(Admission::Guarded(state.guards.issue(first, status.role.led_since, now)))
         })
     }
 
@@ -232,15 +232,15 @@ impl<F: Files> Partition<F> {
     /// the number of remaining producers.
     pub(crate) fn expire_producers(&self, now: Now, early: Option<Duration>) -> usize {
         let _woken = self.log.with(|slot| {
-            let kept = slot.as_mut()?;
-            kept.guards.by_producer.retain(|_, issued| now.instant.since(issued.at) < GUARD_LIFETIME);
+            let state = slot.as_mut()?;
+            state.guards.by_producer.retain(|_, issued| now.instant.since(issued.at) < GUARD_LIFETIME);
             let expired = match early {
-                Some(silence) => kept.log.expire_producers_early(now.wall, silence.as_millis() as i64),
-                None => kept.log.expire_producers(now.wall),
+                Some(silence) => state.log.expire_producers_early(now.wall, silence.as_millis() as i64),
+                None => state.log.expire_producers(now.wall),
             };
-            (0 < expired).then(|| self.show(kept).1)
+            (0 < expired).then(|| self.show(state).1)
         });
-        self.standing().producers
+        self.status().producers
     }
 }
 

@@ -10,7 +10,7 @@ use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{Disks, Work};
 use ottla_wire::ErrorCode;
 
-use super::{Admission, Partition, Phase, Role, Standing};
+use super::{Admission, Partition, PartitionStatus, Phase, Role};
 use crate::produce::ProduceOptions;
 use crate::refusal_log::RefusalLog;
 
@@ -105,7 +105,7 @@ impl<F: Files> Partition<F> {
                 self.append(disks, batch, Appender { origin: Origin::Client, acks, led_since: None, admission }, now)
             }
             Err(refusal) => {
-                let log_start = tells_log_start(&refusal).then(|| self.standing().log_start);
+                let log_start = reports_log_start(&refusal).then(|| self.status().log_start);
                 Err(NotWritten { log_start, ..refused(&refusal, &self.name, refusals, now) })
             }
         };
@@ -153,8 +153,8 @@ impl<F: Files> Partition<F> {
     ) -> Result<(Appended, u64), NotWritten> {
         let settings = self.settings.load();
         let (appended, is_due, write_back, woken) = self.log.with(|slot| {
-            let standing = self.standing();
-            let role = standing.role;
+            let status = self.status();
+            let role = status.role;
             if !role.is_leader || led_since.is_some_and(|since| since != role.led_since) {
                 return Err(NotWritten::not_leader(role));
             }
@@ -162,19 +162,19 @@ impl<F: Files> Partition<F> {
                 return Err(ErrorCode::NotEnoughReplicas.into());
             }
             self.check_writable()?;
-            let kept = slot.as_mut().ok_or_else(|| standing.absence())?;
-            kept.guards.admit(admission, &batch.header, kept.log.producers(), role.led_since)?;
-            let log_start = kept.log.log_start();
-            let appended = match kept.log.append(batch, role.epoch, origin, now) {
+            let state = slot.as_mut().ok_or_else(|| status.absence())?;
+            state.guards.admit(admission, &batch.header, state.log.producers(), role.led_since)?;
+            let log_start = state.log.log_start();
+            let appended = match state.log.append(batch, role.epoch, origin, now) {
                 Ok(appended) => appended,
                 Err(error) => {
-                    drop(self.show(kept)); // the error may have failed the log
+                    drop(self.show(state)); // the error may have failed the log
                     return Err(self.not_appended(&error, log_start));
                 }
             };
-            kept.guards.on_appended(&batch.header, admission);
-            kept.rolled |= appended.rolled;
-            kept.unsynced_since.get_or_insert(now.instant);
+            state.guards.on_appended(&batch.header, admission);
+            state.rolled |= appended.rolled;
+            state.unsynced_since.get_or_insert(now.instant);
             let append_time = match settings.rules.timestamp_type {
                 ottla_records::TimestampType::LogAppendTime => appended.duplicate_of.unwrap_or(now.wall),
                 ottla_records::TimestampType::CreateTime => Timestamp::NONE,
@@ -182,10 +182,10 @@ impl<F: Files> Partition<F> {
             let written = Written { base_offset: appended.base_offset, append_time, log_start };
             // A duplicate batch is acknowledged like the original, which may not be committed yet.
             let records = if appended.duplicate_of.is_some() { 0 } else { batch.header.records_count as u64 };
-            let (is_due, woken) = self.show(kept);
+            let (is_due, woken) = self.show(state);
             // The batch is already in the log, so returning an error would make the producer send it again.
-            let write_back = kept.log.begin_write_back().unwrap_or_else(|error| {
-                let _told = self.refused(&error);
+            let write_back = state.log.begin_write_back().unwrap_or_else(|error| {
+                let _reported = self.refused(&error);
                 None
             });
             Ok((
@@ -197,11 +197,11 @@ impl<F: Files> Partition<F> {
         })?;
         drop(woken);
         if is_due {
-            self.sync_soon(disks);
+            self.queue_sync(disks);
         } else if let Some(work) = write_back {
             let this = Arc::clone(self);
             disks.queue(self.disk(), Work::Sync, move || {
-                let _told = this.finish_flush(Ok(Some(work.run())), None);
+                let _reported = this.finish_flush(Ok(Some(work.run())), None);
             });
         }
         Ok(appended)
@@ -212,19 +212,19 @@ impl<F: Files> Partition<F> {
     /// # Errors
     /// When the partition is not led here, its topic is only compacted, or the offset is beyond the high watermark.
     pub fn delete_records(&self, before: Offset) -> Result<Offset, ErrorCode> {
-        let (start, woken) = self.serve(LeaderEpoch::NONE, |kept, _| {
-            if !kept.log.settings().cleanup_deletes && self.settings.load().rules.is_compacted {
+        let (start, woken) = self.serve(LeaderEpoch::NONE, |state, _| {
+            if !state.log.settings().cleanup_deletes && self.settings.load().rules.is_compacted {
                 return Err(ErrorCode::PolicyViolation);
             }
             self.check_writable()?;
-            let before = if before == Offset::NONE { kept.log.high_watermark() } else { before };
-            let start = kept.log.delete_records(before).map_err(|error| match error {
+            let before = if before == Offset::NONE { state.log.high_watermark() } else { before };
+            let start = state.log.delete_records(before).map_err(|error| match error {
                 DeleteRecordsError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
                 DeleteRecordsError::Storage(error) => self.refused(&error).code,
             })?;
-            let _ = self.show(kept);
+            let _ = self.show(state);
             // Wakes waiting fetches whose offsets are now out of range.
-            Ok((start, self.standing.update_and_wake(|_| ()).1))
+            Ok((start, self.status.update_and_wake(|_| ()).1))
         })?;
         drop(woken);
         Ok(start)
@@ -232,13 +232,13 @@ impl<F: Files> Partition<F> {
 
     /// Waits until no in-sync replica has records before an offset, so that no later leader can have them.
     pub(crate) async fn is_deleted(&self, before: Offset) -> Result<(), ErrorCode> {
-        let is_decided = |standing: &mut Standing, _| {
-            if !standing.role.is_leader || standing.phase != Phase::Open {
+        let is_decided = |status: &mut PartitionStatus, _| {
+            if !status.role.is_leader || status.phase != Phase::Open {
                 return Some(Err(ErrorCode::NotLeaderOrFollower));
             }
-            (before <= standing.start_in_sync).then_some(Ok(()))
+            (before <= status.start_in_sync).then_some(Ok(()))
         };
-        self.standing.until(Offset(i64::MAX), is_decided).await
+        self.status.until(Offset(i64::MAX), is_decided).await
     }
 }
 
@@ -286,7 +286,7 @@ fn refused(refusal: &Refusal, name: &TopicPartition, log: &RefusalLog, now: Now)
 
 /// Returns whether Kafka's response includes the log start offset, as it does for a single batch with invalid records
 /// or timestamps.
-fn tells_log_start(refusal: &Refusal) -> bool {
+fn reports_log_start(refusal: &Refusal) -> bool {
     let is_one_batch = !matches!(
         refusal.problem,
         Problem::NoBatch { .. }

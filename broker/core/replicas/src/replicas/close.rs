@@ -64,15 +64,15 @@ impl<F: Files> Replicas<F> {
         let now = self.disks.runtime().now();
         let mut closed = ClosedLogs { positions: Vec::new(), unopened: Vec::new(), failure: None };
         for partition in self.of_directory(place) {
-            let is_open = partition.standing().phase == Phase::Open;
+            let is_open = partition.status().phase == Phase::Open;
             let Some(log) = partition.close() else {
                 closed.unopened.extend((!is_open).then(|| partition.name.clone()));
                 continue;
             };
-            let told = log.positions();
+            let current = log.positions();
             match log.close(now) {
                 Ok(end) => {
-                    closed.positions.push((partition.name.clone(), LogPositions { recovery_point: end, ..told }));
+                    closed.positions.push((partition.name.clone(), LogPositions { recovery_point: end, ..current }));
                 }
                 Err(error) => {
                     tracing::error!(partition = %partition.name, "close the log: {error}");

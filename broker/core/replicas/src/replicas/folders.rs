@@ -17,13 +17,13 @@ use crate::partition::{Partition, Phase};
 use crate::settings::TopicSettings;
 
 impl<F: Files> Replicas<F> {
-    pub(super) fn open_soon(self: &Arc<Self>, partition: &Arc<Partition<F>>, topic: TopicId) {
+    pub(super) fn queue_open(self: &Arc<Self>, partition: &Arc<Partition<F>>, topic: TopicId) {
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
         self.disks.queue(partition.disk(), Work::Arrange, move || this.open(&partition, topic));
     }
 
     fn open(&self, partition: &Arc<Partition<F>>, topic: TopicId) {
-        if matches!(partition.standing().phase, Phase::Closed | Phase::Open) {
+        if matches!(partition.status().phase, Phase::Closed | Phase::Open) {
             return;
         }
         let settings = partition.settings.load_full();
@@ -35,7 +35,7 @@ impl<F: Files> Replicas<F> {
             Some(Ok(log)) => partition.open(log),
             Some(Err(error)) => {
                 // Opening is retried every second, but logged only once.
-                if partition.standing().phase != Phase::Refused {
+                if partition.status().phase != Phase::Refused {
                     tracing::error!(partition = %partition.name, "open the partition's log: {error}");
                 }
                 partition.directory().health.on_refusal(&error);
@@ -115,7 +115,7 @@ impl<F: Files> Replicas<F> {
             deleted.transpose()
         });
         match deleted {
-            Some(Ok(folder)) => self.remove_soon(directory.place, folder),
+            Some(Ok(folder)) => self.queue_removal(directory.place, folder),
             Some(Err(error)) => {
                 tracing::error!(partition = %partition.name, "delete the partition: {error}");
                 partition.directory().health.on_refusal(&error);
@@ -125,7 +125,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Queues the removal of a folder that was renamed for deletion.
-    pub(crate) fn remove_soon(self: &Arc<Self>, place: usize, folder: String) {
+    pub(crate) fn queue_removal(self: &Arc<Self>, place: usize, folder: String) {
         let this = Arc::clone(self);
         self.disks.queue(self.directories[place].disk, Work::Upkeep, move || this.remove(place, folder));
     }
@@ -157,6 +157,6 @@ impl<F: Files> Replicas<F> {
                 tracing::error!("set a stray partition aside: {error}");
             }
         }
-        deleted.into_iter().for_each(|folder| self.remove_soon(place, folder));
+        deleted.into_iter().for_each(|folder| self.queue_removal(place, folder));
     }
 }

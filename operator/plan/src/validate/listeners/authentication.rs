@@ -119,7 +119,6 @@ pub(super) fn trial_load(asked: &Asked<'_>, authentication: &Authentication) -> 
     let given = settings.iter().map(|(key, value)| (key.as_str(), value.as_str()));
     let own = keystore.into_iter().filter(|_| asked.has_tls).chain(given);
     let own = own.map(|(key, value)| (format!("{prefix}{key}"), value.to_owned()));
-    services::trial_load(own.chain(sockets)).map_err(|complaint| {
-        (complaint.key.strip_prefix(&prefix).unwrap_or(&complaint.key).to_owned(), complaint.to_string())
-    })
+    services::trial_load(own.chain(sockets))
+        .map_err(|problem| (problem.key.strip_prefix(&prefix).unwrap_or(&problem.key).to_owned(), problem.to_string()))
 }

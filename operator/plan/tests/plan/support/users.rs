@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::ByteString;
 use ottla_authorization::{PatternType, Rule};
 use ottla_crds::KafkaUser;
-use ottla_pki::{Authority, Certificate, Policy, PrivateKey, Renewal, Role, Secret, Term, Upkeep};
+use ottla_pki::{Authority, Certificate, Policy, PrivateKey, Renewal, RenewalSettings, Role, Secret, Term};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
     ClientsCa, Fresh, Inputs, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, secrets,
@@ -70,8 +70,8 @@ impl Cluster {
         let term = Term::new(3650, 30).expect("a term");
         let authority = authority.execute(renewal, term, self.now, PrivateKey::sample).expect("it is made");
         let authority = authority.without_outdated(self.now);
-        let upkeep = Upkeep { term, policy: Policy::default(), window_open: true };
-        assert_eq!(authority.decide_renewal(&upkeep, self.now), Renewal::Unneeded);
+        let renewal_settings = RenewalSettings { term, policy: Policy::default(), window_open: true };
+        assert_eq!(authority.decide_renewal(&renewal_settings, self.now), Renewal::Unneeded);
         self.store(&authority.key_secret(), &json!({}));
         self.store(&authority.certificate_secret(), &json!({}));
     }
