@@ -129,14 +129,17 @@ fn main() -> Result<()> {
         operator::measure(&mut report)?;
     }
     let mut table = report.table();
+    println!("{table}");
     if arguments.profile {
         println!("profiles of Ottla");
         let mut profiled = Report::with_profiles();
         run_round(scenarios, Whose::Ottla, extent, &mut profiled)?;
-        table += "\nWhere Ottla's CPU time goes, in percent. The first five columns are in the kernel.\n\n";
-        table += &profile::table(&profiled.profiles.unwrap_or_default());
+        let profiles = profile::table(&profiled.profiles.unwrap_or_default());
+        println!("{profiles}");
+        table +=
+            "\nWhere Ottla's CPU time goes, in percent (`--profile`). The first five columns are in the kernel.\n\n";
+        table += &profiles;
     }
-    println!("{table}");
     if let Some(page) = arguments.page {
         std::fs::write(&page, render(&table, arguments.rounds)).with_context(|| format!("write {}", page.display()))?;
         println!("written to {}", page.display());
