@@ -57,7 +57,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     bench.args(["--compacted-mib", &arguments.compacted_mib.to_string()]);
     bench.args(arguments.only.iter().flat_map(|server| ["--only", server]));
     bench.args(arguments.scenarios.iter().flat_map(|scenario| ["--scenario", scenario]));
-    if !arguments.brief && arguments.scenarios.is_empty() {
+    let is_whole = !arguments.brief && arguments.scenarios.is_empty();
+    if is_whole {
         for (name, image) in [("broker", images::broker()?), ("operator", images::operator()?)] {
             let bytes = image.archive.metadata().with_context(|| format!("look at {}", image.archive.display()))?.len();
             bench.arg("--image").arg(format!("{name}={bytes}"));
@@ -66,6 +67,9 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         bench.arg("--page").arg(place::checkout().join("docs/performance.md"));
     }
     let status = bench.status().context("start the bench")?;
+    if is_whole {
+        kubernetes::control_plane_down()?; // the operator's measurement started it
+    }
     ensure!(status.success(), "the bench ended with {status}");
     Ok(())
 }
