@@ -162,7 +162,7 @@ struct Partial {
     buffer: Vec<u8>,
     length: usize,
     share: Share,
-    /// How many bytes the share covers.
+    /// The number of bytes reserved so far.
     paid: usize,
     /// When the frame began to wait for memory, while it does.
     starved_since: Option<Instant>,

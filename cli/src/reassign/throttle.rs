@@ -15,7 +15,7 @@ const REPLICAS: [&str; 2] = ["leader.replication.throttled.replicas", "follower.
 
 type Changes = BTreeMap<String, ConfigChange>;
 
-/// What happens to throttles once the moves of a plan have ended.
+/// How to clean up throttles after a reassignment.
 pub(super) enum Cleanup {
     /// Nothing, because the command has set no throttle.
     Keep,

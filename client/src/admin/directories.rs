@@ -18,7 +18,7 @@ pub struct LogDirectory {
     pub path: String,
     /// Whether its disk has failed, in which case its contents are unknown.
     pub is_offline: bool,
-    /// Whether it is closed to new replicas. Always false for brokers before 4.3.
+    /// True if the directory accepts no new replicas. Always false for brokers before 4.3.
     pub is_cordoned: bool,
     /// The total and the free bytes of its file system.
     pub space: Option<(u64, u64)>,

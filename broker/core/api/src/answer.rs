@@ -90,8 +90,8 @@ impl<D> From<Encoded> for Answer<D> {
 pub struct Handled<D> {
     /// The answer. Dropping it cancels the request.
     pub answer: MaybeReady<Answer<D>>,
-    /// Whether the connection's next produce may be handled before this answer is sent. This holds for a produce whose
-    /// batches are all in their logs, and whose client is not throttled.
+    /// True if the connection may start its next produce before this answer is sent. That requires a produce with all
+    /// batches appended, from a client that is not throttled.
     pub may_overlap: bool,
 }
 

@@ -80,7 +80,7 @@ pub struct ControllerThread<F: Files> {
     due: Due,
     /// Bounds the memory of queued requests.
     pub backlog: Arc<Backlog>,
-    /// Whether this controller has yet to become a voter.
+    /// True until this controller has joined the quorum as a voter.
     pub(crate) is_joining: AtomicBool,
     pub(crate) view: Arc<ClusterView>,
     pub(crate) disks: Disks,

@@ -1,4 +1,4 @@
-//! What a node knows about its cluster, and how it reaches the other nodes.
+//! A node's view of the cluster, and its connections to other nodes.
 //!
 //! [`ClusterView`] holds the node's identity, configuration and metadata for the controller, the replicas and the
 //! coordinators. [`Peers`] sends requests to other nodes, over connections that the shell provides ([`network`]).

@@ -26,7 +26,7 @@ pub struct PartitionMetrics {
     pub topic: TopicName,
     /// Its index.
     pub index: PartitionIndex,
-    /// Whether this node leads it.
+    /// True if this node is the partition's leader.
     pub is_leader: bool,
     /// The number of replicas.
     pub replicas: usize,
@@ -59,7 +59,7 @@ pub struct DirectoryMetrics {
     pub path: String,
     /// An error if the directory is offline.
     pub code: ErrorCode,
-    /// Whether it is closed to new replicas.
+    /// True if the directory accepts no new replicas.
     pub is_cordoned: bool,
     /// The partitions in it, by topic.
     pub logs: Vec<(TopicName, Vec<LogMetrics>)>,

@@ -64,7 +64,7 @@ impl Expansion {
 
 /// The state of a batch when [`Replicas::produce`] returns.
 pub struct Produced {
-    /// Whether the batch is in the log. If it is not, it was refused, or `outcome` still has to append it.
+    /// True if the batch is already in the log. False if it was rejected, or if `outcome` will append it later.
     pub is_appended: bool,
     /// The result, once the batch can be acknowledged.
     pub outcome: MaybeReady<Result<Written, NotWritten>>,
