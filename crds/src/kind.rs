@@ -15,7 +15,7 @@ use crate::schema::Schema;
 /// The group of all kinds but KafkaAccess.
 pub const GROUP: &str = "kafka.strimzi.io";
 
-/// The version of [`GROUP`] that is stored, and that the operator reads and writes.
+/// The version of [`GROUP`] that is stored, and that the operator reads and writes, for all kinds that have it.
 pub const STORED_VERSION: &str = "v1";
 
 /// Annotation of the definitions: the release that they belong to. Strimzi's have none.
@@ -34,11 +34,36 @@ pub enum Kind {
     KafkaUser,
     /// The connection details of an application.
     KafkaAccess,
+    /// A cluster of Kafka Connect workers.
+    KafkaConnect,
+    /// A connector that runs on such workers.
+    KafkaConnector,
+    /// Workers that copy topics from other clusters.
+    KafkaMirrorMaker2,
+    /// The predecessor of KafkaMirrorMaker2.
+    KafkaMirrorMaker,
+    /// A former variant of KafkaConnect for OpenShift.
+    KafkaConnectS2I,
 }
 
 impl Kind {
     /// All kinds, in the order of their files.
-    pub const ALL: [Kind; 5] = [Kind::Kafka, Kind::KafkaNodePool, Kind::KafkaTopic, Kind::KafkaUser, Kind::KafkaAccess];
+    pub const ALL: [Kind; 10] = [
+        Kind::Kafka,
+        Kind::KafkaNodePool,
+        Kind::KafkaTopic,
+        Kind::KafkaUser,
+        Kind::KafkaAccess,
+        Kind::KafkaConnect,
+        Kind::KafkaConnector,
+        Kind::KafkaMirrorMaker2,
+        Kind::KafkaMirrorMaker,
+        Kind::KafkaConnectS2I,
+    ];
+
+    /// The kinds that run a cluster of Connect workers.
+    pub const WORKERS: [Kind; 4] =
+        [Kind::KafkaConnect, Kind::KafkaMirrorMaker2, Kind::KafkaMirrorMaker, Kind::KafkaConnectS2I];
 
     /// The kinds whose definitions the operator requires.
     pub const REQUIRED: [Kind; 4] = [Kind::Kafka, Kind::KafkaNodePool, Kind::KafkaTopic, Kind::KafkaUser];
@@ -51,6 +76,11 @@ impl Kind {
             Kind::KafkaTopic => "KafkaTopic",
             Kind::KafkaUser => "KafkaUser",
             Kind::KafkaAccess => "KafkaAccess",
+            Kind::KafkaConnect => "KafkaConnect",
+            Kind::KafkaConnector => "KafkaConnector",
+            Kind::KafkaMirrorMaker2 => "KafkaMirrorMaker2",
+            Kind::KafkaMirrorMaker => "KafkaMirrorMaker",
+            Kind::KafkaConnectS2I => "KafkaConnectS2I",
         }
     }
 
@@ -62,6 +92,11 @@ impl Kind {
             Kind::KafkaTopic => "kafkatopics",
             Kind::KafkaUser => "kafkausers",
             Kind::KafkaAccess => "kafkaaccesses",
+            Kind::KafkaConnect => "kafkaconnects",
+            Kind::KafkaConnector => "kafkaconnectors",
+            Kind::KafkaMirrorMaker2 => "kafkamirrormaker2s",
+            Kind::KafkaMirrorMaker => "kafkamirrormakers",
+            Kind::KafkaConnectS2I => "kafkaconnects2is",
         }
     }
 
@@ -82,6 +117,7 @@ impl Kind {
     pub const fn api_version(self) -> &'static str {
         match self {
             Kind::KafkaAccess => "access.strimzi.io/v1alpha1",
+            Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => "kafka.strimzi.io/v1beta2",
             _ => "kafka.strimzi.io/v1",
         }
     }
@@ -91,8 +127,17 @@ impl Kind {
         match self {
             Kind::KafkaNodePool => &["v1", "v1beta2"],
             Kind::KafkaAccess => &["v1alpha1"],
-            Kind::Kafka | Kind::KafkaTopic | Kind::KafkaUser => &["v1", "v1beta2", "v1beta1", "v1alpha1"],
+            Kind::KafkaConnector | Kind::KafkaMirrorMaker2 => &["v1", "v1beta2", "v1alpha1"],
+            Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => &["v1beta2", "v1beta1", "v1alpha1"],
+            Kind::Kafka | Kind::KafkaTopic | Kind::KafkaUser | Kind::KafkaConnect => {
+                &["v1", "v1beta2", "v1beta1", "v1alpha1"]
+            }
         }
+    }
+
+    /// Returns whether the kind's workers run MirrorMaker's connectors, which the resource itself describes.
+    pub const fn is_mirror(self) -> bool {
+        matches!(self, Kind::KafkaMirrorMaker2 | Kind::KafkaMirrorMaker)
     }
 
     /// Parses the name of a kind.
@@ -143,10 +188,10 @@ impl Kind {
 
     fn version(self, version: &str, schema: &Value) -> Value {
         let mut subresources = json!({"status": {}});
-        if self == Kind::KafkaNodePool {
+        if let Some(field) = self.scaled_field() {
             subresources["scale"] = json!({
-                "specReplicasPath": ".spec.replicas",
-                "statusReplicasPath": ".status.replicas",
+                "specReplicasPath": format!(".spec.{field}"),
+                "statusReplicasPath": format!(".status.{field}"),
                 "labelSelectorPath": ".status.labelSelector",
             });
         }
@@ -158,6 +203,14 @@ impl Kind {
             "additionalPrinterColumns": self.columns(),
             "schema": {"openAPIV3Schema": schema},
         })
+    }
+
+    /// Returns the field of the spec and the status that `kubectl scale` and autoscalers use.
+    fn scaled_field(self) -> Option<&'static str> {
+        match self {
+            Kind::KafkaConnector => Some("tasksMax"),
+            kind => (kind == Kind::KafkaNodePool || Kind::WORKERS.contains(&kind)).then_some("replicas"),
+        }
     }
 
     fn open_api_schema(self) -> Value {
@@ -175,6 +228,11 @@ impl Kind {
             Kind::KafkaTopic => "kt",
             Kind::KafkaUser => "ku",
             Kind::KafkaAccess => "ka",
+            Kind::KafkaConnect => "kc",
+            Kind::KafkaConnector => "kctr",
+            Kind::KafkaMirrorMaker2 => "kmm2",
+            Kind::KafkaMirrorMaker => "kmm",
+            Kind::KafkaConnectS2I => "kcs2i",
         }
     }
 
@@ -184,6 +242,12 @@ impl Kind {
         let cluster =
             || column("Cluster", "string", ".metadata.labels.strimzi\\.io/cluster", "The cluster that this belongs to");
         let ready = || column("Ready", "string", &condition("Ready"), "Whether the resource is ready");
+        let workers = || column("Desired replicas", "integer", ".spec.replicas", "Desired number of workers");
+        let runtime = || column("Runtime", "string", ".status.runtime", "Whether the native or the Java worker runs");
+        let wide = |mut column: Value| {
+            column["priority"] = json!(1);
+            column
+        };
         // The API server adds the age column only if no other column is defined.
         let age = column("Age", "date", ".metadata.creationTimestamp", "Time since the resource was created");
         let mut columns = match self {
@@ -218,6 +282,21 @@ impl Kind {
                 column("User", "string", ".spec.user.name", "The user to connect as"),
                 ready(),
             ],
+            Kind::KafkaConnect | Kind::KafkaConnectS2I => vec![workers(), ready()],
+            Kind::KafkaConnector => vec![
+                cluster(),
+                column("Connector class", "string", ".spec.class", "Java class of the connector"),
+                column("Max Tasks", "integer", ".spec.tasksMax", "Maximum number of tasks"),
+                ready(),
+            ],
+            Kind::KafkaMirrorMaker2 => vec![workers(), ready(), runtime()],
+            Kind::KafkaMirrorMaker => vec![
+                workers(),
+                wide(column("Consumer Bootstrap Servers", "string", ".spec.consumer.bootstrapServers", "The source")),
+                wide(column("Producer Bootstrap Servers", "string", ".spec.producer.bootstrapServers", "The target")),
+                ready(),
+                runtime(),
+            ],
         };
         columns.push(age);
         columns
@@ -233,6 +312,9 @@ static SCHEMAS: LazyLock<[Schema; Kind::ALL.len()]> = LazyLock::new(|| {
         include_str!("../schema/topic.schema"),
         include_str!("../schema/user.schema"),
         include_str!("../schema/access.schema"),
+        include_str!("../schema/workers.schema"),
+        include_str!("../schema/connect.schema"),
+        include_str!("../schema/mirror.schema"),
     ])
     .expect("the schema files are part of the program, and every test reads them");
     Kind::ALL.map(|kind| kinds.remove(kind.name()).expect("each kind has a schema file"))

@@ -1,4 +1,4 @@
-//! The custom resources (Kafka, KafkaNodePool, KafkaTopic, KafkaUser, KafkaAccess) in all of their API versions:
+//! The custom resources (Kafka, KafkaTopic, KafkaConnect and the other [`Kind`]s) in all of their API versions:
 //! schemas, CustomResourceDefinitions, and the types that the operator reads them into.
 //!
 //! The meaning of fields is defined in `ottla-plan`. This crate has no Kubernetes client.
@@ -19,7 +19,12 @@ pub mod manifest;
 pub mod notation;
 pub mod resource;
 pub mod schema;
+mod workers;
 
 pub use kind::{GROUP, Kind, RELEASE, STORED_VERSION};
-pub use resource::{CustomResource, Kafka, KafkaAccess, KafkaNodePool, KafkaTopic, KafkaUser};
+pub use resource::{
+    CustomResource, Kafka, KafkaAccess, KafkaConnect, KafkaConnectS2I, KafkaConnector, KafkaMirrorMaker,
+    KafkaMirrorMaker2, KafkaNodePool, KafkaTopic, KafkaUser,
+};
 pub use schema::{Fault, Leaf, Path, Problem, Schema, Step};
+pub use workers::WorkerResource;

@@ -23,6 +23,16 @@ pub type KafkaTopic = CustomResource<OfKafkaTopic>;
 pub type KafkaUser = CustomResource<OfKafkaUser>;
 /// The connection details of an application.
 pub type KafkaAccess = CustomResource<OfKafkaAccess>;
+/// A cluster of Kafka Connect workers.
+pub type KafkaConnect = CustomResource<OfKafkaConnect>;
+/// A connector that runs on the workers of a KafkaConnect.
+pub type KafkaConnector = CustomResource<OfKafkaConnector>;
+/// Workers that copy topics from other clusters.
+pub type KafkaMirrorMaker2 = CustomResource<OfKafkaMirrorMaker2>;
+/// The predecessor of KafkaMirrorMaker2.
+pub type KafkaMirrorMaker = CustomResource<OfKafkaMirrorMaker>;
+/// A former variant of KafkaConnect for OpenShift.
+pub type KafkaConnectS2I = CustomResource<OfKafkaConnectS2I>;
 
 /// A resource of one kind, in whatever version it was read.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -80,6 +90,11 @@ marker!(OfKafkaNodePool, Kind::KafkaNodePool, "Marks [`KafkaNodePool`].");
 marker!(OfKafkaTopic, Kind::KafkaTopic, "Marks [`KafkaTopic`].");
 marker!(OfKafkaUser, Kind::KafkaUser, "Marks [`KafkaUser`].");
 marker!(OfKafkaAccess, Kind::KafkaAccess, "Marks [`KafkaAccess`].");
+marker!(OfKafkaConnect, Kind::KafkaConnect, "Marks [`KafkaConnect`].");
+marker!(OfKafkaConnector, Kind::KafkaConnector, "Marks [`KafkaConnector`].");
+marker!(OfKafkaMirrorMaker2, Kind::KafkaMirrorMaker2, "Marks [`KafkaMirrorMaker2`].");
+marker!(OfKafkaMirrorMaker, Kind::KafkaMirrorMaker, "Marks [`KafkaMirrorMaker`].");
+marker!(OfKafkaConnectS2I, Kind::KafkaConnectS2I, "Marks [`KafkaConnectS2I`].");
 
 impl<K: Marker> CustomResource<K> {
     /// Creates a resource with this name and spec, for tests and command-line tools.

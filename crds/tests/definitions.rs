@@ -31,8 +31,13 @@ fn every_version_has_the_same_schema_and_one_is_stored() {
         let versions = definition["spec"]["versions"].as_array().expect("a list");
         assert!(versions.iter().all(|version| version["schema"] == versions[0]["schema"]), "{}", kind.name());
         let stored: Vec<_> = versions.iter().filter(|version| version["storage"] == true).collect();
+        let expected = match kind {
+            Kind::KafkaAccess => "v1alpha1",
+            Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => "v1beta2",
+            _ => "v1",
+        };
         assert_eq!(stored.len(), 1);
-        assert_eq!(stored[0]["name"], if kind == Kind::KafkaAccess { "v1alpha1" } else { "v1" });
+        assert_eq!(stored[0]["name"], expected);
     }
 }
 
