@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_harness::apache_kafka::CLUSTER_ID;
 use ottla_harness::process::Process;
 use ottla_harness::{OttlaBroker, http};
 use ottla_test_clients::Peer;
@@ -26,6 +25,9 @@ use crate::{TIMEOUT, until};
 /// Short sessions, so that tests do not wait long for a dead broker to be fenced. Benchmarks use the defaults.
 const SESSIONS: [&str; 2] = ["broker.heartbeat.interval.ms=300", "broker.session.timeout.ms=3000"];
 
+/// The prefix of a property that adds listeners to those of the node.
+const ADDED_LISTENERS: &str = "listeners+=";
+
 /// The nodes of a cluster and the protocol between them. Clients always connect in plaintext.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
@@ -40,6 +42,8 @@ pub enum Shape {
     },
     /// Three nodes that are controllers and brokers, in plaintext; the second is Apache Kafka.
     Mixed,
+    /// This many combined nodes of Apache Kafka, in plaintext.
+    Apache(i32),
     /// Three combined nodes in plaintext with default settings, for benchmarks.
     Measured {
         /// Apache Kafka instead of ours.
@@ -58,7 +62,7 @@ impl Shape {
     fn roles(self) -> Vec<Roles> {
         let many = |count: i32, broker, controller| (0..count).map(move |_| Roles { broker, controller });
         match self {
-            Shape::Combined(count) => many(count, true, true).collect(),
+            Shape::Combined(count) | Shape::Apache(count) => many(count, true, true).collect(),
             Shape::Mixed | Shape::Measured { .. } => many(3, true, true).collect(),
             Shape::Separate { controllers, brokers } => {
                 many(controllers, false, true).chain(many(brokers, true, false)).collect()
@@ -68,7 +72,7 @@ impl Shape {
 
     fn protocol(self) -> &'static str {
         match self {
-            Shape::Combined(_) | Shape::Mixed | Shape::Measured { .. } => "PLAINTEXT",
+            Shape::Combined(_) | Shape::Apache(_) | Shape::Mixed | Shape::Measured { .. } => "PLAINTEXT",
             Shape::Separate { .. } => "SSL",
         }
     }
@@ -76,6 +80,7 @@ impl Shape {
     fn program(self, id: i32) -> Program {
         match self {
             Shape::Mixed if id == 2 => Program::ApacheKafka,
+            Shape::Apache(_) => Program::ApacheKafka,
             Shape::Measured { is_apache: true } => Program::MeasuredApacheKafka,
             _ => Program::Ottla,
         }
@@ -99,7 +104,7 @@ impl Cluster {
         Cluster::start_with(shape, |_| Vec::new())
     }
 
-    /// Like [`Cluster::start`], with additional properties for each node id.
+    /// Like [`Cluster::start`], with additional properties for each node id. `listeners+=…` adds listeners.
     ///
     /// # Errors
     /// As [`Cluster::start`].
@@ -123,15 +128,19 @@ impl Cluster {
     /// Writes the configurations and formats the directories, those of controllers with all voters.
     fn format(&self, shape: Shape, more: impl Fn(i32) -> Vec<String>) -> Result<()> {
         let protocol = shape.protocol();
+        let cluster_id = new_id()?;
         let authority = Authority::new(self.folder.path())?;
         let controllers = || self.nodes.iter().filter(|(_, node)| node.roles.controller);
         let quorum: Vec<&str> = controllers().map(|(_, node)| node.addresses.controllers.as_str()).collect();
         let voters = controllers().map(|(id, node)| Ok(format!("{id}@{}:{}", node.addresses.controllers, new_id()?)));
         let voters = voters.collect::<Result<Vec<String>>>()?.join(",");
         for (&id, node) in &self.nodes {
-            let mut lines = node.properties(id, protocol);
+            let mut more = more(id);
+            let added = more.extract_if(.., |line| line.starts_with(ADDED_LISTENERS));
+            let added = added.map(|line| line[ADDED_LISTENERS.len()..].to_owned()).collect();
+            let mut lines = node.properties(id, protocol, added);
             lines.extend(shape.settings());
-            lines.extend(more(id));
+            lines.extend(more);
             lines.push(format!("controller.quorum.bootstrap.servers={}", quorum.join(",")));
             if protocol == "SSL" {
                 lines.extend(authority.properties(id, &host(id))?);
@@ -140,7 +149,7 @@ impl Cluster {
             std::fs::write(&file, lines.join("\n") + "\n").with_context(|| format!("write {}", file.display()))?;
             // Both take the same arguments.
             let mut command = node.program.command("kafka.tools.StorageTool")?;
-            command.args(["format", "--cluster-id", CLUSTER_ID, "--config"]).arg(file);
+            command.args(["format", "--cluster-id", &cluster_id, "--config"]).arg(file);
             if node.roles.controller {
                 command.args(["--initial-controllers", &voters]);
             }
@@ -152,6 +161,11 @@ impl Cluster {
     /// Returns the folder that is kept when a test fails.
     pub fn folder(&self) -> &Path {
         self.folder.path()
+    }
+
+    /// Keeps the folder, with the logs of all nodes, after the cluster is dropped.
+    pub fn keep_folder(&mut self) {
+        self.folder.disable_cleanup(true);
     }
 
     /// The ids of all nodes.

@@ -12,7 +12,7 @@ use crate::{cache, ports};
 const ARCHIVE: &str = "classes.jsa";
 
 /// Tunes a JVM for a run of a few seconds: it compiles quickly rather than well, and starts no threads for collecting garbage.
-const SHORT_RUN: [&str; 2] = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+pub const SHORT_RUN: [&str; 2] = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
 /// The sets of jars that tests use, each a POM in `tests/harness/java/`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +31,14 @@ pub enum Jars {
     Flink,
     /// The Kafka connector of Apache Spark.
     Spark,
+    /// The Verifiable and Mock connectors of Kafka's own system tests.
+    ConnectTestPlugins,
+    /// MirrorMaker's classes that read its checkpoints and offset syncs.
+    Mirror,
+    /// The plugin archives of Debezium's PostgreSQL source and JDBC sink.
+    Debezium,
+    /// The sink connector of Apache Iceberg, with support for local Parquet files.
+    Iceberg,
 }
 
 impl Jars {
@@ -43,6 +51,10 @@ impl Jars {
             Jars::Streams => "streams",
             Jars::Flink => "flink",
             Jars::Spark => "spark",
+            Jars::ConnectTestPlugins => "connect-test-plugins",
+            Jars::Mirror => "mirror",
+            Jars::Debezium => "debezium",
+            Jars::Iceberg => "iceberg",
         }
     }
 
@@ -54,7 +66,11 @@ impl Jars {
         Ok(format!("{}/*", self.folder()?.display()))
     }
 
-    pub(crate) fn folder(self) -> Result<PathBuf> {
+    /// Returns the folder of the files, which Maven fetches on first use.
+    ///
+    /// # Errors
+    /// When Maven is missing or cannot fetch a file.
+    pub fn folder(self) -> Result<PathBuf> {
         let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join("java").join(format!("{}.xml", self.name()));
         let folder = cache::folder("java")?.join(self.name());
         let _filling = cache::fill(&folder)?;

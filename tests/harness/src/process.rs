@@ -160,7 +160,8 @@ impl Process {
         Ok(())
     }
 
-    fn last_lines(&self) -> String {
+    /// Returns the end of its log.
+    pub fn last_lines(&self) -> String {
         let output = self.output();
         let lines: Vec<&str> = output.lines().collect();
         lines[lines.len().saturating_sub(25)..].join("\n")

@@ -90,8 +90,8 @@ impl Node {
         self.folder.join("server.properties")
     }
 
-    /// Returns the node's own properties.
-    pub(super) fn properties(&self, id: i32, protocol: &str) -> Vec<String> {
+    /// Returns the node's own properties, with `added` listeners after its own.
+    pub(super) fn properties(&self, id: i32, protocol: &str, added: Vec<String>) -> Vec<String> {
         let Addresses { clients, brokers, controllers, .. } = &self.addresses;
         let mut listeners = Vec::new();
         let mut lines = Vec::new();
@@ -102,6 +102,7 @@ impl Node {
         if self.roles.controller {
             listeners.push(format!("CONTROLLERS://{controllers}"));
         }
+        listeners.extend(added);
         lines.extend([
             format!("process.roles={}", self.roles.name()),
             format!("node.id={id}"),
