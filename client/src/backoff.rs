@@ -15,15 +15,21 @@ const MEMORY: Duration = Duration::from_secs(5);
 
 /// The pauses between attempts at one operation.
 #[derive(Debug)]
-pub(crate) struct Backoff {
+pub struct Backoff {
     first: Duration,
     pause: Duration,
     last: Option<Instant>,
 }
 
+impl Default for Backoff {
+    fn default() -> Backoff {
+        Backoff::new()
+    }
+}
+
 impl Backoff {
     /// Starts with the default pause.
-    pub(crate) fn new() -> Backoff {
+    pub fn new() -> Backoff {
         Backoff::starting_at(PAUSE_MIN)
     }
 
@@ -47,7 +53,7 @@ impl Backoff {
     }
 
     /// Waits for the length of the next pause.
-    pub(crate) async fn wait(&mut self) {
+    pub async fn wait(&mut self) {
         let pause = self.next();
         tokio::time::sleep(pause).await;
     }

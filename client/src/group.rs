@@ -14,6 +14,7 @@
 //!
 //! Deliberately not here: static members, and subscriptions by regular expression.
 
+pub mod classic;
 mod coordinator;
 mod member;
 pub(crate) mod offsets;

@@ -19,6 +19,7 @@ use ottla_wire::{
 };
 use tokio::sync::watch;
 
+use super::classic::{ByMember, Protocol};
 use super::range::PROTOCOL_TYPE;
 use super::{GroupProtocol, GroupSettings, Membership, offsets, range};
 use crate::admin::members::PartitionName;
@@ -30,8 +31,8 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::socket::Bounds;
 
-/// The assignor's name in every client library.
-const PROTOCOL: &str = "range";
+/// The protocol of consumers, with the assignor's name in every client library.
+const RANGE: Protocol = Protocol { kind: PROTOCOL_TYPE, name: "range" };
 /// The last version that names a single member. Every broker serves it.
 const LEAVE_GROUP_VERSION: i16 = 2;
 /// The member epochs with which a member of the consumer protocol joins and leaves.
@@ -78,13 +79,24 @@ impl Coordinator {
     /// assign the partitions.
     pub(super) async fn join(&mut self, topics: &BTreeSet<String>) -> Result<Option<Subscriptions>, ClientError> {
         let metadata = range::write_subscription(topics).map_err(|error| garbled("JoinGroup", error))?;
+        // A member with a malformed subscription gets no partitions, so that the others can proceed.
+        let read = |(id, metadata): (String, Vec<u8>)| (id, range::read_subscription(&metadata).unwrap_or_default());
+        Ok(self.join_with(RANGE, &metadata).await?.map(|members| members.into_iter().map(read).collect()))
+    }
+
+    /// Joins the group with any protocol. The group leader gets the metadata of all members.
+    pub(super) async fn join_with(
+        &mut self,
+        protocol: Protocol,
+        metadata: &[u8],
+    ) -> Result<Option<ByMember>, ClientError> {
         let request = JoinGroupRequest {
             group_id: self.group.clone().into(),
             session_timeout_ms: millis(self.settings.session),
             rebalance_timeout_ms: millis(self.settings.rebalance_max),
             member_id: self.member_id.clone().into(),
-            protocol_type: PROTOCOL_TYPE.into(),
-            protocols: vec![JoinGroupRequestProtocol { name: PROTOCOL.into(), metadata: (&metadata).into() }].into(),
+            protocol_type: protocol.kind.into(),
+            protocols: vec![JoinGroupRequestProtocol { name: protocol.name.into(), metadata: metadata.into() }].into(),
             ..JoinGroupRequest::default()
         };
         let answer = self.call_during_rebalance(&request).await?;
@@ -92,11 +104,7 @@ impl Coordinator {
         let joined = check("JoinGroup", response.error_code, None);
         let is_leader = response.leader == response.member_id;
         let (member_id, generation) = (response.member_id.to_string(), response.generation_id);
-        let members = response.members.iter().map(|member| {
-            // A member with a malformed subscription gets no partitions, so that the others can proceed.
-            let topics = range::read_subscription(&member.metadata).unwrap_or_default();
-            (member.member_id.to_string(), topics)
-        });
+        let members = response.members.iter().map(|member| (member.member_id.to_string(), member.metadata.to_vec()));
         let members = members.collect();
         drop(answer);
         // A new member is first given an id, and must join again with it.
@@ -111,24 +119,33 @@ impl Coordinator {
         &mut self,
         assigned: BTreeMap<String, BTreeSet<PartitionName>>,
     ) -> Result<BTreeSet<PartitionName>, ClientError> {
-        let mut assignments = Vec::new();
+        let mut assignments = ByMember::new();
         for (member_id, partitions) in assigned {
             let assignment = range::write_assignment(&partitions).map_err(|error| garbled("SyncGroup", error))?;
-            assignments.push(SyncGroupRequestAssignment { member_id: member_id.into(), assignment: assignment.into() });
+            assignments.insert(member_id, assignment);
         }
+        range::read_assignment(&self.sync_with(RANGE, assignments).await?).map_err(|error| garbled("SyncGroup", error))
+    }
+
+    /// Waits for this member's assignment in any protocol.
+    pub(super) async fn sync_with(&mut self, protocol: Protocol, assigned: ByMember) -> Result<Vec<u8>, ClientError> {
+        let assignments = assigned.into_iter().map(|(member_id, assignment)| SyncGroupRequestAssignment {
+            member_id: member_id.into(),
+            assignment: assignment.into(),
+        });
         let request = SyncGroupRequest {
             group_id: self.group.clone().into(),
             generation_id: self.generation,
             member_id: self.member_id.clone().into(),
-            protocol_type: Some(PROTOCOL_TYPE.into()),
-            protocol_name: Some(PROTOCOL.into()),
-            assignments: assignments.into(),
+            protocol_type: Some(protocol.kind.into()),
+            protocol_name: Some(protocol.name.into()),
+            assignments: assignments.collect(),
             ..SyncGroupRequest::default()
         };
         let answer = self.call_during_rebalance(&request).await?;
         let response: SyncGroupResponse<'_> = answer.read()?;
         check("SyncGroup", response.error_code, None)?;
-        range::read_assignment(&response.assignment).map_err(|error| garbled("SyncGroup", error))
+        Ok(response.assignment.to_vec())
     }
 
     /// Sends a heartbeat. An error says whether this member must join again.
@@ -193,7 +210,7 @@ impl Coordinator {
         ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }
     }
 
-    fn set_identity(&mut self, member_id: String, generation: i32) {
+    pub(super) fn set_identity(&mut self, member_id: String, generation: i32) {
         (self.member_id, self.generation) = (member_id.clone(), generation);
         self.membership.send_replace(Membership { group: self.group.clone(), member_id, generation });
     }
