@@ -1,0 +1,71 @@
+//! Downloads one file and verifies its checksum. Files with a checksum are cached under it.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use aws_lc_rs::digest::SHA512;
+use hyper::Method;
+use tempfile::NamedTempFile;
+
+use crate::artifact::Download;
+use crate::digest::{self, Hashing};
+use crate::fetch::FetchOptions;
+use crate::http::{self, Call, Http, Url};
+
+/// The largest artifact. The largest plugins known, which bundle Hadoop, have about 500 MB.
+const BYTES_MAX: u64 = 2 << 30;
+
+/// Returns the path of the verified file, which is in the cache or in `scratch`.
+pub(crate) fn download(http: &Http, file: &Download, options: &FetchOptions, scratch: &Path) -> Result<PathBuf> {
+    let expected = file.checksum();
+    let cached = options.cache.as_ref().zip(expected.as_ref()).map(|(cache, sum)| cache.join("sha512").join(sum));
+    // The cache is verified too, because other programs can write to it.
+    if let Some(cached) = cached.as_ref().filter(|cached| digest::of_file(&SHA512, cached).ok() == expected) {
+        return Ok(cached.clone());
+    }
+    let path = scratch.join("download");
+    let url = Url::parse(&file.url)?;
+    let login = url.login.as_ref().or_else(|| options.credentials.find(&url.place()));
+    let call = Call {
+        authorization: login.map(|login| login.basic()),
+        is_insecure: file.insecure == Some(true),
+        ..Call::new(Method::GET, url)
+    };
+    let actual = http::retry(|| store(http, call.clone(), &path))?;
+    if let Some(expected) = expected {
+        ensure!(
+            actual == expected,
+            "sha512sum: the downloaded file has the checksum {actual}, not {expected}. Check the URL, and update \
+             sha512sum only if you trust the new file"
+        );
+    }
+    if let Some(cached) = cached {
+        add_to_cache(&path, &cached).with_context(|| format!("write {}", cached.display()))?;
+    }
+    Ok(path)
+}
+
+/// Writes the response to `path`, and returns its checksum.
+fn store(http: &Http, call: Call<'_>, path: &Path) -> Result<String> {
+    let response = http.send(call)?;
+    let (status, server) = (response.status(), &response.url.authority);
+    match status.as_u16() {
+        200 => {}
+        401 | 403 => bail!("{server} responded with {status}. Provide a login for this server, or correct it"),
+        _ => bail!("{server} responded with {status}. Check the URL"),
+    }
+    let mut file = Hashing::new(&SHA512, File::create(path).with_context(|| format!("create {}", path.display()))?);
+    response.copy_to(&mut file, BYTES_MAX)?;
+    Ok(file.finish().1)
+}
+
+/// Adds a file atomically, because several processes may share the cache.
+fn add_to_cache(file: &Path, cached: &Path) -> Result<()> {
+    let folder = cached.parent().expect("cached files are in a folder");
+    fs::create_dir_all(folder)?;
+    let copy = NamedTempFile::new_in(folder)?;
+    fs::copy(file, copy.path())?;
+    copy.persist(cached)?;
+    Ok(())
+}
