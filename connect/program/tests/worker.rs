@@ -1,0 +1,101 @@
+//! The launcher with Apache's worker, started as a pod starts it.
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::fs;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use ottla_connect::distribution;
+use ottla_harness::ottla_broker::OttlaBroker;
+use ottla_harness::{http, ports};
+
+const PATIENCE: Duration = Duration::from_secs(300);
+
+/// Returns the launcher under its name in pods, for the properties in `folder`.
+fn launcher(folder: &Path, properties: &str) -> Command {
+    let home = distribution::default_directory().unwrap();
+    distribution::install(&home).unwrap();
+    fs::write(folder.join("worker.properties"), properties).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla-connect"));
+    command.arg0("/opt/kafka/kafka_connect_run.sh").arg(folder.join("worker.properties")).arg("--scratch").arg(folder);
+    command.env("KAFKA_HOME", home).env("OTTLA_JAVA_PROFILE", "short").env("OTTLA_TERMINATION_LOG", folder.join("why"));
+    command
+}
+
+fn eventually(what: &str, log: &Path, mut condition: impl FnMut() -> bool) {
+    let began = Instant::now();
+    while !condition() {
+        assert!(began.elapsed() < PATIENCE, "waited for {what}:\n{}", fs::read_to_string(log).unwrap());
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+#[test]
+fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = |name: &str| folder.path().join(name);
+    let broker = OttlaBroker::start(&file("broker"), &[]).unwrap();
+    let [rest, metrics] = ports::free().unwrap().map(|port| format!("127.0.0.1:{port}"));
+    let topic = |kind| format!("{kind}.storage.topic={kind}\n{kind}.storage.replication.factor=-1\n");
+    let properties = format!(
+        "bootstrap.servers={}\ngroup.id=g\nlisteners=http://{rest}\n{}\
+         key.converter=org.apache.kafka.connect.storage.StringConverter\n\
+         value.converter=org.apache.kafka.connect.storage.StringConverter\n\
+         config.providers=secrets\nconfig.providers.secrets.class=io.strimzi.kafka.KubernetesSecretConfigProvider",
+        broker.bootstrap,
+        ["config", "offset", "status"].map(topic).concat()
+    );
+    let mut command = launcher(folder.path(), &properties);
+    distribution::archive_classes(&distribution::default_directory().unwrap(), &broker.bootstrap).unwrap();
+    let rule =
+        r#"{"pattern": "kafka.connect<type=source-task-metrics.*><>source-record-write-total", "name": "written"}"#;
+    fs::write(file("metrics-config.json"), format!(r#"{{"rules": [{rule}]}}"#)).unwrap();
+    command.args(["--stop-with-stdin", "--metrics", &metrics]).env("KAFKA_CONNECT_JMX_EXPORTER_ENABLED", "true");
+    // With this option, the JVM fails unless it can use the class archive.
+    command.env("KAFKA_OPTS", "-Xshare:on");
+    let log = fs::File::create(file("log")).unwrap();
+    let mut worker = command.stdin(Stdio::piped()).stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
+
+    let call =
+        |address, method, path, body: &str| http::call(address, method, path, body, PATIENCE).unwrap_or_default();
+    eventually("health", &file("log"), || call(&rest, "GET", "/health", "").0 == 200);
+    assert!(fs::read_to_string(file("log")).unwrap().contains("plugin.discovery = service_load"));
+    let (_, plugins) = call(&rest, "GET", "/connector-plugins", "");
+    let mirror = format!(r#"MirrorSourceConnector","type":"source","version":"{}""#, distribution::KAFKA_VERSION);
+    assert!(plugins.contains(&mirror), "{plugins}");
+    fs::write(file("lines"), "a\nb\nc\n").unwrap();
+    let config = serde_json::json!({"connector.class": "FileStreamSource", "file": file("lines"), "topic": "lines"});
+    assert_eq!(call(&rest, "PUT", "/connectors/lines/config", &config.to_string()).0, 201);
+    eventually("metrics", &file("log"), || call(&metrics, "GET", "/metrics", "").1.contains("\nwritten 3.0"));
+
+    drop(worker.stdin.take());
+    eventually("the end", &file("log"), || worker.try_wait().unwrap().is_some());
+    assert_eq!(worker.wait().unwrap().code(), Some(143));
+}
+
+#[test]
+fn a_worker_out_of_memory_exits_and_says_why() {
+    let folder = tempfile::tempdir().unwrap();
+    // Scanning the class path needs far more than this heap.
+    let mut command = launcher(folder.path(), "plugin.discovery=only_scan");
+    let output = command.env("KAFKA_HEAP_OPTS", "-Xmx6m").output().unwrap();
+    assert_eq!(output.status.code(), Some(3), "{output:?}");
+    let why = fs::read_to_string(folder.path().join("why")).unwrap();
+    assert!(why.starts_with("The worker ran out of memory (java.lang.OutOfMemoryError) with a heap of 6 MiB. Raise"));
+}
+
+#[test]
+fn the_launchers_own_errors_become_the_termination_message() {
+    for (name, value, expected) in [
+        ("JAVA_HOME", "/nowhere", "cannot run java. Install Java 17 or later"),
+        ("KAFKA_HOME", "/nowhere", "--home: /nowhere is not a Kafka Connect distribution"),
+        ("KAFKA_CONNECT_METRICS_ENABLED", "true", "metrics are enabled, but"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        assert_eq!(launcher(folder.path(), "").env(name, value).output().unwrap().status.code(), Some(1));
+        let why = fs::read_to_string(folder.path().join("why")).unwrap();
+        assert!(why.starts_with(expected), "{why}");
+    }
+}
