@@ -1,0 +1,65 @@
+//! Reconciles connectors with KafkaConnector and KafkaMirrorMaker2 resources, through Connect's REST API.
+//!
+//! `ottla-connect-plan` decides every call. The functions here share no lock and no queue, so a connector whose calls
+//! hang delays no other. They never fail: every error ends up in the status.
+
+mod rest;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use futures::future::{join, join_all};
+use ottla_connect_plan::connector::{self, Context, Outcome, Pass, Report};
+use ottla_connect_plan::model::Connector;
+use ottla_crds::{KafkaConnector, WorkerResource};
+use ottla_vocabulary::Timestamp;
+
+pub use self::rest::RestApi;
+pub use ottla_connect_plan::connector::RestError;
+
+/// Makes one pass over the connector of a KafkaConnector. A paused or invalid resource causes no call.
+///
+/// The resource must have its latest status and annotations; otherwise a restart may be repeated.
+pub async fn reconcile_connector(
+    api: &RestApi,
+    resource: &KafkaConnector,
+    context: &Context,
+    now: impl Fn() -> Timestamp,
+) -> Outcome {
+    match connector::begin(resource, context, now()) {
+        Ok(pass) => {
+            let report = drive(api, pass, &now).await;
+            connector::conclude(resource, &report, context, now())
+        }
+        Err(outcome) => *outcome,
+    }
+}
+
+/// Makes one pass over each connector of a mirror, and deletes all other connectors of its workers.
+pub async fn reconcile_mirror(
+    api: &RestApi,
+    resource: &WorkerResource,
+    connectors: &[Connector],
+    context: &Context,
+    now: impl Fn() -> Timestamp,
+) -> Outcome {
+    let wanted: BTreeSet<String> = connectors.iter().map(|connector| connector.name.clone()).collect();
+    let passes = connector::begin_mirror(resource, connectors, context).into_iter().map(|pass| drive(api, pass, &now));
+    let passes: Vec<_> = passes.collect();
+    let (reports, deleted) = join(join_all(passes), Box::pin(api.delete_unwanted(&wanted))).await;
+    connector::conclude_mirror(resource, &reports, deleted.err().as_ref(), now())
+}
+
+async fn drive(api: &RestApi, mut pass: Pass, now: &impl Fn() -> Timestamp) -> Report {
+    while let Some(call) = pass.next_call(now()) {
+        let reply = api.call(pass.name(), &call).await;
+        match &reply {
+            Ok(_) if call.is_write() => tracing::info!(connector = pass.name(), "done: {call}"),
+            Err(error) => tracing::debug!(connector = pass.name(), "could not {call}: {error}"),
+            Ok(_) => {}
+        }
+        pass.on_reply(&call, reply, now());
+    }
+    pass.finish(now())
+}

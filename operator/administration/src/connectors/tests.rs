@@ -1,0 +1,136 @@
+//! Runs the client against a scripted HTTP server.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::StreamExt;
+use http_body_util::{BodyExt, Full};
+use hyper::body::Incoming;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
+use ottla_plan::names;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+use tokio::sync::Notify;
+
+use super::*;
+
+/// Serves each request, such as `GET /connectors`, with the status and body from a script, or never if it has none.
+async fn serve(script: impl FnMut(&str, Value) -> Option<(u16, String)> + Send + 'static) -> RestApi {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let api = RestApi::new(&format!("http://{}", listener.local_addr().unwrap()));
+    let script = Arc::new(Mutex::new(script));
+    let respond = move |request: Request<Incoming>| {
+        let script = Arc::clone(&script);
+        async move {
+            let line = format!("{} {}", request.method(), request.uri());
+            let body = request.into_body().collect().await.unwrap().to_bytes();
+            let reply = script.lock().unwrap()(&line, serde_json::from_slice(&body).unwrap_or_default());
+            let Some((status, body)) = reply else { return std::future::pending().await };
+            Ok::<_, Infallible>(Response::builder().status(status).body(Full::new(Bytes::from(body))).unwrap())
+        }
+    };
+    tokio::spawn(async move {
+        loop {
+            let stream = TokioIo::new(listener.accept().await.unwrap().0);
+            let service = hyper::service::service_fn(respond.clone());
+            tokio::spawn(hyper::server::conn::http1::Builder::new().serve_connection(stream, service));
+        }
+    });
+    api
+}
+
+fn error(status: u16, message: &str) -> Option<(u16, String)> {
+    Some((status, json!({"error_code": status, "message": message}).to_string()))
+}
+
+/// Returns the status of a new KafkaConnector after a number of passes.
+async fn status_after(api: &RestApi, name: &str, passes: usize) -> Value {
+    let mut resource = KafkaConnector::new("streams", name, json!({"class": "a.Source"}));
+    resource.metadata.labels = Some(names::keys([(names::CLUSTER, "c")]));
+    for _ in 0..passes {
+        resource.status = reconcile_connector(api, &resource, &Context::default(), || Timestamp(0)).await.status;
+    }
+    resource.status
+}
+
+#[tokio::test]
+async fn one_of_500_connectors_hangs_and_delays_no_other() {
+    let (mut configs, hangs) = (BTreeMap::new(), Arc::new(Notify::new()));
+    let has_arrived = Arc::clone(&hangs);
+    let api = serve(move |line, body| match line.split('/').collect::<Vec<_>>()[..] {
+        ["POST ", "connectors"] if body["name"] == "hanging" => {
+            has_arrived.notify_one();
+            None
+        }
+        ["POST ", "connectors"] => {
+            configs.insert(body["name"].as_str().unwrap().to_owned(), body["config"].to_string());
+            Some((201, "{}".to_owned()))
+        }
+        ["GET ", "connectors", name, _] if !configs.contains_key(name) => error(404, "not found"),
+        ["GET ", "connectors", name, "config"] => Some((200, configs[name].clone())),
+        ["GET ", "connectors", _, "status"] => Some((200, json!({"connector": {"state": "RUNNING"}}).to_string())),
+        ["GET ", "connectors", _, "topics"] => error(403, "Topic tracking is disabled."),
+        _ => panic!("unexpected request {line}"),
+    })
+    .await;
+    let mut hanging = std::pin::pin!(status_after(&api, "hanging", 1));
+    let others = async {
+        hangs.notified().await;
+        let all: Vec<String> = (1..500).map(|number| format!("c{number}")).collect();
+        let passes = futures::stream::iter(&all).map(|name| status_after(&api, name, 2));
+        passes.buffer_unordered(64).collect::<Vec<Value>>().await
+    };
+    tokio::select! {
+        status = &mut hanging => panic!("the other connectors waited for the deadline of this one: {status}"),
+        statuses = others => assert_eq!(statuses.iter().filter(|one| one["conditions"][0]["type"] == "Ready").count(), 499),
+    }
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(100)).await;
+    let message = hanging.await["conditions"][0]["message"].to_string();
+    assert!(message.contains("could not create the connector") && message.contains("within 100 s"), "{message}");
+}
+
+#[tokio::test]
+async fn a_rebalance_is_waited_for_but_a_duplicate_name_is_not() {
+    let mut replies = vec![error(409, "a rebalance is expected"), error(409, "Connector a already exists")].into_iter();
+    let api = serve(move |line, _| match line {
+        "POST /connectors" => replies.next().expect("the duplicate is not sent again"),
+        _ => error(404, "not found"),
+    })
+    .await;
+    assert_eq!(status_after(&api, "a", 1).await["conditions"][0]["reason"], "Creating");
+}
+
+#[tokio::test]
+async fn all_unwanted_connectors_are_deleted_even_if_one_refuses() {
+    let deleted = Arc::new(Mutex::new(BTreeSet::new()));
+    let log = Arc::clone(&deleted);
+    let api = serve(move |line, _| match line.strip_prefix("DELETE /connectors/") {
+        None => Some((200, json!(["a->b/c", "busy", "gone", "wanted"]).to_string())),
+        Some("busy") => error(500, "busy"),
+        Some("gone") => error(404, "not found"),
+        Some(name) => log.lock().unwrap().insert(name.to_owned()).then(|| (204, String::new())),
+    })
+    .await;
+    let refused = api.delete_unwanted(&BTreeSet::from(["wanted".to_owned()])).await.unwrap_err();
+    assert_eq!(refused.to_string(), "busy (HTTP status 500)");
+    assert_eq!(*deleted.lock().unwrap(), BTreeSet::from(["a-%3Eb%2Fc".to_owned()]));
+}
+
+#[tokio::test]
+async fn a_response_that_is_not_connects_is_an_error() {
+    for (status, body, words) in [
+        (502, "<html>".to_owned(), "Bad Gateway (HTTP status 502)"),
+        (200, "<html>".to_owned(), "expected value"),
+        (200, "{}".to_owned(), "expected a sequence"),
+        (200, " ".repeat(17 << 20), "length limit exceeded"),
+    ] {
+        let api = serve(move |_, _| Some((status, body.clone()))).await;
+        let error = api.plugins().await.unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+    }
+}

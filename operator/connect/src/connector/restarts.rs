@@ -1,0 +1,123 @@
+//! Decides the restarts that nobody requests: after a failure, and after a Secret has changed. Connect does neither by
+//! itself. Both depend on earlier passes, so their state is kept in the status of the resource.
+
+use k8s_openapi::jiff;
+use ottla_plan::status::text_of;
+use ottla_plan::{Object, fingerprint, world};
+use ottla_vocabulary::{Duration, Timestamp};
+use serde_json::{Value, json};
+
+use crate::model::AutoRestart;
+
+/// The longest time between two automatic restarts, as in Strimzi.
+const BACKOFF_MINUTES_MAX: i64 = 60;
+
+/// The state that a connector's status carries from one pass to the next.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Memory {
+    pub(super) restarts: Option<Restarts>,
+    pub(super) secrets: Option<Secrets>,
+}
+
+/// The automatic restarts since the connector was last stable.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Restarts {
+    pub(super) count: u32,
+    pub(super) last: Timestamp,
+}
+
+/// The last seen state of the Secrets that a connector's configuration names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Secrets {
+    revision: String,
+    /// When a change was noticed for which the connector has not been restarted yet.
+    pub(super) changed: Option<Timestamp>,
+}
+
+/// The next automatic restart of a failed connector.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NextRestart {
+    Disabled,
+    /// `maxRestarts` is reached.
+    Exhausted(u32),
+    At(Timestamp),
+}
+
+impl Memory {
+    /// Reads the status of a KafkaConnector.
+    pub(super) fn of_connector(status: &Value) -> Memory {
+        let secrets = &status["secrets"];
+        let changed = time_of(&secrets["changedTimestamp"]);
+        let secrets = secrets["revision"].as_str().map(|revision| Secrets { revision: revision.to_owned(), changed });
+        Memory { restarts: Restarts::read(&status["autoRestart"]), secrets }
+    }
+
+    /// Reads the part of a mirror's status that is about one connector.
+    pub(super) fn of_mirror(status: &Value, connector: &str) -> Memory {
+        let mut all = status["autoRestartStatuses"].as_array().into_iter().flatten();
+        Memory { restarts: all.find(|one| one["connectorName"] == connector).and_then(Restarts::read), secrets: None }
+    }
+}
+
+impl Restarts {
+    fn read(status: &Value) -> Option<Restarts> {
+        let count = u32::try_from(status["count"].as_u64()?).ok()?;
+        Some(Restarts { count, last: time_of(&status["lastRestartTimestamp"])? })
+    }
+
+    pub(super) fn status(self, connector: &str) -> Value {
+        json!({"count": self.count, "connectorName": connector, "lastRestartTimestamp": text_of(self.last)})
+    }
+
+    /// Returns the end of the back-off, n² + n minutes after the nth restart. At that time a failed connector is
+    /// restarted again, and the restarts of a healthy one are forgotten.
+    pub(super) fn backoff_end(self) -> Timestamp {
+        let count = i64::from(self.count).min(BACKOFF_MINUTES_MAX);
+        Timestamp(self.last.0 + (count * count + count).min(BACKOFF_MINUTES_MAX) * 60_000)
+    }
+}
+
+/// Decides when a failed connector is restarted next.
+pub(super) fn decide_restart(policy: Option<&AutoRestart>, restarts: Option<Restarts>, now: Timestamp) -> NextRestart {
+    let Some(policy) = policy else { return NextRestart::Disabled };
+    match policy.restarts_max {
+        Some(max) if max <= restarts.map_or(0, |restarts| restarts.count) => NextRestart::Exhausted(max),
+        _ => NextRestart::At(restarts.map_or(now, Restarts::backoff_end)),
+    }
+}
+
+impl Secrets {
+    /// Compares the Secrets with their last seen state. Secrets that are seen for the first time count as unchanged.
+    pub(super) fn observe(last: Option<Secrets>, secrets: &[&Object], now: Timestamp) -> Option<Secrets> {
+        if secrets.is_empty() {
+            return None;
+        }
+        // More people can read a status than a Secret. Without the uid, they could test guesses of a password.
+        let salted = secrets.iter().map(|secret| json!([secret.body["data"], world::uid(&secret.body)]));
+        let revision = fingerprint::of_value(&salted.collect())[..16].to_owned();
+        Some(match last {
+            Some(last) if last.revision == revision => last,
+            Some(_) => Secrets { revision, changed: Some(now) },
+            None => Secrets { revision, changed: None },
+        })
+    }
+
+    /// Returns when the workers have the changed Secrets, so that the connector can be restarted.
+    pub(super) fn restart_at(&self, delay: Duration) -> Option<Timestamp> {
+        let delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
+        self.changed.map(|changed| Timestamp(changed.0.saturating_add(delay_ms)))
+    }
+
+    pub(super) fn status(&self) -> Value {
+        match self.changed {
+            Some(changed) => json!({"revision": self.revision, "changedTimestamp": text_of(changed)}),
+            None => json!({"revision": self.revision}),
+        }
+    }
+}
+
+/// Parses a time in a status.
+pub(super) fn time_of(text: &Value) -> Option<Timestamp> {
+    let time: jiff::Timestamp = text.as_str()?.parse().ok()?;
+    Some(Timestamp(time.as_millisecond()))
+}

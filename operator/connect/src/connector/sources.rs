@@ -1,0 +1,187 @@
+//! Finds the Secrets and ConfigMaps that a connector's configuration names. That depends on its KafkaConnect, which
+//! declares the config providers and mounts the volumes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_crds::WorkerResource;
+use ottla_plan::{ObjectKey, ObjectKind, names as shared};
+use serde_json::Value;
+
+use crate::names;
+
+/// The config providers that read objects through the Kubernetes API.
+const PROVIDERS: [(&str, ObjectKind); 2] = [
+    ("io.strimzi.kafka.KubernetesSecretConfigProvider", ObjectKind::Secret),
+    ("io.strimzi.kafka.KubernetesConfigMapConfigProvider", ObjectKind::ConfigMap),
+];
+
+/// The ways in which the workers of a KafkaConnect read Secrets and ConfigMaps of their namespace.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Sources {
+    namespace: String,
+    /// The kind that each of [`PROVIDERS`] reads, by its alias.
+    providers: BTreeMap<String, ObjectKind>,
+    /// Sorted so that nested paths come first.
+    mounts: Vec<Mount>,
+}
+
+/// A directory or file in a worker's container.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Mount {
+    path: String,
+    object: ObjectKey,
+    /// The entry of the object, if the path is a single file.
+    entry: Option<String>,
+}
+
+impl Sources {
+    /// Reads the providers and volumes of a KafkaConnect. Invalid ones are skipped; validation reports them.
+    pub fn of(connect: &WorkerResource) -> Sources {
+        let spec = &connect.spec;
+        let provider = |(key, class): (&String, &Value)| {
+            let alias = key.strip_prefix("config.providers.")?.strip_suffix(".class")?;
+            PROVIDERS.iter().find(|(known, _)| class == known).map(|(_, kind)| (alias.to_owned(), *kind))
+        };
+        let mut mounts = Vec::new();
+        for volume in elements(&spec["externalConfiguration"]["volumes"]) {
+            let path = format!("{}/{}", names::EXTERNAL_PATH, volume["name"].as_str().unwrap_or_default());
+            mounts.extend(mounts_of(volume, &path, None));
+        }
+        for mount in elements(&spec["template"]["connectContainer"]["volumeMounts"]) {
+            let volume = elements(&spec["template"]["pod"]["volumes"]).find(|volume| volume["name"] == mount["name"]);
+            if let Some((volume, path)) = volume.zip(mount["mountPath"].as_str()) {
+                mounts.extend(mounts_of(volume, path.trim_end_matches('/'), mount["subPath"].as_str()));
+            }
+        }
+        mounts.retain(|mount| !mount.path.is_empty());
+        mounts.sort_by(|one, other| other.path.cmp(&one.path));
+        let providers = spec["config"].as_object().into_iter().flatten().filter_map(provider).collect();
+        Sources { namespace: connect.namespace().to_owned(), providers, mounts }
+    }
+
+    /// Returns the sources of workers that find each object in a directory, as after [`Sources::relocate`].
+    pub fn in_directories(directories: &BTreeMap<String, ObjectKey>) -> Sources {
+        let mount =
+            |(path, object): (&String, &ObjectKey)| Mount { path: path.clone(), object: object.clone(), entry: None };
+        Sources { mounts: directories.iter().rev().map(mount).collect(), ..Sources::default() }
+    }
+
+    /// Returns the aliases of the providers that need the Kubernetes API.
+    pub fn providers(&self) -> impl Iterator<Item = &str> {
+        self.providers.keys().map(String::as_str)
+    }
+
+    /// Returns the names of the Secrets that the values name.
+    pub(super) fn secrets<'a>(&self, values: impl Iterator<Item = &'a String>) -> BTreeSet<String> {
+        let mut secrets = BTreeSet::new();
+        for value in values {
+            self.relocate(value, |object| {
+                secrets.extend((object.kind == ObjectKind::Secret).then(|| object.name.clone()));
+                String::new()
+            });
+        }
+        secrets
+    }
+
+    /// Replaces each reference to an object in a value with the directory that has a file for each of its entries.
+    pub fn relocate(&self, value: &str, mut directory_of: impl FnMut(&ObjectKey) -> String) -> String {
+        let (mut rest, mut relocated) = (value, String::new());
+        while let Some(first) = rest.chars().next() {
+            if let Some((alias, object, after)) = self.placeholder_at(rest) {
+                relocated += &format!("${{{alias}:{}", directory_of(&object));
+                rest = after;
+            } else if let Some(mount) = self.mount_at(rest).filter(|_| !relocated.ends_with(is_of_name)) {
+                relocated += &directory_of(&mount.object);
+                relocated.extend(mount.entry.iter().map(|entry| format!("/{entry}")));
+                rest = &rest[mount.path.len()..];
+            } else {
+                relocated.push(first);
+                rest = &rest[first.len_utf8()..];
+            }
+        }
+        relocated
+    }
+
+    /// Parses `${alias:namespace/name` or `${alias:name` at the start of a text, and returns what follows too.
+    fn placeholder_at<'a>(&self, text: &'a str) -> Option<(&'a str, ObjectKey, &'a str)> {
+        let (alias, rest) = text.strip_prefix("${")?.split_once(':')?;
+        let kind = self.providers.get(alias)?;
+        let (path, after) = rest.split_at(rest.find([':', '}'])?);
+        let (namespace, name) = path.split_once('/').unwrap_or((&self.namespace, path));
+        (namespace == self.namespace && shared::is_valid(name)).then(|| (alias, kind.named(name), after))
+    }
+
+    fn mount_at(&self, text: &str) -> Option<&Mount> {
+        self.mounts
+            .iter()
+            .find(|mount| text.strip_prefix(&mount.path).is_some_and(|rest| !rest.starts_with(is_of_name)))
+    }
+}
+
+/// Returns the paths at which a volume's object appears.
+fn mounts_of(volume: &Value, path: &str, sub_path: Option<&str>) -> Vec<Mount> {
+    let (source, object) = match (volume["secret"]["secretName"].as_str(), volume["configMap"]["name"].as_str()) {
+        (Some(name), _) if shared::is_valid(name) => (&volume["secret"], ObjectKind::Secret.named(name)),
+        (_, Some(name)) if shared::is_valid(name) => (&volume["configMap"], ObjectKind::ConfigMap.named(name)),
+        _ => return Vec::new(),
+    };
+    let mount =
+        |path: String, entry: Option<&str>| Mount { path, object: object.clone(), entry: entry.map(str::to_owned) };
+    let mut items = elements(&source["items"]).filter_map(|item| item["path"].as_str().zip(item["key"].as_str()));
+    match sub_path {
+        Some(file) => vec![mount(path.to_owned(), items.find(|item| item.0 == file).map(|item| item.1).or(sub_path))],
+        None => {
+            let files = items.map(|(file, entry)| mount(format!("{path}/{file}"), Some(entry)));
+            files.chain([mount(path.to_owned(), None)]).collect()
+        }
+    }
+}
+
+fn is_of_name(character: char) -> bool {
+    character.is_alphanumeric() || "-_.".contains(character)
+}
+
+fn elements(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_crds::Kind;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn references_are_found_in_placeholders_and_in_paths() {
+        let spec = json!({
+            "config": {"config.providers.secrets.class": PROVIDERS[0].0, "config.providers.maps.class": PROVIDERS[1].0},
+            "externalConfiguration": {"volumes": [{"name": "db", "secret": {"secretName": "old"}}]},
+            "template": {
+                "pod": {"volumes": [{"name": "v", "secret": {"secretName": "tls", "items": [{"key": "k", "path": "p"}]}}]},
+                "connectContainer": {"volumeMounts": [
+                    {"name": "v", "mountPath": "/mnt/tls/"},
+                    {"name": "v", "mountPath": "/mnt/one", "subPath": "p"},
+                ]},
+            },
+        });
+        let sources = Sources::of(&WorkerResource::new(Kind::KafkaConnect, "streams", "c", spec));
+        for (value, expected) in [
+            (
+                "${secrets:streams/db:user}:${secrets:db:password}",
+                "${secrets:<Secret db>:user}:${secrets:<Secret db>:password}",
+            ),
+            ("${maps:streams/urls:first}", "${maps:<ConfigMap urls>:first}"),
+            ("${file:/opt/kafka/external-configuration/db/a.properties:x}", "${file:<Secret old>/a.properties:x}"),
+            ("jdbc:postgresql://db?sslrootcert=/mnt/tls/p", "jdbc:postgresql://db?sslrootcert=<Secret tls>/k"),
+            ("${dir:/mnt/tls:k} /mnt/one", "${dir:<Secret tls>:k} <Secret tls>/k"),
+        ] {
+            assert_eq!(sources.relocate(value, |object| format!("<{object}>")), expected);
+        }
+        for other in
+            ["${secrets:other/db:user}", "${env:db}", "${secrets:streams/../x:y}", "/mnt/tls2 /x/mnt/tls", "${é"]
+        {
+            assert_eq!(sources.relocate(other, |_| unreachable!()), other);
+        }
+    }
+}

@@ -1,0 +1,219 @@
+//! Builds the status of a KafkaConnector, and the part of a mirror's status that describes its connectors.
+
+use ottla_crds::{KafkaConnector, WorkerResource};
+use ottla_plan::finding::Reason;
+use ottla_plan::names;
+use ottla_plan::status::{condition, dated, unready, with_conditions};
+use ottla_vocabulary::{Duration, Timestamp};
+use serde_json::{Value, json};
+
+use super::diagnosis::{self, Problem, REST_ERROR, Warning};
+use super::restarts::time_of;
+use super::{Report, RestError, requests};
+use crate::model::Connector;
+
+/// The bounds of the time between two passes. Connect has no way to watch a connector, so a failure is noticed within
+/// the upper bound. At that rate, 500 connectors cause 50 calls per second.
+const POLL_MIN: Duration = Duration::from_millis(500);
+const POLL_MAX: Duration = Duration::from_secs(30);
+/// The most bytes of stack traces in one status. Further traces are summarized, because the API server rejects objects
+/// above 1.5 MiB.
+const TRACES_BYTES_MAX: usize = 64 * 1024;
+
+/// Why no worker can be asked about a KafkaConnector.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Unserved {
+    /// The resource does not name a KafkaConnect.
+    NoLabel,
+    /// The KafkaConnect does not exist.
+    NoCluster,
+    /// The KafkaConnect leaves its connectors to the REST API.
+    NotEnabled,
+    /// The KafkaConnect has no replicas.
+    NoWorkers,
+    /// No worker is ready, for this reason.
+    Unready(String),
+}
+
+/// Returns the status of a KafkaConnector that no worker can be asked about.
+pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Value {
+    let warnings = match admit(resource, now) {
+        Ok((_, warnings)) => warnings,
+        Err(status) => return status,
+    };
+    let (label, cluster) = (names::CLUSTER, resource.label(names::CLUSTER).unwrap_or_default());
+    let problem = match why {
+        Unserved::NoLabel => {
+            let message = format!("the label {label} is missing; set it to the name of a KafkaConnect");
+            Problem::stalled(Reason::InvalidResource.name(), message)
+        }
+        Unserved::NoCluster => Problem::passing(
+            "NoSuchResourceException",
+            format!(
+                "there is no KafkaConnect {cluster} in the namespace {}; create it, or correct the label {label}",
+                resource.namespace()
+            ),
+        ),
+        Unserved::NotEnabled => Problem::stalled(
+            "NoSuchResourceException",
+            format!(
+                "KafkaConnect {cluster} does not use KafkaConnector resources; annotate it with \
+                 strimzi.io/use-connector-resources: \"true\", which deletes the connectors that have no resource"
+            ),
+        ),
+        Unserved::NoWorkers => {
+            Problem::stalled("NoWorkers", format!("KafkaConnect {cluster} has 0 replicas; raise its spec.replicas"))
+        }
+        Unserved::Unready(why) => {
+            Problem::passing("WorkersNotReady", format!("no worker of KafkaConnect {cluster} is ready: {why}"))
+        }
+    };
+    let mut status = with_conditions(resource, conditions(Some(&problem), &warnings), now);
+    set(&mut status, "connectorStatus", None);
+    status
+}
+
+/// Adds the status of a mirror's connectors to the status of its workers. The mirror is ready if both are.
+///
+/// `connectors` is null until a pass has seen the wanted connectors; the old entries then stay.
+pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now: Timestamp) -> Value {
+    let all = |status: &Value| status["conditions"].as_array().cloned().unwrap_or_default();
+    let (conditions, entries) = match connectors {
+        Value::Null => (unready(false, diagnosis::CREATING, "waiting for the connectors"), old),
+        known => (all(known), known),
+    };
+    let (warnings, state): (Vec<Value>, Vec<Value>) = conditions.into_iter().partition(|one| one["type"] == "Warning");
+    let mut merged = all(planned);
+    if let Some(ready) = merged.iter().position(|one| one["type"] == "Ready") {
+        merged.splice(ready..=ready, state);
+    }
+    merged.extend(warnings);
+    let mut status = planned.clone();
+    status["conditions"] = dated(merged, old, now);
+    for field in ["connectors", "autoRestartStatuses"] {
+        set(&mut status, field, entries.get(field).cloned());
+    }
+    status
+}
+
+/// Validates a KafkaConnector. Returns the wanted connector and the warnings, or the status of a paused or invalid
+/// resource.
+pub(super) fn admit(resource: &KafkaConnector, now: Timestamp) -> Result<(Connector, Vec<Warning>), Value> {
+    if resource.annotation(names::PAUSE) == Some("true") {
+        return Err(with_conditions(resource, vec![json!({"type": "ReconciliationPaused", "status": "True"})], now));
+    }
+    let (wanted, findings) = crate::validate::connector(resource);
+    let warnings = findings.warnings.into_iter();
+    let warnings: Vec<Warning> =
+        warnings.map(|one| Warning { reason: one.reason.name(), message: one.message }).collect();
+    if let Some(wanted) = wanted {
+        return Ok((wanted, warnings));
+    }
+    let reason = findings.refusals.first().map_or(Reason::InvalidResource, |first| first.reason);
+    let messages: Vec<&str> = findings.refusals.iter().map(|refusal| refusal.message.as_str()).collect();
+    let problem = Problem::stalled(reason.name(), messages.join("; "));
+    Err(with_conditions(resource, conditions(Some(&problem), &warnings), now))
+}
+
+/// Builds the status of a KafkaConnector after a pass.
+pub(super) fn of_connector(resource: &KafkaConnector, report: &Report, selector: &str, now: Timestamp) -> Value {
+    let mut status = with_conditions(resource, conditions(report.problem.as_ref(), &report.warnings), now);
+    let mut budget = TRACES_BYTES_MAX;
+    set(&mut status, "connectorStatus", report.status.clone().map(|status| bounded(status, &mut budget)));
+    set(&mut status, "autoRestart", report.memory.restarts.map(|restarts| restarts.status(&report.name)));
+    set(&mut status, "secrets", report.memory.secrets.as_ref().map(|secrets| secrets.status()));
+    status["tasksMax"] = json!(report.tasks_max);
+    status["labelSelector"] = json!(selector);
+    if let Some(topics) = &report.topics {
+        status["topics"] = json!(topics);
+    }
+    status
+}
+
+/// Builds the status of a mirror's connectors after a pass over each.
+pub(super) fn of_mirror(
+    resource: &WorkerResource,
+    reports: &[Report],
+    deletion: Option<&RestError>,
+    now: Timestamp,
+) -> Value {
+    let mut reports: Vec<&Report> = reports.iter().collect();
+    reports.sort_by_key(|report| &report.name);
+    let (mut problems, mut warnings) = (Vec::new(), Vec::new());
+    for report in &reports {
+        let named = |message: &str| format!("{}: {message}", report.name);
+        problems.extend(report.problem.iter().map(|one| Problem { message: named(&one.message), ..one.clone() }));
+        warnings.extend(report.warnings.iter().map(|one| Warning { message: named(&one.message), ..one.clone() }));
+    }
+    let undeleted = |error| format!("could not delete the connectors that spec.mirrors no longer has: {error}");
+    problems.extend(deletion.map(|error| Problem::passing(REST_ERROR, undeleted(error))));
+    // The worst problem gives the reason.
+    problems.sort_by_key(|problem| (!problem.is_stalled, problem.is_progress()));
+    let messages: Vec<&str> = problems.iter().map(|problem| problem.message.as_str()).collect();
+    let problem = problems.first().map(|worst| Problem { message: messages.join("; "), ..worst.clone() });
+    let names: Vec<&str> = reports.iter().map(|report| report.name.as_str()).collect();
+    warnings.extend(requests::inspect_mirror(resource, &names));
+
+    let mut budget = TRACES_BYTES_MAX;
+    let connectors = reports.iter().filter_map(|report| Some(bounded(report.status.clone()?, &mut budget)));
+    let restarts = reports.iter().filter_map(|report| Some(report.memory.restarts?.status(&report.name)));
+    let restarts: Vec<Value> = restarts.collect();
+    let mut status = json!({
+        "conditions": dated(conditions(problem.as_ref(), &warnings), &resource.status, now),
+        "connectors": connectors.collect::<Vec<_>>(),
+    });
+    set(&mut status, "autoRestartStatuses", (!restarts.is_empty()).then_some(Value::Array(restarts)));
+    status
+}
+
+/// Returns the time until the next pass: half the age of the newest condition. A connector that has just changed is
+/// likely to change again, and a call that keeps failing is retried less and less often.
+pub(super) fn poll_interval(status: &Value, now: Timestamp) -> Duration {
+    let conditions = status["conditions"].as_array().into_iter().flatten();
+    let newest = conditions.filter_map(|one| time_of(&one["lastTransitionTime"])).max().unwrap_or(now);
+    let age = Duration::from_millis(u64::try_from(now.0 - newest.0).unwrap_or(0));
+    // An error whose text varies always looks new.
+    let has_failed = condition(status, "NotReady").is_some_and(|one| one["reason"] == REST_ERROR);
+    (age / 2).clamp(if has_failed { 4 * POLL_MIN } else { POLL_MIN }, POLL_MAX)
+}
+
+/// Adds a warning to a status.
+pub(super) fn add_warning(status: &mut Value, reason: &'static str, message: &str, now: Timestamp) {
+    let mut all = status["conditions"].as_array().cloned().unwrap_or_default();
+    all.push(warning(&Warning { reason, message: message.to_owned() }));
+    status["conditions"] = dated(all, status, now);
+}
+
+fn conditions(problem: Option<&Problem>, warnings: &[Warning]) -> Vec<Value> {
+    let mut conditions = match problem {
+        Some(problem) => unready(problem.is_stalled, problem.reason, &problem.message),
+        None => vec![json!({"type": "Ready", "status": "True"})],
+    };
+    conditions.extend(warnings.iter().map(warning));
+    conditions
+}
+
+fn warning(warning: &Warning) -> Value {
+    json!({"type": "Warning", "status": "True", "reason": warning.reason, "message": warning.message})
+}
+
+/// Summarizes the traces in a worker's reply that exceed the remaining budget of bytes.
+fn bounded(mut status: Value, budget: &mut usize) -> Value {
+    let mut bound = |instance: &mut Value| {
+        let Some(Value::String(trace)) = instance.get_mut("trace") else { return };
+        match budget.checked_sub(trace.len()) {
+            Some(rest) => *budget = rest,
+            None => *trace = diagnosis::summary(trace),
+        }
+    };
+    status.get_mut("connector").into_iter().for_each(&mut bound);
+    status.get_mut("tasks").and_then(Value::as_array_mut).into_iter().flatten().for_each(&mut bound);
+    status
+}
+
+fn set(status: &mut Value, field: &str, value: Option<Value>) {
+    match value {
+        Some(value) => status[field] = value,
+        None => drop(status.as_object_mut().map(|fields| fields.remove(field))),
+    }
+}
