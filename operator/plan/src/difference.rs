@@ -10,22 +10,22 @@ use serde_json::Value;
 use crate::fingerprint;
 use crate::names;
 use crate::object::{Object, ObjectKey, ObjectKind};
+use crate::parts::FIXED;
 use crate::plan::{Action, Wait};
 use crate::quantity;
-use crate::render::FIXED;
 use crate::world::{self, World};
 
 /// The steps that bring the wanted objects up to date, in the order of the objects.
 #[derive(Debug, Default, PartialEq)]
-pub(crate) struct Changes {
+pub struct Changes {
     /// The actions.
-    pub(crate) actions: Vec<Action>,
+    pub actions: Vec<Action>,
     /// The waits for objects that are being deleted.
-    pub(crate) waits: Vec<Wait>,
+    pub waits: Vec<Wait>,
 }
 
 /// Compares wanted and observed objects.
-pub(crate) fn changes(objects: &[Object], world: &World) -> Changes {
+pub fn changes(objects: &[Object], world: &World) -> Changes {
     let mut changes = Changes::default();
     for object in objects {
         let observed = world.get(&object.key);
@@ -49,7 +49,7 @@ pub(crate) fn changes(objects: &[Object], world: &World) -> Changes {
 /// Deletes the objects that the operator created for this resource and no longer wants. Claims hold data and Secrets
 /// hold keys, so neither is ever pruned: the garbage collector deletes them with the cluster. Pods are deleted with
 /// their StatefulSets.
-pub(crate) fn prune(objects: &[Object], cluster: &str, owner: &str, world: &World) -> Vec<Action> {
+pub fn prune(objects: &[Object], is_ours: impl Fn(&Value) -> bool, world: &World) -> Vec<Action> {
     let is_pruned = |kind: ObjectKind| {
         !matches!(
             kind,
@@ -58,8 +58,7 @@ pub(crate) fn prune(objects: &[Object], cluster: &str, owner: &str, world: &Worl
     };
     let observed = world.iter().filter(|(key, body)| {
         is_pruned(key.kind)
-            && world::has_our_labels(body, cluster)
-            && world::is_owned_by(body, owner)
+            && is_ours(body)
             && !world::is_terminating(body)
             && objects.iter().all(|object| object.key != **key)
     });
@@ -113,7 +112,7 @@ pub fn admitted(object: &Object, written: &Value) -> Option<String> {
 }
 
 /// Returns the objects that admission control has changed, each with the first changed field.
-pub(crate) fn changed_on_admission<'a>(objects: &'a [Object], world: &World) -> Vec<(&'a ObjectKey, String)> {
+pub fn changed_on_admission<'a>(objects: &'a [Object], world: &World) -> Vec<(&'a ObjectKey, String)> {
     let changed = |object: &'a Object| {
         let observed = world.get(&object.key)?;
         (is_up_to_date(object, observed) && !contains(observed, &object.body))

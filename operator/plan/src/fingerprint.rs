@@ -6,12 +6,12 @@ use serde_json::Value;
 /// Returns the fingerprint of a document: 128-bit FNV-1a over its JSON with sorted keys, as 32 hexadecimal digits.
 ///
 /// It is not cryptographic. Anyone who could forge it could also write the object.
-pub(crate) fn of_value(value: &Value) -> String {
+pub fn of_value(value: &Value) -> String {
     of_text(&value.to_string())
 }
 
 /// Returns the fingerprint of a string.
-pub(crate) fn of_text(text: &str) -> String {
+pub fn of_text(text: &str) -> String {
     format!("{:032x}", number(text))
 }
 

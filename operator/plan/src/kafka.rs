@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_pki::Role;
 use ottla_vocabulary::Timestamp;
+use serde_json::Value;
 
 use crate::access;
 use crate::addresses;
@@ -157,7 +158,9 @@ fn decide(
     waits.extend(certificates.waits.iter().cloned());
     actions.extend(changes.actions);
     waits.extend(changes.waits);
-    let unwanted = difference::prune(&objects, &cluster.name, &cluster.owner.uid, world);
+    let is_ours =
+        |body: &Value| world::has_our_labels(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
+    let unwanted = difference::prune(&objects, is_ours, world);
     let is_held = |action: &Action| {
         let target = action.target();
         // A mistake in a listener's authentication must not cost the addresses of its load balancers.

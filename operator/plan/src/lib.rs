@@ -6,8 +6,8 @@
 //! Reading order:
 //!
 //! - [`kafka`] is the whole pipeline on one page.
-//! - [`document`], `validate` and [`model`] read the resources.
-//! - [`names`], `render` and [`inspect`] build and check the objects.
+//! - [`document`], [`validate`] and [`model`] read the resources.
+//! - [`names`], [`parts`], `render` and [`inspect`] build and check the objects.
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
 //! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
@@ -35,11 +35,11 @@ mod add_volume;
 mod addresses;
 pub mod binding;
 mod certificates;
-mod difference;
+pub mod difference;
 pub mod document;
 mod effect;
 pub mod finding;
-mod fingerprint;
+pub mod fingerprint;
 mod founding;
 mod hosts;
 pub mod inspect;
@@ -51,29 +51,30 @@ mod new_disks;
 pub mod object;
 mod orphans;
 mod ownership;
+pub mod parts;
 pub mod placement;
 pub mod plan;
 pub mod platform;
 mod pool_size;
 pub mod progress;
-mod quantity;
+pub mod quantity;
 pub mod question;
 pub mod quotas;
-mod racks;
+pub mod racks;
 mod reconfigure;
-mod relabel;
+pub mod relabel;
 mod removal;
 mod remove_volume;
 mod render;
 pub mod roll;
 mod services;
 pub mod settings;
-mod status;
+pub mod status;
 mod suspended;
 pub mod topics;
 mod upgrade;
 pub mod users;
-mod validate;
+pub mod validate;
 pub mod window;
 pub mod world;
 

@@ -35,6 +35,8 @@ pub enum ObjectKind {
     PersistentVolumeClaim,
     /// The nodes of a pool.
     StatefulSet,
+    /// Builds an image with the plugins of Kafka Connect.
+    Job,
     /// A node. The StatefulSet creates pods, and the operator deletes them to restart them.
     Pod,
     /// Strimzi's replacement for StatefulSets. It is only read.
@@ -61,7 +63,7 @@ pub struct Object {
 
 impl ObjectKind {
     /// All kinds, in the order in which a plan applies them: a pod's dependencies come before its StatefulSet.
-    pub const ALL: [ObjectKind; 14] = [
+    pub const ALL: [ObjectKind; 15] = [
         ObjectKind::ServiceAccount,
         ObjectKind::ConfigMap,
         ObjectKind::Secret,
@@ -74,6 +76,7 @@ impl ObjectKind {
         ObjectKind::PodDisruptionBudget,
         ObjectKind::PersistentVolumeClaim,
         ObjectKind::StatefulSet,
+        ObjectKind::Job,
         ObjectKind::Pod,
         ObjectKind::StrimziPodSet,
     ];
@@ -93,6 +96,7 @@ impl ObjectKind {
             ObjectKind::PodDisruptionBudget => "PodDisruptionBudget",
             ObjectKind::PersistentVolumeClaim => "PersistentVolumeClaim",
             ObjectKind::StatefulSet => "StatefulSet",
+            ObjectKind::Job => "Job",
             ObjectKind::Pod => "Pod",
             ObjectKind::StrimziPodSet => "StrimziPodSet",
         }
@@ -106,6 +110,7 @@ impl ObjectKind {
             ObjectKind::TlsRoute => "gateway.networking.k8s.io/v1",
             ObjectKind::PodDisruptionBudget => "policy/v1",
             ObjectKind::StatefulSet => "apps/v1",
+            ObjectKind::Job => "batch/v1",
             ObjectKind::Certificate => "cert-manager.io/v1",
             // The version that all Strimzi releases from 0.28 to 0.51 serve. Strimzi 1.0 serves only v1, so the shell
             // tries both.
@@ -129,6 +134,7 @@ impl ObjectKind {
             ObjectKind::PodDisruptionBudget => "poddisruptionbudgets",
             ObjectKind::PersistentVolumeClaim => "persistentvolumeclaims",
             ObjectKind::StatefulSet => "statefulsets",
+            ObjectKind::Job => "jobs",
             ObjectKind::Pod => "pods",
             ObjectKind::StrimziPodSet => "strimzipodsets",
         }
@@ -156,9 +162,9 @@ impl ObjectKind {
     }
 
     /// Returns whether objects of the kind are only fetched by name, and never listed or watched. The right to list
-    /// Secrets is the right to read them all, and few clusters have routes or use cert-manager.
+    /// Secrets is the right to read them all, and few clusters have routes, use cert-manager or build images.
     pub const fn is_asked_for(self) -> bool {
-        matches!(self, ObjectKind::Secret) || self.may_be_unavailable()
+        matches!(self, ObjectKind::Secret | ObjectKind::Job) || self.may_be_unavailable()
     }
 
     /// Returns the key of an object of this kind.

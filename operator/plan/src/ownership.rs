@@ -69,10 +69,9 @@ pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'
     keys.extend(objects.iter().map(|object| &object.key).filter(|key| key.kind == ObjectKind::Certificate).cloned());
     // Any StrimziPodSet with this cluster's label shows that Strimzi runs it, whatever its name.
     let pod_sets = inquiry.world.of_kind(ObjectKind::StrimziPodSet);
-    let is_of_kafka = |body: &Value| world::label(body, names::KIND).is_none_or(|kind| kind == "Kafka");
     let pod_sets = pod_sets
         .filter(|(_, body)| world::label(body, names::CLUSTER) == Some(&cluster.name))
-        .filter(|(_, body)| is_of_kafka(body)); // a KafkaConnect may have the same name
+        .filter(|(_, body)| !world::is_of_other_kind(body));
     keys.extend(pod_sets.map(|(name, _)| ObjectKind::StrimziPodSet.named(name)));
     keys.sort();
     keys.dedup();

@@ -230,11 +230,15 @@ pub enum Wait {
     Loaded(String, Option<String>),
     /// cert-manager has not issued a certificate for a pod or for the operator. Includes any known reason.
     Issued(String, String),
+    /// The Job that builds an image with plugins has not finished. Includes any known reason.
+    Build(String, String),
+    /// The workers of Kafka Connect start once all earlier ones have stopped, for the given reason.
+    WorkersStopped(String),
 }
 
 impl Wait {
     /// Returns the pod that the wait is about.
-    pub(crate) fn pod(&self) -> Option<&str> {
+    pub fn pod(&self) -> Option<&str> {
         match self {
             Wait::PodCreated(pod) | Wait::PodGone(pod) | Wait::PodReady(pod, _) | Wait::Address(pod, _) => Some(pod),
             Wait::Removal(pod, _)
@@ -244,14 +248,22 @@ impl Wait {
             | Wait::Disks(pod, _)
             | Wait::Loaded(pod, _)
             | Wait::Brokers(pod, _) => Some(pod),
-            Wait::StatefulSetObserved(_) | Wait::Gone(_) | Wait::Issued(..) => None,
+            Wait::StatefulSetObserved(_)
+            | Wait::Gone(_)
+            | Wait::Issued(..)
+            | Wait::Build(..)
+            | Wait::WorkersStopped(_) => None,
         }
     }
 
     /// Returns whether clients may be affected during the wait.
-    pub(crate) fn is_outage(&self) -> bool {
+    pub fn is_outage(&self) -> bool {
         match self {
-            Wait::PodCreated(_) | Wait::PodGone(_) | Wait::PodReady(..) | Wait::Address(..) => true,
+            Wait::PodCreated(_)
+            | Wait::PodGone(_)
+            | Wait::PodReady(..)
+            | Wait::Address(..)
+            | Wait::WorkersStopped(_) => true,
             Wait::Gone(key) => !key.kind.is_optional(),
             Wait::StatefulSetObserved(_)
             | Wait::Removal(..)
@@ -261,6 +273,7 @@ impl Wait {
             | Wait::Disks(..)
             | Wait::Loaded(..)
             | Wait::Issued(..)
+            | Wait::Build(..)
             | Wait::Brokers(..) => false,
         }
     }
@@ -336,6 +349,11 @@ impl fmt::Display for Wait {
             Wait::Loaded(pod, None) => write!(f, "waiting for pod {pod} to load its new certificates"),
             Wait::Loaded(pod, Some(why)) => write!(f, "waiting for pod {pod} to report its certificates: {why}"),
             Wait::Issued(name, why) => write!(f, "waiting for cert-manager to issue Certificate {name}: {why}"),
+            Wait::Build(job, why) if why.is_empty() => write!(f, "waiting for Job {job} to build the image"),
+            Wait::Build(job, why) => write!(f, "waiting for Job {job} to build the image: {why}"),
+            Wait::WorkersStopped(why) => {
+                write!(f, "waiting for all workers to stop before new ones start, because {why}")
+            }
             Wait::Brokers(pod, why) => {
                 write!(f, "pod {pod} is restarted once the brokers say which replicas are in sync: {why}")
             }

@@ -84,7 +84,7 @@ impl Platform {
 
     /// Returns the port of a node. Until a machine has assigned one, this is the pod's port, and the plan is
     /// provisional.
-    pub(crate) fn port(&self, pod: &str, port: u16) -> u16 {
+    pub fn port(&self, pod: &str, port: u16) -> u16 {
         let socket = Socket { pod: pod.to_owned(), port };
         self.machine().and_then(|machine| machine.ports.get(&socket)).copied().unwrap_or(port)
     }

@@ -66,7 +66,7 @@ impl Progress {
     }
 
     /// Returns the number of steps that were not carried out.
-    pub(crate) fn missing(&self) -> usize {
+    pub fn missing(&self) -> usize {
         self.failures.iter().map(|failure| failure.steps).sum()
     }
 }

@@ -189,20 +189,20 @@ pub struct Setting {
 }
 
 /// Looks facts up for one plan, and collects questions for the missing ones.
-pub(crate) struct Inquiry<'a> {
+pub struct Inquiry<'a> {
     /// The facts known so far.
-    pub(crate) world: &'a World,
+    pub world: &'a World,
     open: RefCell<BTreeSet<Question>>,
 }
 
 impl<'a> Inquiry<'a> {
     /// Creates an inquiry without open questions.
-    pub(crate) fn new(world: &'a World) -> Inquiry<'a> {
+    pub fn new(world: &'a World) -> Inquiry<'a> {
         Inquiry { world, open: RefCell::default() }
     }
 
     /// Returns an object, even if it lacks the cluster's label.
-    pub(crate) fn object(&self, key: &ObjectKey) -> Option<&'a Value> {
+    pub fn object(&self, key: &ObjectKey) -> Option<&'a Value> {
         if !self.world.knows(key) {
             self.ask(Question::Object(key.clone()));
         }
@@ -296,7 +296,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Requests ports. The answer is stored in [`World::platform`].
-    pub(crate) fn need_ports(&self, sockets: BTreeSet<Socket>) {
+    pub fn need_ports(&self, sockets: BTreeSet<Socket>) {
         if !sockets.is_empty() {
             self.ask(Question::Ports(sockets));
         }
@@ -319,7 +319,7 @@ impl<'a> Inquiry<'a> {
 
     /// Returns the open questions. Questions for brokers are deferred until all objects are read, because those may
     /// include the certificates needed to connect.
-    pub(crate) fn questions(self) -> Vec<Question> {
+    pub fn questions(self) -> Vec<Question> {
         let mut open = self.open.into_inner();
         if open.iter().any(|question| matches!(question, Question::Object(_))) {
             open.retain(|question| !question.is_for_brokers());

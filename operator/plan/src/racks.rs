@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Value;
+
 use crate::finding::{Findings, Reason, Subject};
 use crate::object::ObjectKind;
 use crate::plan::Action;
@@ -13,11 +15,33 @@ use crate::question::Inquiry;
 use crate::render;
 use crate::world;
 
-/// Decides which pods get the label of their machine.
+/// A pod that cannot learn its rack.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unknown {
+    /// The pod.
+    pub pod: String,
+    /// The label that names the rack.
+    pub key: String,
+    /// Why the label's value is unknown.
+    pub why: String,
+}
+
+/// Decides which pods of a cluster get the label of their machine.
 pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
-    let mut actions = Vec::new();
+    let (actions, unknown) = decide_labels(|pod| world::has_our_labels(pod, cluster), inquiry);
+    for Unknown { pod, key, why } in unknown {
+        let message =
+            format!("the broker of pod {pod} waits for its rack: spec.kafka.rack.topologyKey is {key}, and {why}");
+        findings.warn(&Subject::Kafka, Reason::Rack, message);
+    }
+    actions
+}
+
+/// Labels the pods that `is_ours` accepts and that wait for their rack. Also returns the pods that cannot be labelled.
+pub fn decide_labels(is_ours: impl Fn(&Value) -> bool, inquiry: &Inquiry<'_>) -> (Vec<Action>, Vec<Unknown>) {
+    let (mut actions, mut unknown) = (Vec::new(), Vec::new());
     let pods = inquiry.world.of_kind(ObjectKind::Pod);
-    for (name, pod) in pods.filter(|(_, pod)| world::has_our_labels(pod, cluster) && !world::is_terminating(pod)) {
+    for (name, pod) in pods.filter(|(_, pod)| is_ours(pod) && !world::is_terminating(pod)) {
         let Some(key) = render::awaited_rack(pod).filter(|key| world::label(pod, key).is_none()) else { continue };
         let Some(machine) = pod["spec"]["nodeName"].as_str() else { continue };
         let why = match inquiry.machine_label(machine, key) {
@@ -30,9 +54,7 @@ pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findin
             Some(Ok(None)) => format!("node {machine} has no such label"),
             Some(Err(why)) => format!("node {machine} cannot be read: {why}"),
         };
-        let message =
-            format!("the broker of pod {name} waits for its rack: spec.kafka.rack.topologyKey is {key}, and {why}");
-        findings.warn(&Subject::Kafka, Reason::Rack, message);
+        unknown.push(Unknown { pod: name.to_owned(), key: key.to_owned(), why });
     }
-    actions
+    (actions, unknown)
 }

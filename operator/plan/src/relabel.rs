@@ -23,30 +23,31 @@ pub(crate) fn given(cluster: &Cluster, pool: &Pool) -> Metadata {
 }
 
 /// Returns the value of the annotation that records this metadata, or `None` if it is empty.
-pub(crate) fn memory(given: &Metadata) -> Option<String> {
+pub fn memory(given: &Metadata) -> Option<String> {
     (*given != Metadata::default()).then(|| serde_json::json!(given).to_string())
 }
 
-/// Adds missing keys to running pods, and removes recorded keys that are no longer wanted.
+/// Updates the running pods of all pools.
 pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
     let mut actions = Vec::new();
     for pool in &cluster.pools {
         let wanted = given(cluster, pool);
-        let memory = memory(&wanted);
-        for node in &pool.nodes {
-            let pod = world.named(ObjectKind::Pod, &node.pod).filter(|pod| !world::is_terminating(pod));
-            let Some(pod) = pod.filter(|pod| world::annotation(pod, names::GIVEN) != memory.as_deref()) else {
-                continue;
-            };
-            let before = world::annotation(pod, names::GIVEN).and_then(|text| serde_json::from_str(text).ok());
-            let before: Metadata = before.unwrap_or_default();
-            let labels = changes(before.labels, &wanted.labels);
-            let mut annotations = changes(before.annotations, &wanted.annotations);
-            annotations.insert(names::GIVEN.to_owned(), memory.clone());
-            actions.push(Action::Relabel { pod: node.pod.clone(), labels, annotations });
-        }
+        actions.extend(pool.nodes.iter().filter_map(|node| decide_for_pod(&node.pod, &wanted, world)));
     }
     actions
+}
+
+/// Adds missing keys to a running pod, and removes recorded keys that are no longer wanted.
+pub fn decide_for_pod(name: &str, wanted: &Metadata, world: &World) -> Option<Action> {
+    let memory = memory(wanted);
+    let pod = world.named(ObjectKind::Pod, name).filter(|pod| !world::is_terminating(pod));
+    let pod = pod.filter(|pod| world::annotation(pod, names::GIVEN) != memory.as_deref())?;
+    let before = world::annotation(pod, names::GIVEN).and_then(|text| serde_json::from_str(text).ok());
+    let before: Metadata = before.unwrap_or_default();
+    let labels = changes(before.labels, &wanted.labels);
+    let mut annotations = changes(before.annotations, &wanted.annotations);
+    annotations.insert(names::GIVEN.to_owned(), memory);
+    Some(Action::Relabel { pod: name.to_owned(), labels, annotations })
 }
 
 fn changes(before: Keys, wanted: &Keys) -> BTreeMap<String, Option<String>> {

@@ -31,13 +31,12 @@ pub(crate) use pod::{has_certificates, volumes_of};
 pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
 pub(crate) use secret::{authority, operator_certificates, pool_certificates};
-pub(crate) use stateful_set::FIXED;
 
 use crate::certificates::Certificates;
-use crate::fingerprint;
 use crate::model::{Cluster, Metadata};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
+use crate::parts::mark;
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -71,16 +70,6 @@ pub(crate) fn objects(
     objects.extend(sets);
     objects.iter_mut().for_each(mark);
     objects
-}
-
-/// Annotates an object with its own fingerprint. Server-side apply removes dropped fields only when the object is
-/// applied again, and a changed fingerprint tells the next plan to do so.
-///
-/// For a Secret the fingerprint covers the entry names but not their values, so that the annotation reveals nothing
-/// about a key.
-pub(crate) fn mark(object: &mut Object) {
-    let fingerprint = fingerprint::of_value(&object.shown());
-    object.body["metadata"]["annotations"][names::APPLIED] = fingerprint.into();
 }
 
 fn service_account(cluster: &Cluster) -> Object {

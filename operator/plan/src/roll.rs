@@ -228,28 +228,27 @@ fn outage(node: &Node, world: &World) -> Option<Wait> {
     (!world::is_ready(pod)).then(|| Wait::PodReady(node.pod.clone(), why_not_ready(pod)))
 }
 
+/// Propagates the restart requests of all pools.
+pub(crate) fn propagate_requests(cluster: &Cluster, world: &World) -> Vec<Action> {
+    let of_pool = |pool: &Pool| {
+        let pods = pool.nodes.iter().map(|node| node.pod.as_str());
+        propagate_request(&names::pool(&cluster.name, &pool.name), pods, world)
+    };
+    cluster.pools.iter().flat_map(of_pool).collect()
+}
+
 /// Copies a StatefulSet's restart request to its pods, and removes it once every pod has it. A pod's annotation
 /// disappears with the pod, so each pod is restarted once, however often the operator restarts.
-pub(crate) fn propagate_requests(cluster: &Cluster, world: &World) -> Vec<Action> {
-    let annotation = names::MANUAL_ROLLING_UPDATE;
-    let mut actions = Vec::new();
-    for pool in &cluster.pools {
-        let set = ObjectKind::StatefulSet.named(names::pool(&cluster.name, &pool.name));
-        if !world.get(&set).is_some_and(requests_restart) {
-            continue;
-        }
-        let pods = pool.nodes.iter().map(|node| ObjectKind::Pod.named(&node.pod));
-        let pods: Vec<ObjectKey> =
-            pods.filter(|key| world.get(key).is_some_and(|pod| !requests_restart(pod))).collect();
-        match pods.is_empty() {
-            true => actions.push(Action::Annotate { key: set, annotation, value: None }),
-            false => {
-                let ask = |key| Action::Annotate { key, annotation, value: Some("true".to_owned()) };
-                actions.extend(pods.into_iter().map(ask));
-            }
-        }
+pub fn propagate_request<'a>(set: &str, pods: impl Iterator<Item = &'a str>, world: &World) -> Vec<Action> {
+    let (set, annotation) = (ObjectKind::StatefulSet.named(set), names::MANUAL_ROLLING_UPDATE);
+    if !world.get(&set).is_some_and(requests_restart) {
+        return Vec::new();
     }
-    actions
+    let pods = pods.map(|pod| ObjectKind::Pod.named(pod));
+    let pods = pods.filter(|key| world.get(key).is_some_and(|pod| !requests_restart(pod)));
+    let asked: Vec<Action> =
+        pods.map(|key| Action::Annotate { key, annotation, value: Some("true".to_owned()) }).collect();
+    if asked.is_empty() { vec![Action::Annotate { key: set, annotation, value: None }] } else { asked }
 }
 
 fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Option<&'a Object> {
@@ -257,7 +256,8 @@ fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Op
     objects.iter().find(|object| object.key == key)
 }
 
-fn requests_restart(object: &Value) -> bool {
+/// Returns whether an annotation of a pod or StatefulSet asks for a restart.
+pub fn requests_restart(object: &Value) -> bool {
     world::annotation(object, names::MANUAL_ROLLING_UPDATE) == Some("true")
 }
 
@@ -371,12 +371,13 @@ fn can_lose(cluster: &Cluster, partition: &ObservedPartition, broker: NodeId) ->
 
 /// Returns whether the StatefulSet controller has observed the latest spec, and so creates pods from the latest
 /// template.
-fn is_observed(stateful_set: &Value) -> bool {
+pub fn is_observed(stateful_set: &Value) -> bool {
     let generation = stateful_set["metadata"]["generation"].as_i64().unwrap_or(0);
     generation <= stateful_set["status"]["observedGeneration"].as_i64().unwrap_or(-1)
 }
 
-fn restart_reasons(
+/// Returns why a pod must be restarted, given the wanted StatefulSet.
+pub fn restart_reasons(
     wanted: &Value,
     pod: &Value,
     must_restart: bool,
@@ -401,7 +402,7 @@ fn restart_reasons(
 }
 
 /// Returns why a pod is not ready: it cannot be scheduled, or one of its containers is waiting.
-fn why_not_ready(pod: &Value) -> String {
+pub fn why_not_ready(pod: &Value) -> String {
     let status = &pod["status"];
     let conditions = status["conditions"].as_array().into_iter().flatten();
     let unscheduled = conditions.into_iter().find(|c| c["type"] == "PodScheduled" && c["status"] == "False");

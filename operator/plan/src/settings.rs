@@ -53,6 +53,10 @@ impl Eq for KeyPattern {}
 pub struct Settings {
     /// The default image of brokers and controllers.
     pub image: String,
+    /// The default image of Kafka Connect workers that run on Java.
+    pub connect_image: String,
+    /// The image of the native mirror.
+    pub mirror_image: String,
     /// The image pull policy, or `None` for the Kubernetes default.
     pub image_pull_policy: Option<String>,
     /// The default image pull Secrets.
@@ -83,8 +87,10 @@ pub struct Settings {
 impl Default for Settings {
     fn default() -> Settings {
         Settings {
-            // The name that `cargo xtask images` gives to this release's broker image.
+            // The names that `cargo xtask images` gives to this release's images.
             image: concat!("localhost/ottla/broker:", env!("CARGO_PKG_VERSION")).to_owned(),
+            connect_image: concat!("localhost/ottla/connect:", env!("CARGO_PKG_VERSION")).to_owned(),
+            mirror_image: concat!("localhost/ottla/mirror:", env!("CARGO_PKG_VERSION")).to_owned(),
             image_pull_policy: None,
             image_pull_secrets: Vec::new(),
             operator_namespace: "ottla".to_owned(),

@@ -221,7 +221,7 @@ fn postponed(report: &Report<'_>) -> Option<Value> {
 }
 
 /// Formats a time as in conditions.
-pub(crate) fn text_of(time: Timestamp) -> String {
+pub fn text_of(time: Timestamp) -> String {
     let time = jiff::Timestamp::from_millisecond(time.0).unwrap_or_default();
     time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
@@ -236,7 +236,8 @@ fn restarted_pod(condition: &Value) -> Option<&str> {
     condition["message"].as_str()?.split(':').next()
 }
 
-pub(crate) fn condition<'a>(status: &'a Value, kind: &str) -> Option<&'a Value> {
+/// Returns the first condition of a type.
+pub fn condition<'a>(status: &'a Value, kind: &str) -> Option<&'a Value> {
     status["conditions"].as_array()?.iter().find(|condition| condition["type"] == kind)
 }
 
@@ -278,11 +279,7 @@ pub(crate) fn paused(kafka: &Kafka, now: Timestamp) -> Value {
 }
 
 /// Returns the status of a resource with new conditions, and with its current generation marked as observed.
-pub(crate) fn with_conditions<K: Marker>(
-    resource: &CustomResource<K>,
-    conditions: Vec<Value>,
-    now: Timestamp,
-) -> Value {
+pub fn with_conditions<K: Marker>(resource: &CustomResource<K>, conditions: Vec<Value>, now: Timestamp) -> Value {
     let mut status = resource.status.as_object().cloned().unwrap_or_default();
     status.insert("conditions".to_owned(), dated(conditions, &resource.status, now));
     status.insert("observedGeneration".to_owned(), json!(resource.metadata.generation.unwrap_or(0)));
@@ -291,7 +288,7 @@ pub(crate) fn with_conditions<K: Marker>(
 
 /// Adds failed steps to a status. A failure that the cluster can tolerate for a while, such as a claim that cannot
 /// grow, is a warning. Any other makes the resource not ready.
-pub(crate) fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Timestamp) -> Value {
+pub fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Timestamp) -> Value {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
     for failure in failures {
         let Some(reason) = &failure.reason else { continue };
@@ -339,7 +336,7 @@ pub fn not_ready(planned: &Value, old: &Value, reason: &str, message: &str, now:
 
 /// Sets `lastTransitionTime` on conditions. An unchanged condition keeps its time, so that an unchanged status needs no
 /// write.
-fn dated(conditions: Vec<Value>, old: &Value, now: Timestamp) -> Value {
+pub fn dated(conditions: Vec<Value>, old: &Value, now: Timestamp) -> Value {
     let now = text_of(now);
     let old: Vec<&Value> = old["conditions"].as_array().into_iter().flatten().collect();
     let same = |old: &Value, new: &Value| {
@@ -413,13 +410,13 @@ fn state_conditions(state: &State) -> Vec<Value> {
 
 /// Returns the conditions of a resource that is not ready. Strimzi uses `NotReady=True` rather than `Ready=False`.
 /// Tools that follow kstatus, such as Flux, understand only `Stalled` and `Reconciling`, so one of those is added.
-pub(crate) fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
+pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
     let types = ["NotReady", if is_stalled { STALLED } else { RECONCILING }];
     types.map(|kind| json!({"type": kind, "status": "True", "reason": reason, "message": message})).into()
 }
 
 /// Returns a condition for each warning about `subject`.
-pub(crate) fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Value> {
+pub fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Value> {
     let mut conditions = Vec::new();
     for finding in warnings.iter().filter(|finding| finding.subject == *subject) {
         let condition =

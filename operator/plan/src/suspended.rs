@@ -18,10 +18,10 @@ use crate::model::{Cluster, UserController};
 use crate::names;
 use crate::object::ObjectKind;
 use crate::ownership;
+use crate::parts;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::racks;
-use crate::render;
 use crate::settings::{KeyPattern, Settings};
 use crate::status;
 use crate::validate;
@@ -68,7 +68,7 @@ pub(crate) fn decide_renewal(
         .warnings
         .extend(found.warnings.into_iter().filter(|warning| warning.reason == Reason::CertificateAuthority));
     cluster.trusted.clone_from(&certificates.authorities);
-    certificates.secrets.iter_mut().for_each(render::mark);
+    certificates.secrets.iter_mut().for_each(parts::mark);
     Some(Renewal { cluster, certificates })
 }
 

@@ -57,7 +57,7 @@ impl World {
     }
 
     /// Returns whether the object has been looked up, so that no question is needed.
-    pub(crate) fn knows(&self, key: &ObjectKey) -> bool {
+    pub fn knows(&self, key: &ObjectKey) -> bool {
         !self.is_partial
             || self.objects.contains_key(key)
             || self.absent.contains(key)
@@ -65,7 +65,7 @@ impl World {
     }
 
     /// Returns why an object cannot be read, if that is the case.
-    pub(crate) fn why_unreadable(&self, key: &ObjectKey) -> Option<&str> {
+    pub fn why_unreadable(&self, key: &ObjectKey) -> Option<&str> {
         self.unreadable.get(key).map(String::as_str)
     }
 
@@ -146,7 +146,15 @@ pub fn is_owned_by(body: &Value, owner: &str) -> bool {
 /// Returns whether an object's labels say that this operator manages it for this cluster. Owners are not checked:
 /// claims have none, and neither do pods while their StatefulSet is being replaced.
 pub fn has_our_labels(body: &Value, cluster: &str) -> bool {
-    label(body, names::MANAGED_BY) == Some(names::OPERATOR) && label(body, names::CLUSTER) == Some(cluster)
+    label(body, names::MANAGED_BY) == Some(names::OPERATOR)
+        && label(body, names::CLUSTER) == Some(cluster)
+        && !is_of_other_kind(body)
+}
+
+/// Returns whether an object was created for a resource other than a Kafka. A KafkaConnect may have the same name as a
+/// Kafka, and then their objects have the same cluster label.
+pub(crate) fn is_of_other_kind(body: &Value) -> bool {
+    label(body, names::KIND).is_some_and(|kind| kind != "Kafka")
 }
 
 /// Returns the claims that a pod uses.
@@ -161,7 +169,7 @@ pub fn is_ready(pod: &Value) -> bool {
 }
 
 /// Returns when a pod's readiness last changed.
-pub(crate) fn ready_since(pod: &Value) -> Timestamp {
+pub fn ready_since(pod: &Value) -> Timestamp {
     let since = readiness(pod).and_then(|condition| condition["lastTransitionTime"].as_str());
     let since = since.and_then(|text| text.parse::<jiff::Timestamp>().ok());
     Timestamp(since.map_or(0, |since| since.as_millisecond()))

@@ -10,7 +10,7 @@ use ottla_crds::{KafkaAccess, KafkaUser, Kind};
 
 use super::{Binding, ClientListener, authentication};
 use crate::object::{Object, ObjectKind};
-use crate::{certificates, names, render, users, validate};
+use crate::{certificates, names, parts, users, validate};
 
 /// The entries of a Secret.
 pub(super) type Entries = BTreeMap<String, ByteString>;
@@ -74,7 +74,7 @@ pub(super) fn render(resource: &KafkaAccess, binding: &Binding, entries: Entries
     let type_ = Some("servicebinding.io/kafka".to_owned());
     let secret = core::Secret { metadata, type_, data: Some(entries), ..core::Secret::default() };
     let mut object = Object::new(ObjectKind::Secret, &secret);
-    render::mark(&mut object);
+    parts::mark(&mut object);
     object
 }
 

@@ -9,10 +9,11 @@ use k8s_openapi::api::networking::v1::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;
 
-use super::{metadata, service};
+use super::metadata;
 use crate::model::{Cluster, Entrance, Exposure, Listener, ListenerType, Metadata, Node, Pool};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
+use crate::parts;
 
 /// The annotations that make Ingress controllers pass TLS through.
 const PASSED_THROUGH: [(&str, &str); 3] = [
@@ -115,7 +116,7 @@ fn render_service(cluster: &Cluster, way: &Way<'_>) -> Object {
     let port = ServicePort {
         port: entrance.shared_port.unwrap_or(listener.port).into(),
         node_port: entrance.node_port,
-        ..service::port(&name, listener.port)
+        ..parts::service_port(&name, listener.port)
     };
     let is_outside = kind != "ClusterIP";
     let policy = listener.exposure.traffic_policy.clone().unwrap_or_else(|| "Cluster".to_owned());

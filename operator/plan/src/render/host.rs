@@ -4,10 +4,11 @@
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, EnvVar, EnvVarSource, ObjectFieldSelector};
 use serde_json::Value;
 
-use super::rack::{POD_PATH, POD_VOLUME};
+use super::rack::POD_PATH;
 use crate::hosts;
 use crate::model::{Cluster, Listener, ListenerType, Node, Pool};
 use crate::names;
+use crate::parts::POD_VOLUME;
 
 /// The environment variable with the pod's `status.hostIP`.
 const HOST: &str = "OTTLA_MACHINE_ADDRESS";

@@ -6,10 +6,8 @@
 
 use k8s_openapi::api::core::v1::Volume as PodVolume;
 use k8s_openapi::api::core::v1::{
-    Capabilities, ConfigMapKeySelector, ConfigMapVolumeSource, Container, ContainerPort, DownwardAPIVolumeSource,
-    EmptyDirVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, LocalObjectReference, ObjectFieldSelector,
-    PodSecurityContext, PodSpec, PodTemplateSpec, Probe, SeccompProfile, SecretVolumeSource, SecurityContext,
-    VolumeMount,
+    ConfigMapKeySelector, ConfigMapVolumeSource, Container, DownwardAPIVolumeSource, EmptyDirVolumeSource, EnvVar,
+    EnvVarSource, HTTPGetAction, ObjectFieldSelector, PodSpec, PodTemplateSpec, Probe, SecretVolumeSource,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -20,12 +18,11 @@ use super::{host, properties, rack};
 use crate::fingerprint;
 use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeSource};
 use crate::names;
+use crate::parts::{self, TMP_VOLUME, container_port, container_security, mount};
 use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
 use crate::relabel;
 use crate::settings::Settings;
 
-/// The user and group that nodes run as and that own their volumes. Strimzi's images use the same.
-const USER: i64 = 1001;
 /// Where the pool's configuration is mounted.
 const CONFIG_PATH: &str = "/etc/ottla";
 /// The volume of the certificates.
@@ -34,12 +31,8 @@ const CERTIFICATES_VOLUME: &str = "node-certificates";
 const QUORUM: &str = "OTTLA_QUORUM";
 /// The volume of the pool's configuration.
 const CONFIG_VOLUME: &str = "kafka-config";
-/// The volume for `/tmp`. The root file system is read-only.
-const TMP_VOLUME: &str = "strimzi-tmp";
 /// The default size limit of `/tmp`, which is backed by memory.
 const TMP_SIZE: &str = "5Mi";
-/// The time that a node has to hand over its partitions and flush before it is killed.
-const TERMINATION_SECONDS: i64 = 30;
 
 /// A node that has not passed its startup probe by then is restarted. This is longer than recovering the largest disks
 /// takes.
@@ -82,8 +75,6 @@ pub(crate) fn volumes_of(pod: &Value) -> Vec<Option<i64>> {
 
 fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
     let laid = &pool.templates.pod_spec.spec;
-    let default_secrets =
-        settings.image_pull_secrets.iter().map(|name| LocalObjectReference { name: name.clone() }).collect::<Vec<_>>();
     let mut volumes = own_volumes(cluster, pool);
     volumes.extend(laid.volumes.iter().flatten().cloned());
     let mut spec = PodSpec {
@@ -93,13 +84,7 @@ fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
         service_account_name: Some(names::component(&cluster.name)),
         // Nodes never call the API server.
         automount_service_account_token: Some(false),
-        termination_grace_period_seconds: laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS)),
-        security_context: laid.security_context.clone().or_else(|| Some(pod_security(settings))),
-        image_pull_secrets: laid
-            .image_pull_secrets
-            .clone()
-            .or(Some(default_secrets).filter(|secrets| !secrets.is_empty())),
-        ..laid.clone()
+        ..parts::pod_spec(laid, settings)
     };
     rack::place(cluster, pool, &mut spec);
     spec
@@ -116,12 +101,10 @@ fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
         ..SecretVolumeSource::default()
     };
     let tmp_size = pool.templates.pod_spec.tmp_size_limit.as_deref().unwrap_or(TMP_SIZE);
-    let tmp =
-        EmptyDirVolumeSource { medium: Some("Memory".to_owned()), size_limit: Some(Quantity(tmp_size.to_owned())) };
     let mut volumes = vec![
         PodVolume { config_map: Some(config), ..named(CONFIG_VOLUME) },
         PodVolume { secret: Some(certificates), ..named(CERTIFICATES_VOLUME) },
-        PodVolume { empty_dir: Some(tmp), ..named(TMP_VOLUME) },
+        parts::tmp_volume(tmp_size),
     ];
     volumes.extend(downward_api_volume(cluster, pool));
     for volume in &pool.storage.volumes {
@@ -139,21 +122,21 @@ fn downward_api_volume(cluster: &Cluster, pool: &Pool) -> Option<PodVolume> {
     let files: Vec<_> = rack::file(cluster, pool).into_iter().chain(host::files(cluster, pool)).collect();
     let source = DownwardAPIVolumeSource { items: Some(files).filter(|files| !files.is_empty()), default_mode: None };
     source.items.is_some().then(|| PodVolume {
-        name: rack::POD_VOLUME.to_owned(),
+        name: parts::POD_VOLUME.to_owned(),
         downward_api: Some(source),
         ..PodVolume::default()
     })
 }
 
 fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
-    let mut ports = vec![port(names::METRICS_PORT_NAME, names::METRICS_PORT)];
+    let mut ports = vec![container_port(names::METRICS_PORT_NAME, names::METRICS_PORT)];
     if pool.is_controller {
-        ports.push(port("tcp-ctrlplane", names::CONTROL_PLANE_PORT));
+        ports.push(container_port("tcp-ctrlplane", names::CONTROL_PLANE_PORT));
     }
     if pool.is_broker {
-        ports.push(port("tcp-replication", names::REPLICATION_PORT));
+        ports.push(container_port("tcp-replication", names::REPLICATION_PORT));
         let of_listener =
-            |listener: &Listener| port(&names::listener_port(&listener.name, listener.port), listener.port);
+            |listener: &Listener| container_port(&names::listener_port(&listener.name, listener.port), listener.port);
         ports.extend(cluster.listeners.iter().map(of_listener));
     }
     let mut common = common(cluster, pool, &pool.templates.container, settings);
@@ -297,47 +280,5 @@ fn probe(path: &str, laid: &Probe) -> Probe {
         success_threshold: laid.success_threshold.or(Some(1)),
         failure_threshold: laid.failure_threshold.or(Some(3)),
         ..Probe::default()
-    }
-}
-
-fn pod_security(settings: &Settings) -> PodSecurityContext {
-    let user = (!settings.assigned_users).then_some(USER);
-    PodSecurityContext {
-        run_as_non_root: Some(true),
-        run_as_user: user,
-        run_as_group: user,
-        fs_group: user,
-        fs_group_change_policy: Some("OnRootMismatch".to_owned()),
-        seccomp_profile: Some(SeccompProfile { type_: "RuntimeDefault".to_owned(), localhost_profile: None }),
-        ..PodSecurityContext::default()
-    }
-}
-
-fn container_security() -> SecurityContext {
-    SecurityContext {
-        allow_privilege_escalation: Some(false),
-        read_only_root_filesystem: Some(true),
-        run_as_non_root: Some(true),
-        capabilities: Some(Capabilities { add: None, drop: Some(vec!["ALL".to_owned()]) }),
-        seccomp_profile: Some(SeccompProfile { type_: "RuntimeDefault".to_owned(), localhost_profile: None }),
-        ..SecurityContext::default()
-    }
-}
-
-fn port(name: &str, number: u16) -> ContainerPort {
-    ContainerPort {
-        name: Some(name.to_owned()),
-        container_port: number.into(),
-        protocol: Some("TCP".to_owned()),
-        ..ContainerPort::default()
-    }
-}
-
-fn mount(name: &str, path: &str, is_read_only: bool) -> VolumeMount {
-    VolumeMount {
-        name: name.to_owned(),
-        mount_path: path.to_owned(),
-        read_only: is_read_only.then_some(true),
-        ..VolumeMount::default()
     }
 }

@@ -2,21 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::api::core::v1::{
-    Affinity, DownwardAPIVolumeFile, NodeSelectorRequirement, NodeSelectorTerm, ObjectFieldSelector, PodSpec,
-    TopologySpreadConstraint,
-};
+use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, PodSpec, TopologySpreadConstraint};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 
 use serde_json::Value;
 
 use crate::model::{Cluster, Pool, Rack};
 use crate::names;
+use crate::parts::{self, POD_VOLUME};
 
 /// The mount path of the downward API volume.
 pub(super) const POD_PATH: &str = "/etc/ottla-pod";
-/// The name of the downward API volume.
-pub(super) const POD_VOLUME: &str = "pod-facts";
 /// The file with the pod's rack.
 const FILE: &str = "rack";
 
@@ -33,9 +29,7 @@ pub(super) fn options(cluster: &Cluster, pool: &Pool) -> Vec<String> {
 /// Returns the file with the pod's rack. It is empty until the pod has the label.
 pub(super) fn file(cluster: &Cluster, pool: &Pool) -> Option<DownwardAPIVolumeFile> {
     let Some(Rack::Label(key)) = cluster.rack.as_ref().filter(|_| pool.is_broker) else { return None };
-    let label =
-        ObjectFieldSelector { field_path: format!("metadata.labels['{key}']"), ..ObjectFieldSelector::default() };
-    Some(DownwardAPIVolumeFile { path: FILE.to_owned(), field_ref: Some(label), ..DownwardAPIVolumeFile::default() })
+    Some(parts::label_file(FILE, key))
 }
 
 /// Returns the label that a running pod waits for to learn its rack.
@@ -52,7 +46,7 @@ pub(crate) fn awaited(pod: &Value) -> Option<&str> {
 pub(super) fn place(cluster: &Cluster, pool: &Pool, spec: &mut PodSpec) {
     let Some(Rack::Label(key)) = &cluster.rack else { return };
     if pool.is_broker {
-        require(key, spec.affinity.get_or_insert_default());
+        parts::require_machine_label(key, spec.affinity.get_or_insert_default());
     }
     if spec.topology_spread_constraints.is_none() {
         let role = if pool.is_broker { names::BROKER_ROLE } else { names::CONTROLLER_ROLE };
@@ -69,19 +63,5 @@ pub(super) fn place(cluster: &Cluster, pool: &Pool, spec: &mut PodSpec) {
             ..TopologySpreadConstraint::default()
         };
         spec.topology_spread_constraints = Some(keys.into_iter().map(spread).collect());
-    }
-}
-
-/// Requires a label on the machine, in addition to the user's affinity. Terms are alternatives, so the requirement is
-/// added to each.
-fn require(key: &str, affinity: &mut Affinity) {
-    let of_machines = affinity.node_affinity.get_or_insert_default();
-    let terms = &mut of_machines.required_during_scheduling_ignored_during_execution.get_or_insert_default();
-    if terms.node_selector_terms.is_empty() {
-        terms.node_selector_terms.push(NodeSelectorTerm::default());
-    }
-    let exists = NodeSelectorRequirement { key: key.to_owned(), operator: "Exists".to_owned(), values: None };
-    for term in &mut terms.node_selector_terms {
-        term.match_expressions.get_or_insert_default().push(exists.clone());
     }
 }

@@ -2,18 +2,20 @@
 //! bootstrap Service, which selects only brokers.
 
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
-use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::json;
 
 use super::metadata;
-use crate::model::{Cluster, Listener, ListenerType, ServiceTemplate};
+use crate::model::{Cluster, Listener, ListenerType};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
+use crate::parts::{service_port, service_spec};
 
 /// Renders the headless Service.
 pub(super) fn brokers(cluster: &Cluster) -> Object {
-    let mut ports =
-        vec![port("tcp-ctrlplane", names::CONTROL_PLANE_PORT), port("tcp-replication", names::REPLICATION_PORT)];
+    let mut ports = vec![
+        service_port("tcp-ctrlplane", names::CONTROL_PLANE_PORT),
+        service_port("tcp-replication", names::REPLICATION_PORT),
+    ];
     ports.extend(for_pods(cluster).map(of_listener));
     let template = &cluster.templates.brokers_service;
     let spec = ServiceSpec {
@@ -22,7 +24,7 @@ pub(super) fn brokers(cluster: &Cluster) -> Object {
         publish_not_ready_addresses: Some(true),
         selector: Some(names::selector(&cluster.name)),
         ports: Some(ports),
-        ..spec(template)
+        ..service_spec(template)
     };
     let metadata = metadata(cluster, &names::brokers_service(&cluster.name), &Keys::new(), &template.metadata);
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
@@ -30,7 +32,7 @@ pub(super) fn brokers(cluster: &Cluster) -> Object {
 
 /// Renders the bootstrap Service.
 pub(super) fn bootstrap(cluster: &Cluster) -> Object {
-    let mut ports = vec![port("tcp-replication", names::REPLICATION_PORT)];
+    let mut ports = vec![service_port("tcp-replication", names::REPLICATION_PORT)];
     ports.extend(for_pods(cluster).map(of_listener));
     let mut selector = names::selector(&cluster.name);
     selector.insert(names::BROKER_ROLE.to_owned(), "true".to_owned());
@@ -48,7 +50,7 @@ pub(super) fn bootstrap(cluster: &Cluster) -> Object {
     }
     let labels = names::keys([(names::DISCOVERY, "true")]);
     let metadata = metadata(cluster, &names::bootstrap_service(&cluster.name), &labels, &template.metadata);
-    let spec = ServiceSpec { selector: Some(selector), ports: Some(ports), ..spec(&template) };
+    let spec = ServiceSpec { selector: Some(selector), ports: Some(ports), ..service_spec(&template) };
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
@@ -57,27 +59,6 @@ fn for_pods(cluster: &Cluster) -> impl Iterator<Item = &Listener> {
     cluster.listeners.iter().filter(|listener| listener.kind == ListenerType::Internal)
 }
 
-fn spec(template: &ServiceTemplate) -> ServiceSpec {
-    ServiceSpec {
-        type_: Some("ClusterIP".to_owned()),
-        ip_family_policy: template.ip_family_policy.clone(),
-        ip_families: Some(template.ip_families.clone()).filter(|families| !families.is_empty()),
-        ..ServiceSpec::default()
-    }
-}
-
 fn of_listener(listener: &Listener) -> ServicePort {
-    port(&names::listener_port(&listener.name, listener.port), listener.port)
-}
-
-/// Returns a Service port that targets the same port on the pods.
-pub(super) fn port(name: &str, port: u16) -> ServicePort {
-    let port = i32::from(port);
-    ServicePort {
-        name: Some(name.to_owned()),
-        port,
-        target_port: Some(IntOrString::Int(port)),
-        protocol: Some("TCP".to_owned()),
-        ..ServicePort::default()
-    }
+    service_port(&names::listener_port(&listener.name, listener.port), listener.port)
 }

@@ -13,13 +13,11 @@ use crate::fingerprint;
 use crate::model::{Cluster, Pool};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
+use crate::parts;
 use crate::reconfigure;
 use crate::settings::Settings;
 use crate::upgrade::{self, Origin};
 use crate::world::World;
-
-/// The immutable fields of a StatefulSet.
-pub(crate) const FIXED: [&str; 4] = ["serviceName", "podManagementPolicy", "selector", "volumeClaimTemplates"];
 
 /// Renders the StatefulSet of a pool. Also returns the origin of its pod template.
 pub(super) fn render(
@@ -78,8 +76,6 @@ pub(super) fn render(
     if let Some(after) = origin.restart_after {
         object.body["metadata"]["annotations"][names::RESTART_AFTER] = after.to_string().into();
     }
-    let fixed: Vec<&Value> = FIXED.iter().map(|field| &object.body["spec"][*field]).collect();
-    let fixed = fingerprint::of_value(&serde_json::json!(fixed));
-    object.body["metadata"]["annotations"][names::FIXED] = Value::String(fixed);
+    parts::mark_fixed(&mut object);
     (object, origin)
 }

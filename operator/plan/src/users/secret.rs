@@ -14,7 +14,7 @@ use crate::certificates::without_request;
 use crate::model::Metadata;
 use crate::names;
 use crate::object::{Object, ObjectKind};
-use crate::render;
+use crate::parts;
 use crate::validate;
 use crate::window;
 
@@ -186,6 +186,6 @@ pub(super) fn render(
     let data = contents.data.iter().map(|(entry, value)| (entry.clone(), ByteString(value.clone()))).collect();
     let secret = core::Secret { metadata, data: Some(data), ..core::Secret::default() };
     let mut object = Object::new(ObjectKind::Secret, &secret);
-    render::mark(&mut object);
+    parts::mark(&mut object);
     object
 }

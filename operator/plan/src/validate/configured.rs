@@ -4,7 +4,7 @@ use ottla_config::broker::authorization::CLASS;
 use ottla_config::{Endpoint, Properties};
 
 use crate::object::ObjectKind;
-use crate::world::World;
+use crate::world::{self, World};
 
 /// Returns whether any node has an authorizer.
 pub(super) fn has_authorizer(world: &World) -> bool {
@@ -18,6 +18,7 @@ pub(super) fn has_listener(world: &World, identifier: &str) -> bool {
 }
 
 fn files(world: &World) -> impl Iterator<Item = Properties> {
-    let entries = world.of_kind(ObjectKind::ConfigMap).filter_map(|(_, config)| config["data"].as_object()).flatten();
+    let configs = world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| !world::is_of_other_kind(config));
+    let entries = configs.filter_map(|(_, config)| config["data"].as_object()).flatten();
     entries.filter_map(|(_, text)| Properties::parse(text.as_str()?).ok())
 }
