@@ -1,0 +1,95 @@
+//! Everything that workers read when they start: properties, logging, metrics rules, credentials and the user's
+//! variables. Takes the model and the referenced objects; `render` puts the result into objects or files.
+
+mod logging;
+mod properties;
+
+use k8s_openapi::api::core::v1::EnvVar;
+use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_plan::fingerprint;
+use ottla_plan::names::Keys;
+use ottla_plan::platform::Platform;
+use serde_json::{Value, json};
+
+pub(crate) use self::properties::{for_machine, text};
+use crate::credentials::Credentials;
+use crate::model::{Connector, Metrics, Properties, Runtime, Workers};
+use crate::names;
+use crate::references::{Entries, References};
+
+/// The configuration of a cluster of workers.
+pub(crate) struct Configuration {
+    /// The properties of a worker in a pod.
+    pub(crate) properties: Properties,
+    /// The content of the ConfigMap, by file name.
+    pub(crate) files: Keys,
+    /// The certificates, keys and passwords, by file name.
+    pub(crate) credentials: Entries,
+    /// The connectors of a mirror, with placeholders that workers can resolve.
+    pub(crate) connectors: Vec<Connector>,
+    /// The values of the user's environment variables, as far as they are known outside a pod.
+    pub(crate) variables: Keys,
+    /// The fingerprint of all parts that a worker reads only once.
+    pub(crate) fingerprint: String,
+}
+
+/// Builds the configuration.
+pub(crate) fn build(
+    workers: &Workers,
+    platform: &Platform,
+    references: &mut References<'_>,
+    findings: &mut Findings,
+) -> Configuration {
+    let mut credentials = Credentials::new(workers, platform, references);
+    let mut properties = properties::of(workers);
+    // The settings without a prefix come first, so that a message names the one that users know.
+    let mut prefixed: Properties =
+        properties.extract_if(.., |key, _| properties::CLIENTS.iter().any(|client| key.starts_with(client))).collect();
+    credentials.resolve(&mut properties, references);
+    credentials.resolve(&mut prefixed, references);
+    properties.append(&mut prefixed);
+    let mut connectors = workers.connectors.clone();
+    connectors.iter_mut().for_each(|connector| credentials.resolve(&mut connector.config, references));
+
+    let templates = &workers.templates;
+    let mut value = |variable: &EnvVar| Some((variable.name.clone(), references.variable(variable)?));
+    let variables = workers.external_environment.iter().chain(&templates.container.environment);
+    let variables = variables.filter_map(&mut value).collect();
+    if platform.machine().is_none() {
+        let volumes = workers.external_volumes.iter().chain(templates.pod_spec.spec.volumes.iter().flatten());
+        volumes.for_each(|volume| references.check_volume(volume));
+    }
+
+    let mut files = Keys::from([(names::PROPERTIES_FILE.to_owned(), text(&properties))]);
+    files.extend(metrics_rules(workers, references, findings).map(|rules| (names::METRICS_FILE.to_owned(), rules)));
+    // Workers reload the logging configuration, so that is left out.
+    let fingerprint = fingerprint::of_value(&json!([files, references.digest()]));
+    let logging = logging::file(&workers.logging, references, findings);
+    if workers.runtime == Runtime::Native {
+        logging::warn_of_appenders(&logging, findings);
+    }
+    files.insert(names::LOGGING_FILE.to_owned(), logging);
+    Configuration { properties, files, credentials: credentials.files, connectors, variables, fingerprint }
+}
+
+/// Returns the configuration of the JMX exporter as JSON, if workers run the exporter.
+fn metrics_rules(workers: &Workers, references: &mut References<'_>, findings: &mut Findings) -> Option<String> {
+    let entry = match workers.metrics.as_ref().filter(|_| workers.runtime == Runtime::Java)? {
+        Metrics::Reporter { .. } => return None,
+        Metrics::InlineExporter(rules) => return Some(rules.to_string()),
+        Metrics::Exporter(entry) => entry,
+    };
+    let field = "spec.metricsConfig.valueFrom";
+    let why = match serde_yaml::from_str(&references.text(entry, field)?) {
+        Ok(Value::Null) => return Some("{}".to_owned()),
+        Ok(rules @ Value::Object(_)) => return Some(rules.to_string()),
+        Ok(_) => "it is not a map".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let message = format!(
+        "{field}: the entry \"{}\" of ConfigMap {} must be a configuration of the JMX exporter in YAML ({why}); correct it",
+        entry.key, entry.config_map
+    );
+    findings.refuse_as(&Subject::Workers, Reason::InvalidResource, message);
+    None
+}

@@ -1,0 +1,60 @@
+//! The logging configuration: a file for Log4j 2. The native runtime takes its levels from the same file.
+
+use ottla_plan::finding::{Findings, Reason, Subject};
+
+use super::text;
+use crate::model::{Logging, Properties};
+use crate::references::References;
+
+/// Strimzi's names for the appender and the loggers, because users' inline settings refer to them.
+const DEFAULTS: [(&str, &str); 10] = [
+    ("name", "KafkaConnectConfig"),
+    ("appender.console.type", "Console"),
+    ("appender.console.name", "STDOUT"),
+    ("appender.console.layout.type", "PatternLayout"),
+    // The context names the connector and the task.
+    ("appender.console.layout.pattern", "%d{yyyy-MM-dd HH:mm:ss} %-5p [%t] %X{connector.context}%c{1} - %m%n"),
+    ("rootLogger.level", "INFO"),
+    ("rootLogger.appenderRef.console.ref", "STDOUT"),
+    ("logger.reflections.name", "org.reflections"),
+    ("logger.reflections.level", "ERROR"),
+    (RELOAD, RELOAD_SECONDS),
+];
+/// The setting that makes Log4j watch its file, so that a new level needs no restart.
+const RELOAD: &str = "monitorInterval";
+const RELOAD_SECONDS: &str = "30";
+
+/// Returns the content of `log4j2.properties`.
+pub(super) fn file(logging: &Logging, references: &mut References<'_>, findings: &mut Findings) -> String {
+    let mut all: Properties = DEFAULTS.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+    let entry = match logging {
+        Logging::Inline(laid) => {
+            all.extend(laid.clone());
+            return text(&all);
+        }
+        Logging::External(entry) => entry,
+    };
+    let Some(file) = references.text(entry, "spec.logging") else { return text(&all) };
+    let parsed = ottla_config::Properties::parse(&file).unwrap_or_default();
+    if parsed.iter().any(|(key, _)| key.starts_with("log4j.")) {
+        let message = format!(
+            "spec.logging: the entry \"{}\" of ConfigMap {} is for Log4j 1, which Kafka 4 no longer has; the default \
+             logging is used until you convert it to Log4j 2",
+            entry.key, entry.config_map
+        );
+        findings.warn(&Subject::Workers, Reason::UnsupportedFields, message);
+        return text(&all);
+    }
+    if parsed.contains(RELOAD) { file } else { format!("{file}\n{RELOAD}={RELOAD_SECONDS}\n") }
+}
+
+/// Warns if a file changes the format or the destination of the log, which the native runtime cannot.
+pub(super) fn warn_of_appenders(file: &str, findings: &mut Findings) {
+    let parsed = ottla_config::Properties::parse(file).unwrap_or_default();
+    if let Some((key, _)) =
+        parsed.iter().find(|setting| setting.0.starts_with("appender.") && !DEFAULTS.contains(setting))
+    {
+        let message = format!("spec.logging: {key} has no effect, because the native mirror applies only the levels");
+        findings.warn(&Subject::Workers, Reason::UnsupportedFields, message);
+    }
+}

@@ -1,0 +1,91 @@
+//! Checks the rendered objects against each other and against the world, before anything is written.
+
+use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_plan::names::APPLIED;
+use ottla_plan::question::Inquiry;
+use ottla_plan::{Failure, Object, ObjectKey, ObjectKind, World, difference, world};
+use serde_json::Value;
+
+use crate::model::Workers;
+use crate::trouble::{IMAGE_VOLUMES_NEEDED, NO_IMAGE_VOLUMES, Trouble};
+
+/// Refuses the resource if its objects are invalid, or if foreign objects are in the way.
+pub(crate) fn check(
+    workers: &Workers,
+    objects: &[Object],
+    job: Option<&Object>,
+    inquiry: &Inquiry<'_>,
+    findings: &mut Findings,
+) {
+    let (names, world) = (workers.names(), inquiry.world);
+    let wanted = objects.iter().chain(job).map(|object| (object.key.clone(), inquiry.object(&object.key)));
+    // Strimzi's objects have the cluster's label, so they need no question.
+    let others = (0..workers.replicas).map(|ordinal| ObjectKind::Pod.named(names.pod(ordinal)));
+    let others = others.chain([ObjectKind::StrimziPodSet.named(names.component())]);
+    let others = others.map(|key| (key.clone(), world.get(&key)));
+    let present = wanted.chain(others).filter_map(|(key, body)| Some((key, body?)));
+    let foreign: Vec<String> =
+        present.filter(|(key, body)| !is_ours(workers, key, body)).map(|(key, _)| key.to_string()).collect();
+    if !foreign.is_empty() {
+        let message = format!(
+            "objects with the names that this resource needs belong to someone else: {}; nothing is changed until you \
+             delete them or rename the resource",
+            foreign.join(", ")
+        );
+        findings.refuse_as(&Subject::Workers, Reason::ForeignObject, message);
+    }
+    for object in objects {
+        if let Some(why) = world.why_unreadable(&object.key) {
+            findings.refuse_as(
+                &Subject::Workers,
+                Reason::MissingResource,
+                format!("{} cannot be read: {why}", object.key),
+            );
+        }
+    }
+    for fault in ottla_plan::inspect::inspect(objects) {
+        findings.refuse_as(&Subject::Workers, Reason::InvalidResource, fault);
+    }
+    for (key, field) in difference::changed_on_admission(objects, world) {
+        let message = format!(
+            "{key}: a webhook or policy of the Kubernetes cluster changes {field}; pods run with the changed value"
+        );
+        findings.warn(&Subject::Workers, Reason::ChangedOnAdmission, message);
+    }
+}
+
+/// Returns the trouble of an API server that has stored the StatefulSet without its image volumes. Workers that restarted
+/// now would lose their plugins.
+pub(crate) fn dropped_image_volumes(objects: &[Object], world: &World) -> Option<Trouble> {
+    let set = objects.iter().find(|object| has_image_volumes(&object.body))?;
+    let stored = world.get(&set.key)?;
+    let is_applied = world::annotation(stored, APPLIED) == world::annotation(&set.body, APPLIED);
+    let message = format!("Kubernetes has removed the image volumes from {}: {IMAGE_VOLUMES_NEEDED}", set.key);
+    (is_applied && !has_image_volumes(stored)).then_some(Trouble {
+        reason: NO_IMAGE_VOLUMES,
+        is_stalled: true,
+        message,
+    })
+}
+
+/// Explains a failed write, if the API server has refused it because it knows no image volumes.
+pub(crate) fn refused_image_volumes(failure: &Failure, objects: &[Object]) -> Option<String> {
+    objects.iter().find(|object| object.key == failure.object && has_image_volumes(&object.body))?;
+    let why = failure.reason.as_deref()?;
+    let signs = ["must specify a volume type", ".image: field not declared in schema"];
+    signs.iter().any(|sign| why.contains(sign)).then(|| format!("{}: {why}; {IMAGE_VOLUMES_NEEDED}", failure.object))
+}
+
+fn has_image_volumes(set: &Value) -> bool {
+    let mut volumes = set["spec"]["template"]["spec"]["volumes"].as_array().into_iter().flatten();
+    volumes.any(|volume| volume["image"].is_object())
+}
+
+/// Returns whether an object belongs to the resource. One that an earlier resource of this name has left is adopted.
+fn is_ours(workers: &Workers, key: &ObjectKey, body: &Value) -> bool {
+    let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+    let is_of_resource = owners.all(|owner| owner["kind"] == workers.kind.name() && owner["name"] == workers.name);
+    // Pods are owned by the StatefulSet.
+    workers.names().has_labels(body)
+        && (key.kind == ObjectKind::Pod || is_of_resource || world::is_owned_by(body, &workers.owner.uid))
+}

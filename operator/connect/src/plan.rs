@@ -1,0 +1,269 @@
+//! The pipeline from a resource that runs workers, and the observed world, to a [`WorkersPlan`]: validate, read the
+//! references, find the image, render, inspect, compare, decide the next restart, report.
+//!
+//! The plan never calls the REST API, so a worker that hangs cannot delay the changes that would repair it.
+
+use ottla_crds::WorkerResource;
+use ottla_pki::CryptoError;
+use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_plan::names as shared;
+use ottla_plan::platform::LOOPBACK;
+use ottla_plan::question::Inquiry;
+use ottla_plan::status::{not_ready, with_failures};
+use ottla_plan::{Action, ObjectKind, Plan, Progress, Settings, Wait, World, difference, racks, relabel, world};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::model::{Connector, Workers};
+use crate::names::{self, Names};
+use crate::references::{self, Entries, References};
+use crate::render::{self, Wanted, WantedWorker};
+use crate::status::{self, Report};
+use crate::trouble::{self, Trouble};
+use crate::{configuration, image, inspect, roll, validate};
+
+/// The interval between plans while something is awaited that no watch reports: a Secret, a Job, or a deadline.
+const POLL_MS: i64 = 10_000;
+
+/// The inputs of [`plan_workers`].
+#[derive(Clone, Copy)]
+pub struct Inputs<'a> {
+    /// The resource.
+    pub resource: &'a WorkerResource,
+    /// The resources of all namespaces that run workers, to find conflicts. They may include `resource`.
+    pub others: &'a [&'a WorkerResource],
+    /// The observed objects of the resource's namespace, and the answers to questions.
+    pub world: &'a World,
+    /// The operator's settings.
+    pub settings: &'a Settings,
+    /// The current time.
+    pub now: Timestamp,
+    /// Generates the user name and the password for JMX.
+    pub password: fn() -> Result<String, CryptoError>,
+}
+
+/// The plan for one resource.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct WorkersPlan {
+    /// The questions, objects, actions, waits and notes, when to plan again, and the status. The status keeps the plugins
+    /// and connectors of the last one, because they come from the REST API.
+    pub plan: Plan,
+    /// The REST API, also while the resource is refused. `None` while it is paused or has no StatefulSet.
+    pub api: Option<Api>,
+    /// The wanted connectors of a mirror. `None` means that its connectors must be left alone: the resource is refused, or
+    /// some workers lack the files that the connectors refer to.
+    pub connectors: Option<Vec<Connector>>,
+    /// The workers that should run as local processes. `None` on Kubernetes, and if they must be left as they are.
+    pub processes: Option<Vec<WantedWorker>>,
+    /// The annotations of the resource whose requests have been carried out, with their values. The shell removes them.
+    pub answered: Vec<(String, String)>,
+}
+
+/// The REST API of a cluster of workers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Api {
+    /// Its address.
+    pub url: String,
+    /// The selector of the workers' pods.
+    pub label_selector: String,
+    /// The number of workers that there should be.
+    pub replicas: usize,
+    /// The number of workers that are ready.
+    pub ready: usize,
+    /// Whether the operator manages the connectors, and deletes all others.
+    pub manages_connectors: bool,
+}
+
+/// Plans for one KafkaConnect, KafkaConnectS2I, KafkaMirrorMaker2 or KafkaMirrorMaker.
+///
+/// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
+pub fn plan_workers(inputs: &Inputs<'_>) -> WorkersPlan {
+    let inquiry = Inquiry::new(inputs.world);
+    let mut planned = plan(inputs, &inquiry);
+    planned.plan.questions = inquiry.questions();
+    if !planned.plan.questions.is_empty() {
+        planned.plan.actions.clear();
+        (planned.connectors, planned.processes, planned.answered) = (None, None, Vec::new());
+    }
+    planned
+}
+
+impl WorkersPlan {
+    /// Updates the status with the outcome of the actions.
+    pub fn conclude(&mut self, resource: &WorkerResource, progress: &Progress, now: Timestamp) {
+        let Plan { status, objects, actions, waits, .. } = &mut self.plan;
+        *status = with_failures(status, &resource.status, &progress.failures, now);
+        if let Some(why) = progress.failures.iter().find_map(|failure| inspect::refused_image_volumes(failure, objects))
+        {
+            *status = not_ready(status, &resource.status, trouble::NO_IMAGE_VOLUMES, &why, now);
+        }
+        let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
+        let is_rest_done = actions.len() <= progress.missing() && waits.is_empty();
+        if is_refused && (is_rest_done || ottla_plan::status::condition(status, "NotReady").is_some()) {
+            status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
+        }
+    }
+}
+
+fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
+    let Inputs { resource, world, now, .. } = *inputs;
+    let names = Names { kind: resource.kind, resource: resource.name() };
+    // Pods of a paused or refused resource can still be evicted, and their successors need a rack.
+    let (rack_labels, without_rack) = racks::decide_labels(|pod| names.has_labels(pod), inquiry);
+    if resource.annotation(shared::PAUSE) == Some("true") {
+        let plan = Plan { actions: rack_labels, status: status::paused(resource, now), ..Plan::default() };
+        return WorkersPlan { plan, ..WorkersPlan::default() };
+    }
+    let (workers, mut findings) = validate::workers(resource, inputs.others, &world.platform, inputs.settings);
+    let (mut planned, mut obstacle) = match &workers {
+        Some(workers) => decide(inputs, workers, inquiry, &mut findings),
+        None => Default::default(),
+    };
+    if !findings.refusals.is_empty() {
+        // The running workers are left as they are.
+        (planned, obstacle) = Default::default();
+    }
+    let workers = workers.filter(|_| findings.refusals.is_empty());
+    for racks::Unknown { pod, key, why } in without_rack {
+        let message = format!("spec.rack.topologyKey is {key}, and {why}; the worker of pod {pod} runs without a rack");
+        findings.warn(&Subject::Workers, Reason::Rack, message);
+    }
+    let plan = &mut planned.plan;
+    let targets: Vec<_> = plan.actions.iter().map(Action::target).collect();
+    plan.actions.extend(rack_labels.into_iter().filter(|action| !targets.contains(&action.target())));
+    plan.notes = findings.notes.iter().map(|note| note.message.clone()).collect();
+    let is_missing =
+        findings.refusals.iter().any(|one| matches!(one.reason, Reason::MissingResource | Reason::ForeignObject));
+    plan.again_at = (is_missing || !plan.waits.is_empty()).then_some(Timestamp(now.0 + POLL_MS));
+    planned.api = api(resource, workers.as_ref(), world);
+    let (workers, api) = (workers.as_ref(), planned.api.as_ref());
+    plan.status =
+        status::of_workers(&Report { resource, workers, findings: &findings, plan, obstacle, api, world, now });
+    planned
+}
+
+/// Builds the plan, except for the status. Also returns any problem that keeps it from changing the workers.
+fn decide(
+    inputs: &Inputs<'_>,
+    workers: &Workers,
+    inquiry: &Inquiry<'_>,
+    findings: &mut Findings,
+) -> (WorkersPlan, Option<Trouble>) {
+    let Inputs { resource, world, settings, .. } = *inputs;
+    if let Some(machine) = world.platform.machine() {
+        inquiry.need_ports(render::missing_ports(workers, machine));
+    }
+    let mut references = References::new(inquiry);
+    let configuration = configuration::build(workers, &world.platform, &mut references, findings);
+    let build = image::decide(resource, workers, settings, inquiry, &mut references);
+    let downloads = workers.build.as_ref().is_some_and(|build| build.output.is_none());
+    let pull_secrets = workers.templates.pod_spec.spec.image_pull_secrets.as_deref().filter(|_| downloads);
+    let logins = references.logins(pull_secrets.unwrap_or_default());
+    references.report(findings);
+    let jmx = jmx_login(inputs, workers, inquiry, findings);
+    let image = build.image.clone().unwrap_or_default();
+    let wanted = Wanted { workers, settings, configuration, image, build_record: build.record, logins, jmx };
+    let template = render::pod_template(&wanted);
+    let stop = roll::decide_stop(workers, &template, world);
+    let started = if stop.is_some() { 0 } else { workers.replicas };
+    let mut objects = Vec::from_iter(build.account.clone());
+    objects.extend(render::objects(&wanted, template.clone(), started));
+    inspect::check(workers, &objects, build.job.as_ref(), inquiry, findings);
+
+    if build.image.is_none() {
+        let objects = Vec::from_iter(build.account);
+        let mut actions = difference::changes(&objects, world).actions;
+        actions.extend(build.actions.into_iter().chain(build.job.clone().map(Action::Apply)));
+        let objects = objects.into_iter().chain(build.job).collect();
+        let plan = Plan { objects, actions, waits: Vec::from_iter(build.wait), ..Plan::default() };
+        let answered = build.is_request_answered.then(|| (names::FORCE_REBUILD.to_owned(), "true".to_owned()));
+        return (WorkersPlan { plan, answered: Vec::from_iter(answered), ..WorkersPlan::default() }, build.trouble);
+    }
+    let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
+    let obstacle = inspect::dropped_image_volumes(&objects, world);
+    let is_needed = |action: &Action| action.target().kind != ObjectKind::PodDisruptionBudget;
+    let is_changing = actions.iter().any(is_needed) || !waits.is_empty() || obstacle.is_some();
+    actions.extend(build.actions);
+    let is_ours = |body: &Value| workers.names().has_labels(body) && world::is_owned_by(body, &workers.owner.uid);
+    // `image` deletes Jobs.
+    let unwanted = difference::prune(&objects, is_ours, world).into_iter();
+    actions.extend(unwanted.filter(|action| action.target().kind != ObjectKind::Job));
+    let is_current = stop.is_none() && !is_changing && roll::are_current(workers, &template, world);
+    match stop {
+        Some(wait) => waits.push(wait),
+        None => decide_for_pods(workers, &template, is_changing, world, (&mut actions, &mut waits)),
+    }
+    let planned = WorkersPlan {
+        processes: render::processes(&wanted, &template, started, &world.platform),
+        connectors: (workers.kind.is_mirror() && is_current).then_some(wanted.configuration.connectors),
+        plan: Plan { objects, actions, waits, ..Plan::default() },
+        ..WorkersPlan::default()
+    };
+    (planned, obstacle)
+}
+
+/// Adds the steps for running pods: requested restarts, labels, and the next restart.
+fn decide_for_pods(
+    workers: &Workers,
+    template: &Value,
+    is_changing: bool,
+    world: &World,
+    (actions, waits): (&mut Vec<Action>, &mut Vec<Wait>),
+) {
+    let pods: Vec<&str> = roll::pods(workers.names(), world).into_iter().map(|(name, _)| name).collect();
+    let requests = ottla_plan::roll::propagate_request(&workers.names().component(), pods.iter().copied(), world);
+    // A pod that restarted while the StatefulSet still had the request would be asked again.
+    let (restart, awaited) = roll::decide_step(workers, template, is_changing || !requests.is_empty(), world);
+    let (given, restarted) = (render::given_metadata(workers), restart.as_ref().map(Action::target));
+    let labels = pods.iter().filter_map(|pod| relabel::decide_for_pod(pod, &given, world));
+    actions.extend(requests);
+    actions.extend(labels.filter(|action| Some(action.target()) != restarted));
+    actions.extend(restart);
+    waits.extend(awaited);
+}
+
+/// Returns the user name and password for JMX, if it needs them. They are generated once.
+fn jmx_login(
+    inputs: &Inputs<'_>,
+    workers: &Workers,
+    inquiry: &Inquiry<'_>,
+    findings: &mut Findings,
+) -> Option<Entries> {
+    workers.jmx.filter(|jmx| jmx.has_password)?;
+    let stored = inquiry.object(&ObjectKind::Secret.named(workers.names().jmx_secret()));
+    let mut stored = stored.map(|secret| references::entries(ObjectKind::Secret, secret)).unwrap_or_default();
+    let entry = |key: &str| {
+        let value = stored.remove(key).map_or_else(|| (inputs.password)().map(String::into_bytes), Ok)?;
+        Ok((key.to_owned(), value))
+    };
+    let login: Result<Entries, CryptoError> = render::JMX_ENTRIES.into_iter().map(entry).collect();
+    let refuse = |error| {
+        let message = format!("spec.jmxOptions.authentication: no password could be generated: {error}");
+        findings.refuse_as(&Subject::Workers, Reason::MissingResource, message);
+    };
+    login.map_err(refuse).ok()
+}
+
+/// Describes the REST API from the observed objects, so that connectors are served even while the resource is refused.
+fn api(resource: &WorkerResource, workers: Option<&Workers>, world: &World) -> Option<Api> {
+    let names = Names { kind: resource.kind, resource: resource.name() };
+    let set = world.named(ObjectKind::StatefulSet, &names.component()).filter(|set| names.has_labels(set))?;
+    let ready: Vec<&str> =
+        roll::pods(names, world).into_iter().filter(|(_, pod)| roll::is_up(pod)).map(|(name, _)| name).collect();
+    let url = match world.platform.machine() {
+        None => format!("http://{}.{}.svc:{}", names.api_service(), resource.namespace(), names::REST_PORT),
+        Some(_) => {
+            let pod = ready.first().map_or_else(|| names.pod(0), |name| (*name).to_owned());
+            format!("http://{LOOPBACK}:{}", world.platform.port(&pod, names::REST_PORT))
+        }
+    };
+    let replicas = workers.map_or_else(|| set["spec"]["replicas"].as_i64(), |workers| Some(workers.replicas.into()));
+    let annotation = resource.annotation(validate::USE_CONNECTOR_RESOURCES).unwrap_or_default();
+    Some(Api {
+        url,
+        label_selector: shared::selector_text(&names.selector()),
+        replicas: replicas.and_then(|count| usize::try_from(count).ok()).unwrap_or(0),
+        ready: ready.len(),
+        manages_connectors: resource.kind.is_mirror() || annotation.eq_ignore_ascii_case("true"),
+    })
+}

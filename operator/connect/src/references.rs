@@ -1,0 +1,174 @@
+//! Reads the user's Secrets and ConfigMaps that a resource refers to.
+//!
+//! A missing object or entry refuses the resource before any worker is restarted. Kubernetes would notice it only in
+//! the new pod, after the old one is gone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use aws_lc_rs::digest::{Context, SHA256};
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::{EnvVar, KeyToPath, LocalObjectReference, Volume};
+use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_plan::question::Inquiry;
+use ottla_plan::{ObjectKey, ObjectKind, names, world};
+use serde_json::Value;
+
+use crate::model::ConfigMapEntry;
+
+/// The entry of a Secret with logins for registries.
+pub(crate) const LOGINS: &str = ".dockerconfigjson";
+
+/// The entries of a Secret or ConfigMap.
+pub(crate) type Entries = BTreeMap<String, Vec<u8>>;
+
+/// Looks up referenced objects, and collects those that are missing.
+pub(crate) struct References<'a> {
+    inquiry: &'a Inquiry<'a>,
+    /// The first complaint about each object or entry. Several settings usually refer to the same one.
+    missing: BTreeMap<(ObjectKey, String), String>,
+    /// The entries whose changes restart the workers, each with the uid of its object.
+    tracked: BTreeSet<(String, String, Vec<u8>)>,
+}
+
+impl<'a> References<'a> {
+    /// Creates a reader that has found nothing missing.
+    pub(crate) fn new(inquiry: &'a Inquiry<'a>) -> References<'a> {
+        References { inquiry, missing: BTreeMap::new(), tracked: BTreeSet::new() }
+    }
+
+    /// Returns all entries of an object. `field` is the field or setting that refers to it.
+    pub(crate) fn entries(&mut self, object: &ObjectKey, field: &str) -> Option<Entries> {
+        let found = self.find(object).map(|body| entries(object.kind, body));
+        if found.is_none() {
+            let message = match self.inquiry.world.why_unreadable(object) {
+                Some(why) => format!("{field}: {object} cannot be read ({why}); allow the operator to get it"),
+                None => format!("{field}: {object} does not exist; create it in the namespace of this resource"),
+            };
+            self.complain(object, "", message);
+        }
+        found
+    }
+
+    /// Returns one entry of an object.
+    pub(crate) fn entry(&mut self, object: &ObjectKey, key: &str, field: &str) -> Option<Vec<u8>> {
+        let mut entries = self.entries(object, field)?;
+        let found = entries.remove(key);
+        if found.is_none() {
+            let message =
+                format!("{field}: {object} has no entry \"{key}\" ({}); add it or name another", listed(&entries));
+            self.complain(object, key, message);
+        }
+        found
+    }
+
+    /// Returns the text of a ConfigMap's entry.
+    pub(crate) fn text(&mut self, entry: &ConfigMapEntry, field: &str) -> Option<String> {
+        let bytes = self.entry(&ObjectKind::ConfigMap.named(&entry.config_map), &entry.key, field)?;
+        Some(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Records that an entry cannot be used.
+    pub(crate) fn complain(&mut self, object: &ObjectKey, key: &str, message: String) {
+        self.missing.entry((object.clone(), key.to_owned())).or_insert(message);
+    }
+
+    /// Makes an entry part of the [`References::digest`].
+    pub(crate) fn track(&mut self, object: &ObjectKey, key: &str, value: &[u8]) {
+        let uid = self.find(object).map(world::uid).unwrap_or_default();
+        self.tracked.insert((uid.to_owned(), key.to_owned(), value.to_vec()));
+    }
+
+    /// Returns the value of a variable, unless only a pod can know it. A worker reads its environment once, so a value
+    /// from a Secret or ConfigMap is tracked.
+    pub(crate) fn variable(&mut self, variable: &EnvVar) -> Option<String> {
+        let Some(source) = &variable.value_from else { return variable.value.clone() };
+        let (object, key, optional) = match (&source.secret_key_ref, &source.config_map_key_ref) {
+            (Some(entry), _) => (ObjectKind::Secret.named(&entry.name), &entry.key, entry.optional),
+            (_, Some(entry)) => (ObjectKind::ConfigMap.named(&entry.name), &entry.key, entry.optional),
+            _ => return None,
+        };
+        let value = match self.may_lack(&object, optional) {
+            true => entries(object.kind, self.find(&object)?).remove(key)?,
+            false => self.entry(&object, key, &format!("the environment variable {}", variable.name))?,
+        };
+        self.track(&object, key, &value);
+        Some(String::from_utf8_lossy(&value).into_owned())
+    }
+
+    /// Checks that a volume can be mounted. Its content is not tracked, because Kubernetes updates the files.
+    pub(crate) fn check_volume(&mut self, volume: &Volume) {
+        let (object, items, optional) = match (&volume.secret, &volume.config_map) {
+            (Some(source), _) => {
+                let name = source.secret_name.as_deref().unwrap_or_default();
+                (ObjectKind::Secret.named(name), &source.items, source.optional)
+            }
+            (_, Some(source)) => (ObjectKind::ConfigMap.named(&source.name), &source.items, source.optional),
+            _ => return,
+        };
+        let field = format!("the volume {}", volume.name);
+        if !self.may_lack(&object, optional) && self.entries(&object, &field).is_some() {
+            for KeyToPath { key, .. } in items.iter().flatten() {
+                self.entry(&object, key, &field);
+            }
+        }
+    }
+
+    /// Returns the names of the pull Secrets that exist and have [`LOGINS`]. Kubernetes ignores the others too.
+    pub(crate) fn logins(&self, secrets: &[LocalObjectReference]) -> Vec<String> {
+        let has_logins = |name: &String| {
+            self.find(&ObjectKind::Secret.named(name)).is_some_and(|secret| secret["data"][LOGINS].is_string())
+        };
+        secrets.iter().map(|secret| secret.name.clone()).filter(has_logins).collect()
+    }
+
+    /// Returns a digest of the tracked entries. It ends up in an annotation of pods, so each value is salted with the
+    /// uid of its Secret: someone who may only read pods cannot test guesses of a password.
+    pub(crate) fn digest(&self) -> String {
+        let mut digest = Context::new(&SHA256);
+        for (uid, key, value) in &self.tracked {
+            digest.update(format!("{uid} {key} {} ", value.len()).as_bytes());
+            digest.update(value);
+        }
+        digest.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
+    /// Refuses the resource for everything that is missing.
+    pub(crate) fn report(self, findings: &mut Findings) {
+        for message in self.missing.into_values() {
+            findings.refuse_as(&Subject::Workers, Reason::MissingResource, message);
+        }
+    }
+
+    fn find(&self, object: &ObjectKey) -> Option<&'a Value> {
+        // No object has an invalid name, and it must not become part of a URL.
+        names::is_valid(&object.name).then(|| self.inquiry.object(object)).flatten()
+    }
+
+    /// Returns whether a pod may start although the operator does not see an object: it is optional, or the operator
+    /// lacks the right to read it.
+    fn may_lack(&self, object: &ObjectKey, optional: Option<bool>) -> bool {
+        optional == Some(true) || self.inquiry.world.why_unreadable(object).is_some()
+    }
+}
+
+/// Decodes the entries of a Secret or ConfigMap.
+pub(crate) fn entries(kind: ObjectKind, body: &Value) -> Entries {
+    let encoded = &body[if kind == ObjectKind::Secret { "data" } else { "binaryData" }];
+    let decoded: BTreeMap<String, ByteString> = serde_json::from_value(encoded.clone()).unwrap_or_default();
+    let mut entries: Entries = decoded.into_iter().map(|(key, value)| (key, value.0)).collect();
+    let texts = body["data"].as_object().filter(|_| kind != ObjectKind::Secret).into_iter().flatten();
+    entries.extend(texts.filter_map(|(key, text)| Some((key.clone(), text.as_str()?.as_bytes().to_vec()))));
+    entries
+}
+
+/// Describes the keys that an object has, for a message.
+pub(crate) fn listed(entries: &Entries) -> String {
+    /// More keys would not help anyone to find a typing mistake.
+    const KEYS_MAX: usize = 10;
+    let keys: Vec<&str> = entries.keys().map(String::as_str).take(KEYS_MAX).collect();
+    match entries.len() {
+        0 => "it is empty".to_owned(),
+        1..=KEYS_MAX => format!("it has {}", keys.join(", ")),
+        _ => format!("it has {} and more", keys.join(", ")),
+    }
+}

@@ -1,0 +1,53 @@
+//! The Services and the NetworkPolicy of a cluster of workers.
+
+use k8s_openapi::api::core::v1::{Service, ServiceSpec};
+use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
+use ottla_plan::model::Metadata;
+use ottla_plan::names::METRICS_PORT;
+use ottla_plan::{Object, ObjectKind, Settings, parts};
+
+use super::metadata;
+use crate::model::Workers;
+use crate::names;
+
+/// Renders the Service that gives workers their DNS names.
+pub(super) fn headless_service(workers: &Workers) -> Object {
+    let template = &workers.templates.headless_service;
+    let spec = ServiceSpec {
+        cluster_ip: Some("None".to_owned()),
+        // Workers forward requests to their leader, which may not be ready yet.
+        publish_not_ready_addresses: Some(true),
+        selector: Some(workers.names().selector()),
+        ports: Some(vec![parts::service_port(names::REST_PORT_NAME, names::REST_PORT)]),
+        ..parts::service_spec(template)
+    };
+    let metadata = metadata(workers, &workers.names().component(), &template.metadata);
+    Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
+}
+
+/// Renders the Service of the REST API.
+pub(super) fn api_service(workers: &Workers) -> Object {
+    let template = &workers.templates.api_service;
+    let mut ports = vec![parts::service_port(names::REST_PORT_NAME, names::REST_PORT)];
+    ports.extend(workers.jmx.map(|_| parts::service_port(names::JMX_PORT_NAME, names::JMX_PORT)));
+    let spec =
+        ServiceSpec { selector: Some(workers.names().selector()), ports: Some(ports), ..parts::service_spec(template) };
+    let metadata = metadata(workers, &workers.names().api_service(), &template.metadata);
+    Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
+}
+
+/// Renders the NetworkPolicy. The REST API admits the workers and the operator; metrics and JMX admit everyone.
+pub(super) fn policy(workers: &Workers, settings: &Settings) -> Object {
+    let callers = vec![parts::peer(workers.names().selector(), None), parts::operator_peer(settings)];
+    let mut ingress = vec![parts::ingress_rule(names::REST_PORT, Some(callers))];
+    ingress.extend(workers.metrics.as_ref().map(|_| parts::ingress_rule(METRICS_PORT, None)));
+    ingress.extend(workers.jmx.map(|_| parts::ingress_rule(names::JMX_PORT, None)));
+    let spec = NetworkPolicySpec {
+        pod_selector: Some(parts::selector(workers.names().selector())),
+        policy_types: Some(vec!["Ingress".to_owned()]),
+        ingress: Some(ingress),
+        egress: None,
+    };
+    let metadata = metadata(workers, &workers.names().component(), &Metadata::default());
+    Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
+}

@@ -1,0 +1,99 @@
+//! Restarts of workers: one at a time, or all at once if old and new workers must not run together.
+//!
+//! The StatefulSet uses `OnDelete`, so a pod gets the current template only after it is deleted.
+
+use ottla_plan::names as shared;
+use ottla_plan::roll::{is_observed, restart_reasons, why_not_ready};
+use ottla_plan::{Action, ObjectKind, Wait, World, world};
+use serde_json::{Value, json};
+
+use crate::model::Workers;
+use crate::names::{self, Names};
+
+/// Returns the pods of the workers by name, including those that are no longer wanted.
+pub(crate) fn pods<'a>(names: Names<'_>, world: &'a World) -> Vec<(&'a str, &'a Value)> {
+    let component = names.component();
+    let is_worker = |pod: &Value| names.has_labels(pod) && world::label(pod, shared::NAME) == Some(&component);
+    world.of_kind(ObjectKind::Pod).filter(|(_, pod)| is_worker(pod)).collect()
+}
+
+/// Returns whether a pod serves requests.
+pub(crate) fn is_up(pod: &Value) -> bool {
+    world::is_ready(pod) && !world::is_terminating(pod)
+}
+
+/// Returns whether all pods were created from this template.
+pub(crate) fn are_current(workers: &Workers, template: &Value, world: &World) -> bool {
+    let revision = world::annotation(template, shared::REVISION);
+    pods(workers.names(), world).into_iter().all(|(_, pod)| world::annotation(pod, shared::REVISION) == revision)
+}
+
+/// Returns the wait during which the StatefulSet must have no replicas, if there is one.
+///
+/// Workers of different runtimes cannot join one group. Workers of different groups or topics would all run the same
+/// connectors, and write every record twice.
+pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) -> Option<Wait> {
+    let mut rules = vec![
+        (names::WORKER_RUNTIME, "the runtime has changed"),
+        (names::WORKER_GROUP, "the group or its topics have changed"),
+    ];
+    rules.extend(workers.templates.recreates.then_some((shared::REVISION, "the deployment strategy is Recreate")));
+    let name = workers.names().component();
+    let set = world.named(ObjectKind::StatefulSet, &name);
+    // The old template counts too, because Kubernetes may create a pod from it at any time.
+    let old = pods(workers.names(), world).into_iter().map(|(_, pod)| pod);
+    let old: Vec<&Value> = old.chain(set.map(|set| &set["spec"]["template"])).collect();
+    let differs = |key: &str| old.iter().any(|pod| world::annotation(pod, key) != world::annotation(template, key));
+    if let Some((_, why)) = rules.into_iter().find(|(key, _)| differs(key)) {
+        return Some(Wait::WorkersStopped(why.to_owned()));
+    }
+    set.filter(|set| set["spec"]["replicas"] == 0 && !is_observed(set)).map(|_| Wait::StatefulSetObserved(name))
+}
+
+/// Decides the next restart, and returns it with the waits. Nothing is restarted while `is_changing`, because the new pod
+/// would be created from objects that are about to change.
+pub(crate) fn decide_step(
+    workers: &Workers,
+    template: &Value,
+    is_changing: bool,
+    world: &World,
+) -> (Option<Action>, Vec<Wait>) {
+    let names = workers.names();
+    let wanted: Vec<String> = (0..workers.replicas).map(|ordinal| names.pod(ordinal)).collect();
+    let mut waits = Vec::new();
+    let is_seen = world.named(ObjectKind::StatefulSet, &names.component()).is_some_and(is_observed);
+    if !is_seen && !is_changing {
+        waits.push(Wait::StatefulSetObserved(names.component()));
+    }
+    let set = json!({"spec": {"template": template}});
+    let mut due = Vec::new();
+    for name in &wanted {
+        let Some(pod) = world.named(ObjectKind::Pod, name) else {
+            waits.push(Wait::PodCreated(name.clone()));
+            continue;
+        };
+        if world::is_terminating(pod) {
+            waits.push(Wait::PodGone(name.clone()));
+            continue;
+        }
+        if !world::is_ready(pod) {
+            waits.push(Wait::PodReady(name.clone(), why_not_ready(pod)));
+        }
+        let reasons = restart_reasons(&set, pod, false, None);
+        if !reasons.is_empty() {
+            due.push((name, pod, reasons));
+        }
+    }
+    let surplus = pods(names, world).into_iter().filter(|(name, _)| wanted.iter().all(|wanted| wanted != name));
+    waits.extend(surplus.map(|(name, _)| Wait::PodGone(name.to_owned())));
+    // A pod that is not ready comes first: its restart costs nothing, and the change may be what repairs it. A ready pod
+    // waits until all others are up, so that a bad change takes down only one worker.
+    due.sort_by_key(|(_, pod, _)| world::is_ready(pod));
+    let may_restart = |pod: &Value| is_seen && !is_changing && (!world::is_ready(pod) || waits.is_empty());
+    let Some((name, pod, reasons)) = due.into_iter().next().filter(|(_, pod, _)| may_restart(pod)) else {
+        return (None, waits);
+    };
+    waits.retain(|wait| wait.pod() != Some(name));
+    waits.push(Wait::PodGone(name.clone()));
+    (Some(Action::RestartPod { pod: name.clone(), uid: world::uid(pod).to_owned(), reasons }), waits)
+}

@@ -1,0 +1,109 @@
+//! A `build` with an `output`: the Job, its image, and the workers in the meantime.
+
+use ottla_crds::WorkerResource;
+use ottla_plan::ObjectKind;
+use serde_json::{Value, json};
+
+use crate::support::{Namespace, annotate, assert_state, change, connect, failing};
+
+const JOB: &str = "my-connect-build";
+
+fn build(version: u32) -> Value {
+    let artifact = json!({"type": "jar", "url": format!("https://files.example/plugin-{version}.jar")});
+    let output = json!({"type": "docker", "image": "registry.example/connect:latest"});
+    json!({"build": {"output": output, "plugins": [{"name": "plugin", "artifacts": [artifact]}]}})
+}
+
+/// Ends the Job as Kubernetes would.
+fn end(namespace: &mut Namespace, exit_code: i32, message: &str) {
+    let job = namespace.get(ObjectKind::Job, JOB).clone();
+    let container = json!({"name": "plugins", "state": {"terminated": {"exitCode": exit_code, "message": message}}});
+    namespace.create_pod("my-connect-build-x", &job, failing("containerStatuses", &container));
+    let condition = json!({"type": if exit_code == 0 { "Complete" } else { "Failed" }, "status": "True"});
+    namespace.patch(&ObjectKind::Job.named(JOB), &json!({"status": {"conditions": [condition]}}));
+}
+
+fn images(namespace: &Namespace) -> Vec<&str> {
+    let workers = namespace.world.of_kind(ObjectKind::Pod).filter(|(name, _)| !name.starts_with(JOB));
+    workers.map(|(_, pod)| pod["spec"]["containers"][0]["image"].as_str().unwrap()).collect()
+}
+
+fn has_job(namespace: &Namespace) -> bool {
+    namespace.world.named(ObjectKind::Job, JOB).is_some()
+}
+
+fn built() -> (Namespace, WorkerResource) {
+    let (mut namespace, mut connect) = (Namespace::default(), connect(&build(1)));
+    namespace.converge(&mut connect);
+    assert_state(&connect, "NotReady Creating", "waiting for Job my-connect-build to build the image");
+    assert!(images(&namespace).is_empty());
+    end(&mut namespace, 0, "registry.example/connect@sha256:1\n");
+    namespace.converge(&mut connect);
+    assert_state(&connect, "Ready", "");
+    assert_eq!(images(&namespace), ["registry.example/connect@sha256:1"; 3]);
+    assert!(!has_job(&namespace));
+    (namespace, connect)
+}
+
+#[test]
+fn workers_keep_their_image_until_a_new_one_is_pushed() {
+    let (mut namespace, mut connect) = built();
+    change(&mut connect, &build(2));
+    namespace.converge(&mut connect);
+    assert_state(&connect, "Ready", "");
+    assert_eq!(connect.status["observedGeneration"], 1);
+    end(&mut namespace, 1, "plugin: the checksum is abc, not def; correct sha512sum");
+    let api = namespace.converge(&mut connect).pop().unwrap().api.unwrap();
+    assert_state(&connect, "NotReady BuildFailed", "the checksum is abc, not def; correct sha512sum");
+    assert!(namespace.restarted.is_empty() && api.ready == 3);
+
+    change(&mut connect, &build(3));
+    namespace.converge(&mut connect);
+    end(&mut namespace, 0, "registry.example/connect@sha256:3");
+    namespace.converge(&mut connect);
+    assert_state(&connect, "Ready", "");
+    assert_eq!(images(&namespace), ["registry.example/connect@sha256:3"; 3]);
+}
+
+#[test]
+fn going_back_or_removing_the_build_ends_its_job() {
+    for (fields, image) in
+        [(build(1), "registry.example/connect@sha256:1"), (json!({"build": null}), "localhost/ottla/connect:current")]
+    {
+        let (mut namespace, mut connect) = built();
+        change(&mut connect, &build(2));
+        namespace.converge(&mut connect);
+        assert!(has_job(&namespace));
+        change(&mut connect, &fields);
+        namespace.converge(&mut connect);
+        assert!(!has_job(&namespace));
+        assert_eq!(images(&namespace), [image; 3]);
+    }
+}
+
+#[test]
+fn an_annotation_forces_exactly_one_build() {
+    for is_on_resource in [true, false] {
+        let (mut namespace, mut connect) = built();
+        let request = json!({"metadata": {"annotations": {"strimzi.io/force-rebuild": "true"}}});
+        match is_on_resource {
+            true => annotate(&mut connect, "strimzi.io/force-rebuild", "true"),
+            false => namespace.patch(&ObjectKind::StatefulSet.named("my-connect"), &request),
+        }
+        namespace.converge(&mut connect);
+        end(&mut namespace, 0, "registry.example/connect@sha256:2");
+        namespace.converge(&mut connect);
+        assert_eq!(images(&namespace), ["registry.example/connect@sha256:2"; 3]);
+        assert!(!has_job(&namespace) && namespace.plan(&connect).plan.is_settled());
+    }
+}
+
+#[test]
+fn a_job_that_has_lost_its_digest_runs_again() {
+    let (mut namespace, mut connect) = (Namespace::default(), connect(&build(1)));
+    namespace.converge(&mut connect);
+    end(&mut namespace, 0, "registry.example/connect@sha256:1");
+    namespace.world.remove(&ObjectKind::Pod.named("my-connect-build-x"));
+    namespace.converge(&mut connect);
+    assert!(namespace.get(ObjectKind::Job, JOB)["status"].is_null());
+}

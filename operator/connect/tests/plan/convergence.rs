@@ -1,0 +1,126 @@
+//! A resource becomes ready, stays quiet, and leaves the objects of others alone.
+
+use ottla_crds::{Kafka, Kind};
+use ottla_plan::{Action, Object, ObjectKind, Plan, plan_kafka};
+use serde_json::json;
+
+use crate::support::{Namespace, annotate, assert_state, change, connect, mirror, resource, running};
+
+#[test]
+fn every_kind_becomes_ready_and_then_writes_nothing() {
+    let old = json!({
+        "replicas": 1, "include": ".*",
+        "consumer": {"bootstrapServers": "east:9092", "groupId": "old"}, "producer": {"bootstrapServers": "west:9092"},
+    });
+    let kinds = [
+        (connect(&json!({"jmxOptions": {"authentication": {"type": "password"}}})), "connect"),
+        (resource(Kind::KafkaConnectS2I, json!({"bootstrapServers": "kafka:9092"})), "connect"),
+        (mirror(), "mirrormaker2"),
+        (resource(Kind::KafkaMirrorMaker, old), "mirror-maker"),
+    ];
+    for (resource, suffix) in kinds {
+        let (namespace, resource) = running(resource);
+        let planned = namespace.plan(&resource);
+        assert!(planned.plan.is_settled() && planned.plan.status == resource.status, "{}", planned.plan);
+        assert_eq!(resource.status["url"], format!("http://my-{suffix}-api.streams.svc:8083"));
+        assert_eq!(resource.status["observedGeneration"], 1);
+        assert_eq!(planned.connectors.is_some(), resource.kind.is_mirror());
+        assert!(namespace.restarted.is_empty());
+    }
+}
+
+#[test]
+fn a_new_generation_is_observed_as_ready_only_when_all_workers_have_it() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    change(&mut connect, &json!({"config": {"offset.flush.interval.ms": 1000}}));
+    for planned in namespace.converge(&mut connect) {
+        assert_eq!(planned.plan.status["conditions"][0]["type"], "Ready");
+        assert_eq!(planned.plan.status["observedGeneration"] == 2, planned.plan.is_settled());
+    }
+}
+
+#[test]
+fn scaling_restarts_nothing_and_zero_workers_have_no_url() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    connect.status["connectorPlugins"] = json!([{"class": "File"}]);
+    for replicas in [5, 0, 1] {
+        change(&mut connect, &json!({"replicas": replicas}));
+        namespace.converge(&mut connect);
+        assert_state(&connect, "Ready", "");
+        assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), replicas);
+        assert_eq!(connect.status["replicas"], replicas);
+        assert_eq!(connect.status["url"].is_string(), 0 < replicas);
+        assert_eq!(connect.status["connectorPlugins"].is_array(), replicas == 5);
+    }
+    assert!(namespace.restarted.is_empty());
+}
+
+#[test]
+fn the_network_policy_goes_with_the_management_of_connectors() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    namespace.get(ObjectKind::NetworkPolicy, "my-connect");
+    annotate(&mut connect, "strimzi.io/use-connector-resources", "false");
+    let api = namespace.converge(&mut connect).pop().unwrap().api.unwrap();
+    assert!(!api.manages_connectors && namespace.world.of_kind(ObjectKind::NetworkPolicy).count() == 0);
+}
+
+#[test]
+fn a_paused_resource_is_left_alone() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    annotate(&mut connect, "strimzi.io/pause-reconciliation", "true");
+    change(&mut connect, &json!({"replicas": 1}));
+    let planned = namespace.reconcile(&mut connect);
+    assert_state(&connect, "ReconciliationPaused", "");
+    assert!(planned.plan.actions.is_empty() && planned.api.is_none());
+}
+
+#[test]
+fn pods_get_their_racks_even_while_the_resource_is_refused() {
+    let (mut namespace, mut connect) = running(connect(&json!({"rack": {"topologyKey": "zone"}})));
+    change(&mut connect, &json!({"replicas": -1}));
+    namespace.world.remove(&ObjectKind::Pod.named("my-connect-1"));
+    namespace.converge(&mut connect);
+    for pod in ["my-connect-0", "my-connect-1"] {
+        assert_eq!(namespace.get(ObjectKind::Pod, pod)["metadata"]["labels"]["zone"], format!("zone-of-node-of-{pod}"));
+    }
+}
+
+fn plan_of_kafka(namespace: &Namespace) -> Plan {
+    let listeners = json!([{"name": "plain", "port": 9092, "type": "internal", "tls": false}]);
+    let spec = json!({"kafka": {"replicas": 1, "listeners": listeners, "storage": {"type": "ephemeral"}}});
+    let mut kafka = Kafka::new("streams", "my", spec);
+    kafka.metadata.uid = Some("6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11".to_owned());
+    let mut world = namespace.world.clone();
+    loop {
+        let plan = plan_kafka(&kafka, &[], &world, &namespace.settings, namespace.now);
+        if plan.questions.is_empty() {
+            return plan;
+        }
+        plan.questions.iter().for_each(|question| world.learn(question.clone(), namespace.answer(question)));
+    }
+}
+
+#[test]
+fn a_kafka_and_workers_of_the_same_name_do_not_see_each_other() {
+    let steps = |plan: &Plan| plan.actions.iter().map(Action::to_string).collect::<Vec<_>>();
+    // Pods that wait for their rack, which the plan of the Kafka would label if it took them for its own.
+    let (mut namespace, mut connect) = (Namespace::default(), connect(&json!({"rack": {"topologyKey": "zone"}})));
+    namespace.reconcile(&mut connect);
+    let (alone, beside) = (plan_of_kafka(&Namespace::default()), plan_of_kafka(&namespace));
+    assert_eq!((steps(&alone), &alone.status), (steps(&beside), &beside.status));
+
+    beside.actions.iter().for_each(|action| namespace.act(action));
+    namespace.settle();
+    namespace.secret("reader", &[("password", "first")]);
+    let of_kafka = |namespace: &Namespace| -> Vec<Object> {
+        let all = namespace.world.iter().filter(|(_, body)| body["metadata"]["labels"]["strimzi.io/kind"] == "Kafka");
+        all.map(|(key, body)| Object { key: key.clone(), body: body.clone() }).collect()
+    };
+    let (before, mut mirror) = (of_kafka(&namespace), mirror());
+    assert!(before.iter().any(|object| object.key.kind == ObjectKind::Pod));
+    namespace.converge(&mut mirror);
+    let api = namespace.converge(&mut connect).pop().unwrap().api.unwrap();
+    assert_eq!((api.ready, of_kafka(&namespace)), (3, before));
+    assert!(namespace.plan(&mirror).plan.is_settled());
+    assert!(steps(&plan_of_kafka(&namespace)).iter().all(|step| !step.contains("connect") && !step.contains("mirror")));
+}

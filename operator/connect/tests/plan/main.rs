@@ -1,0 +1,11 @@
+//! Tests of the plans for workers, against a simulated namespace.
+
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+
+mod bad_input;
+mod builds;
+mod convergence;
+mod golden;
+mod machine;
+mod restarts;
+mod support;

@@ -1,0 +1,145 @@
+//! Which changes restart workers, and in which order.
+
+use std::collections::BTreeSet;
+
+use ottla_plan::{ObjectKind, status, world};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::support::{CERTIFICATE, annotate, assert_state, change, connect, failing, mirror, ready, running};
+
+const ALL: [&str; 3] = ["my-connect-0", "my-connect-1", "my-connect-2"];
+
+fn starting() -> Value {
+    failing("containerStatuses", &json!({"name": "my-connect", "state": {"waiting": {"reason": "ContainerCreating"}}}))
+}
+
+#[test]
+fn only_what_a_worker_reads_once_restarts_it() {
+    for (fields, restarts) in [
+        (json!({"config": {"offset.flush.interval.ms": 1000}}), true),
+        (json!({"resources": {"limits": {"memory": "1Gi"}}}), true),
+        (json!({"metrics": {"lowercaseOutputName": true}}), true),
+        (json!({"logging": {"type": "inline", "loggers": {"rootLogger.level": "DEBUG"}}}), false),
+        (json!({"template": {"pod": {"metadata": {"labels": {"team": "data"}}}}}), false),
+    ] {
+        let (mut namespace, mut connect) = running(connect(&json!({})));
+        let before = namespace.world.clone();
+        change(&mut connect, &fields);
+        namespace.converge(&mut connect);
+        assert_state(&connect, "Ready", "");
+        assert_ne!(namespace.world, before, "{fields}");
+        assert_eq!(namespace.restarted, ALL[..if restarts { 3 } else { 0 }], "{fields}");
+        let label = world::label(namespace.get(ObjectKind::Pod, ALL[2]), "team");
+        assert_eq!(label.is_some(), fields["template"].is_object());
+    }
+}
+
+#[test]
+fn a_changed_entry_of_a_secret_restarts_workers_and_any_other_entry_does_not() {
+    let variable = json!({"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "reader", "key": "password"}}});
+    let tls = json!({"trustedCertificates": [{"secretName": "ca", "pattern": "*.crt"}]});
+    let (mut namespace, mut connect) =
+        running(connect(&json!({"tls": tls, "template": {"connectContainer": {"env": [variable]}}})));
+    namespace.secret("ca", &[("ca.crt", CERTIFICATE), ("ca.password", "changed")]);
+    namespace.converge(&mut connect);
+    assert!(namespace.restarted.is_empty());
+    namespace.secret("ca", &[("ca.crt", CERTIFICATE), ("ca-old.crt", CERTIFICATE)]);
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.entry("my-connect-credentials", "_ca.crt"), format!("{CERTIFICATE}\n{CERTIFICATE}\n"));
+    assert_eq!(namespace.restarted, ALL);
+    namespace.secret("reader", &[("password", "second")]);
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, [ALL, ALL].concat());
+}
+
+#[test]
+fn a_bad_change_takes_down_one_worker_and_its_repair_starts_with_that_one() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    namespace.new_status = starting();
+    change(&mut connect, &json!({"image": "bad"}));
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, [ALL[0]]);
+    assert_state(&connect, "Ready", "");
+    namespace.now = Timestamp(namespace.now.0 + 300_000);
+    namespace.converge(&mut connect);
+    assert_state(&connect, "NotReady Updating", "waiting for pod my-connect-0 to become ready: ContainerCreating");
+
+    namespace.patch(&ObjectKind::Pod.named(ALL[0]), &json!({"status": ready()}));
+    namespace.converge(&mut connect);
+    namespace.new_status = ready();
+    change(&mut connect, &json!({"image": "good"}));
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, [ALL[0], ALL[1], ALL[1], ALL[0], ALL[2]]);
+    assert_state(&connect, "Ready", "");
+}
+
+#[test]
+fn an_annotation_restarts_each_pod_once() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    let request = json!({"metadata": {"annotations": {"strimzi.io/manual-rolling-update": "true"}}});
+    namespace.patch(&ObjectKind::Pod.named(ALL[1]), &request);
+    namespace.converge(&mut connect);
+    namespace.patch(&ObjectKind::StatefulSet.named("my-connect"), &request);
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, [ALL[1], ALL[0], ALL[1], ALL[2]]);
+}
+
+#[test]
+fn nothing_restarts_while_its_configuration_cannot_be_written() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    namespace.refused.insert(ObjectKind::ConfigMap.named("my-connect-config"), "over quota".to_owned());
+    change(&mut connect, &json!({"config": {"offset.flush.interval.ms": 1000}}));
+    namespace.converge(&mut connect);
+    assert_state(&connect, "NotReady KubernetesClientException", "ConfigMap my-connect-config: over quota");
+    assert!(namespace.restarted.is_empty());
+    assert_eq!(connect.status["observedGeneration"], 2);
+}
+
+#[test]
+fn workers_of_two_runtimes_never_run_together() {
+    let (mut namespace, mut mirror) = running(mirror());
+    assert_eq!(status::condition(&mirror.status, "Runtime").unwrap()["reason"], "Native");
+    annotate(&mut mirror, "ottla.io/runtime", "java");
+    namespace.are_pods_slow = true;
+    for planned in namespace.converge(&mut mirror) {
+        assert_eq!(planned.connectors, None);
+    }
+    assert_state(&mirror, "NotReady Updating", "because the runtime has changed");
+    for pod in ["my-mirrormaker2-0", "my-mirrormaker2-1"] {
+        let pods = namespace.world.of_kind(ObjectKind::Pod);
+        let runtimes: BTreeSet<_> = pods.map(|(_, pod)| world::annotation(pod, "ottla.io/worker-runtime")).collect();
+        assert_eq!(runtimes, BTreeSet::from([Some("native")]));
+        namespace.world.remove(&ObjectKind::Pod.named(pod));
+        namespace.converge(&mut mirror);
+    }
+    assert_state(&mirror, "Ready", "");
+    assert_eq!(mirror.status["runtime"], "java");
+    let container = &namespace.get(ObjectKind::Pod, "my-mirrormaker2-1")["spec"]["containers"][0];
+    assert_eq!(container["image"], "localhost/ottla/connect:current");
+}
+
+#[test]
+fn a_new_group_or_the_recreate_strategy_stops_all_workers_first() {
+    let recreate = json!({"image": "new", "template": {"deployment": {"deploymentStrategy": "Recreate"}}});
+    for fields in [json!({"groupId": "other"}), recreate] {
+        let (mut namespace, mut connect) = running(connect(&json!({})));
+        change(&mut connect, &fields);
+        namespace.reconcile(&mut connect);
+        assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), 0);
+        namespace.converge(&mut connect);
+        assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), 3);
+    }
+}
+
+#[test]
+fn connectors_of_a_mirror_hold_no_password_and_wait_for_the_workers_to_have_it() {
+    let (mut namespace, mut mirror) = running(mirror());
+    namespace.secret("reader", &[("password", r#"se"cr\et"#)]);
+    let plans = namespace.converge(&mut mirror);
+    assert!(plans.iter().all(|planned| planned.connectors.is_some() == planned.plan.is_settled()));
+    let connectors = plans.last().unwrap().connectors.as_ref().unwrap();
+    let jaas = &connectors[0].config["source.cluster.sasl.jaas.config"];
+    assert!(jaas.contains(r#"password="${strimzidir:/opt/kafka/credentials:_jaas_reader_password}""#), "{jaas}");
+    assert_eq!(namespace.entry("my-mirrormaker2-credentials", "_jaas_reader_password"), r#"se\"cr\\et"#);
+}
