@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use ottla_client::{Settings, Tls};
-use ottla_crds::{CustomResource, Kafka, resource::Marker};
+use ottla_crds::{CustomResource, Kafka, WorkerResource, resource::Marker};
 use ottla_local::{View, folder};
 use ottla_plan::{names, topics::topic_name};
 use serde_json::Value;
@@ -75,6 +75,9 @@ impl Target {
         let view = view(state)?;
         if process(state)?.is_none() {
             bail!("nothing runs in {}: `ottla up -f FILE` starts it again", state.display());
+        }
+        if view.kafkas.is_empty() {
+            bail!("only Connect workers run in {}, and no Kafka", state.display());
         }
         let is_of_topic = |kafka: &&Kafka| {
             let mut topics = view.topics.iter().filter(|one| topic_name(one) == topic);
@@ -145,8 +148,25 @@ pub(crate) fn process(state: &Path) -> Result<Option<i32>> {
     Ok(folder::process_of(state)?)
 }
 
+/// A resource of any kind.
+pub(crate) trait Resource {
+    fn name_and_status(&self) -> (&str, &Value);
+}
+
+impl<K: Marker> Resource for CustomResource<K> {
+    fn name_and_status(&self) -> (&str, &Value) {
+        (self.name(), &self.status)
+    }
+}
+
+impl Resource for WorkerResource {
+    fn name_and_status(&self) -> (&str, &Value) {
+        (self.name(), &self.status)
+    }
+}
+
 /// Returns the state of a resource in one word, and the reason if it is not ready.
-pub(crate) fn readiness<K: Marker>(resource: &CustomResource<K>) -> (String, Option<String>) {
+pub(crate) fn readiness<R: Resource>(resource: &R) -> (String, Option<String>) {
     let conditions = conditions(resource);
     let find = |kind: &str| conditions.iter().find(|one| one["type"] == kind && one["status"] == "True");
     if find("Ready").is_some() {
@@ -167,13 +187,19 @@ pub(crate) fn warnings(view: &View) -> Vec<String> {
     let of_kafkas = view.kafkas.iter().flat_map(warnings_of);
     let of_users = view.users.iter().flat_map(warnings_of);
     let others = view.pools.iter().flat_map(warnings_of).chain(view.topics.iter().flat_map(warnings_of));
-    of_kafkas.chain(others).chain(of_users).chain(view.accesses.iter().flat_map(warnings_of)).collect()
+    let of_connect = view.workers.iter().flat_map(warnings_of).chain(view.connectors.iter().flat_map(warnings_of));
+    of_kafkas
+        .chain(others)
+        .chain(of_users)
+        .chain(view.accesses.iter().flat_map(warnings_of))
+        .chain(of_connect)
+        .collect()
 }
 
-fn warnings_of<K: Marker>(resource: &CustomResource<K>) -> Vec<String> {
+fn warnings_of<R: Resource>(resource: &R) -> Vec<String> {
     let warnings = conditions(resource).iter().filter(|condition| condition["type"] == "Warning");
     let texts = warnings.filter_map(|condition| condition["message"].as_str());
-    texts.map(|text| format!("warning about {}: {text}", resource.name())).collect()
+    texts.map(|text| format!("warning about {}: {text}", resource.name_and_status().0)).collect()
 }
 
 /// Returns the bootstrap address of each listener of a cluster.
@@ -198,6 +224,6 @@ pub(crate) fn node<'v>(view: &'v View, name: &str) -> Result<&'v ottla_local::vi
     }
 }
 
-fn conditions<K: Marker>(resource: &CustomResource<K>) -> &[Value] {
-    resource.status["conditions"].as_array().map_or(&[], Vec::as_slice)
+fn conditions(resource: &impl Resource) -> &[Value] {
+    resource.name_and_status().1["conditions"].as_array().map_or(&[], Vec::as_slice)
 }

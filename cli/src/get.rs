@@ -13,7 +13,7 @@ use crate::console::print_line;
 /// Options of `ottla get`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// Only objects of this kind, such as `kafka`, `topic` or `configmap`.
+    /// Only objects of this kind, such as `kafka`, `topic`, `connector` or `configmap`.
     kind: Option<String>,
     /// Only objects with this name.
     name: Option<String>,
@@ -31,6 +31,8 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     documents.extend(view.topics.iter().map(|topic| json!(topic)));
     documents.extend(view.users.iter().map(|user| json!(user)));
     documents.extend(view.accesses.iter().map(|access| json!(access)));
+    documents.extend(view.workers.iter().map(|workers| json!(workers)));
+    documents.extend(view.connectors.iter().map(|connector| json!(connector)));
     documents.extend(folder::objects(state)?);
     let is_selected = |document: &Value| {
         let kind = document["kind"].as_str().unwrap_or_default().to_lowercase();

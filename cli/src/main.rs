@@ -2,7 +2,7 @@
 //! any Kafka cluster.
 //!
 //! This file parses the command line; each command has its own module. `ottla-local` supervises the clusters, and each
-//! node is this same executable, run as `ottla broker`.
+//! node is this same executable, run as `ottla broker`. Each Connect worker is started as `ottla connect`.
 
 mod advice;
 mod clusters;
@@ -69,9 +69,9 @@ struct Arguments {
 enum Command {
     /// Start the clusters in manifests, and apply changes to the files.
     Up(up::Arguments),
-    /// Show clusters, nodes and topics, and where clients connect.
+    /// Show clusters, nodes, topics and connectors, and where clients connect.
     Status,
-    /// Show the log output of a node.
+    /// Show the log output of a node or a Connect worker.
     Logs(logs::Arguments),
     /// Print resources and planned objects as YAML.
     Get(get::Arguments),
@@ -114,6 +114,9 @@ enum Command {
     },
     /// Run a single broker from a server.properties file, like `ottla-broker`.
     Broker(Box<Broker>),
+    /// Run a Connect worker or prepare its files, like `ottla-connect`.
+    #[command(hide = true)]
+    Connect(Box<ottla_connect::Arguments>),
 }
 
 /// The options of a command that uses the admin client.
@@ -165,6 +168,7 @@ fn main() -> ExitCode {
             Ok(())
         }
         Command::Broker(options) => return ottla_server::program::run(&options),
+        Command::Connect(arguments) => return ottla_connect::run(*arguments),
     };
     let Err(error) = done else { return ExitCode::SUCCESS };
     console::print_error(&format!("ottla: {error:#}"));

@@ -29,12 +29,14 @@ fn text(view: &View, is_running: bool) -> String {
         let brokers = if is_running { brokers } else { "" };
         [clusters::full_name(view, kafka), of_run(readiness(kafka).0), brokers.to_owned(), addresses(kafka).join(" ")]
     });
-    parts.push(table(["KAFKA", "STATUS", "BROKERS", "ADDRESSES"], kafkas));
+    parts.extend((!view.kafkas.is_empty()).then(|| table(["KAFKA", "STATUS", "BROKERS", "ADDRESSES"], kafkas)));
+    parts.extend(connect_tables(view, is_running));
     if is_running && !view.nodes.is_empty() {
         let nodes = view.nodes.iter().map(|node| {
             let word = match (&node.trouble, node.is_ready) {
                 (Some(_), _) => "Failing",
                 (None, true) => "Ready",
+                (None, false) if node.activity.is_some() => "Downloading",
                 (None, false) => "Starting",
             };
             [node.name.clone(), node.roles.join(","), word.to_owned(), age(node.since)]
@@ -64,6 +66,27 @@ fn text(view: &View, is_running: bool) -> String {
     parts.join("\n\n")
 }
 
+/// Returns the tables of the resources with workers and of their connectors.
+fn connect_tables(view: &View, is_running: bool) -> Vec<String> {
+    let of_run = |word: String| if is_running { word } else { "Stopped".to_owned() };
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let workers = view.workers.iter().map(|one| {
+        let runtime = if one.kind.is_mirror() { text(&one.status["runtime"]) } else { "java".to_owned() };
+        [one.name().to_owned(), one.kind.name().to_owned(), runtime, of_run(readiness(one).0), text(&one.status["url"])]
+    });
+    let connectors = view.connectors.iter().map(|one| {
+        let live = if is_running { &one.status["connectorStatus"] } else { &Value::Null };
+        let tasks = live["tasks"]
+            .as_array()
+            .map(|tasks| format!("{}/{}", tasks.iter().filter(|task| task["state"] == "RUNNING").count(), tasks.len()));
+        [one.name().to_owned(), text(&live["connector"]["state"]), tasks.unwrap_or_default(), of_run(readiness(one).0)]
+    });
+    let workers = (!view.workers.is_empty()).then(|| table(["WORKERS", "KIND", "RUNTIME", "STATUS", "URL"], workers));
+    let connectors =
+        (!view.connectors.is_empty()).then(|| table(["CONNECTOR", "STATE", "TASKS", "STATUS"], connectors));
+    workers.into_iter().chain(connectors).collect()
+}
+
 /// Returns the errors and the warnings, as one paragraph each.
 fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
     let mut problem_reports = Vec::new();
@@ -74,7 +97,10 @@ fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
         let of_nodes = view.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.trouble.clone()?)));
         let of_users = view.users.iter().filter_map(|user| Some((user.name(), readiness(user).1?)));
         let of_accesses = view.accesses.iter().filter_map(|access| Some((access.name(), readiness(access).1?)));
-        let all = of_kafkas.chain(of_pools).chain(of_topics).chain(of_users).chain(of_accesses).chain(of_nodes);
+        let of_workers = view.workers.iter().filter_map(|workers| Some((workers.name(), readiness(workers).1?)));
+        let of_connectors = view.connectors.iter().filter_map(|one| Some((one.name(), readiness(one).1?)));
+        let all = of_kafkas.chain(of_pools).chain(of_topics).chain(of_users).chain(of_accesses);
+        let all = all.chain(of_workers).chain(of_connectors).chain(of_nodes);
         problem_reports = all.map(|(name, trouble)| format!("{name}: {trouble}")).collect();
     }
     problem_reports.extend(view.complaints.iter().cloned());

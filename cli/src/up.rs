@@ -26,6 +26,9 @@ const FAILING_MIN: Duration = Duration::from_secs(2);
 /// How long there may be no output before the pending steps are reported.
 const SILENCE: Duration = Duration::from_secs(10);
 
+/// The state of a connector that waits for its workers, which report their own problems.
+const WORKERS_NOT_READY: &str = "WorkersNotReady";
+
 /// Options of `ottla up`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
@@ -73,6 +76,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         program: Program {
             path: std::env::current_exe().context("find this program")?,
             arguments: vec!["broker".to_owned()],
+            worker_arguments: vec!["connect".to_owned()],
         },
     };
     let runtime = clusters::runtime()?;
@@ -151,7 +155,7 @@ fn detach(state: &Path) -> Result<()> {
             && view.process == child.id()
         {
             reporter.report(&view);
-            if reporter.is_over && !is_ready(&view) {
+            if reporter.is_over && !(is_ready(&view) && is_connect_ready(&view)) {
                 bail!("not everything is ready; it runs on, and `ottla down` ends it");
             }
         }
@@ -193,6 +197,9 @@ impl Reporter {
                 print_error(&format!("  ✗ {name}: {trouble}"));
             }
         }
+        for (name, activity) in view.nodes.iter().filter_map(|node| Some((&node.name, node.activity.as_ref()?))) {
+            self.once(&activity_line(name, activity), &activity_line(name, activity));
+        }
         match self.is_over {
             false => self.report_start(view),
             true => self.report_changes(view),
@@ -208,22 +215,37 @@ impl Reporter {
         // Topics and users are served once their cluster is ready.
         let mut served = view.topics.iter().map(readiness).chain(view.users.iter().map(readiness));
         let is_served = !is_ready(view) || served.all(|(word, _)| word != "Pending");
-        if words.iter().all(|word| is_settled(word)) && is_served {
+        if words.iter().all(|word| is_settled(word)) && is_served && (!is_ready(view) || self.is_connect_settled(view))
+        {
             self.is_over = true;
             return self.conclude(view, seconds);
         }
         if SILENCE < self.last_output.elapsed() {
-            let awaited: Vec<String> = awaited.into_iter().flatten().collect();
+            let of_connect = view.workers.iter().map(readiness).chain(view.connectors.iter().map(readiness));
+            let of_connect = of_connect.filter(|(word, _)| word != WORKERS_NOT_READY).map(|(_, why)| why);
+            let awaited: Vec<String> = awaited.into_iter().chain(of_connect).flatten().collect();
             self.last_output = Instant::now();
             print_error(&format!("  … {}", awaited.join("; ")));
         }
+    }
+
+    /// Returns whether all workers and connectors have become ready or failed.
+    fn is_connect_settled(&self, view: &View) -> bool {
+        let is_failing = |name: &String| self.failing_since.get(name).is_some_and(|(_, is_reported)| *is_reported);
+        let are_ready = view.workers.iter().all(|workers| readiness(workers).0 == "Ready");
+        let are_workers_settled = view.workers.iter().all(|workers| is_settled(&readiness(workers).0));
+        let are_connectors_settled = view.connectors.iter().all(|connector| is_settled(&readiness(connector).0));
+        view.nodes.iter().any(|node| node.roles == ["worker"] && is_failing(&node.name))
+            || (are_workers_settled && (!are_ready || are_connectors_settled))
     }
 
     /// Reports the failures and warnings that result from edits to the manifests.
     fn report_changes(&mut self, view: &View) {
         let present = [failures(view), clusters::warnings(view)].concat();
         // Forget resolved problems, so that they are reported if they recur.
-        self.lines.retain(|line| present.contains(line));
+        let activities = view.nodes.iter().filter_map(|node| Some(activity_line(&node.name, node.activity.as_ref()?)));
+        let activities: Vec<String> = activities.collect();
+        self.lines.retain(|line| present.contains(line) || activities.contains(line));
         present.iter().for_each(|line| self.once(line, line));
     }
 
@@ -235,9 +257,13 @@ impl Reporter {
     }
 
     fn conclude(&mut self, view: &View, seconds: f64) {
-        for kafka in view.kafkas.iter().filter(|kafka| readiness(kafka).0 == "Ready") {
+        for kafka in view.kafkas.iter().filter(|kafka| readiness(*kafka).0 == "Ready") {
             print_line(&format!("{} is ready after {seconds:.1} s", kafka.name()));
             addresses(kafka).iter().for_each(|address| print_line(&format!("  {address}")));
+        }
+        for workers in view.workers.iter().filter(|workers| readiness(*workers).0 == "Ready") {
+            print_line(&format!("{} is ready after {seconds:.1} s", workers.name()));
+            workers.status["url"].as_str().into_iter().for_each(|url| print_line(&format!("  {url}")));
         }
         let warnings = clusters::warnings(view);
         let count = warnings.len() + view.complaints.len();
@@ -247,7 +273,7 @@ impl Reporter {
             let noun = if count == 1 { "warning" } else { "warnings" };
             print_line(&format!("  {count} {noun} about the manifests: `ottla status` shows them"));
         }
-        if is_ready(view) {
+        if is_ready(view) && !view.kafkas.is_empty() {
             let topic = view.topics.first().map_or("TOPIC", |topic| topic.name());
             print_line(&format!(
                 "\nTry next:\n  ottla produce {topic}     type lines, end with Ctrl-D\n  ottla consume {topic}     read them\n  \
@@ -259,11 +285,20 @@ impl Reporter {
 
 /// Returns whether a state is final rather than transitional.
 fn is_settled(word: &str) -> bool {
-    !["Pending", "Creating", "Updating"].contains(&word)
+    !["Pending", "Creating", "Updating", WORKERS_NOT_READY].contains(&word)
 }
 
 fn is_ready(view: &View) -> bool {
     view.kafkas.iter().all(|kafka| readiness(kafka).0 == "Ready")
+}
+
+fn is_connect_ready(view: &View) -> bool {
+    let mut states = view.workers.iter().map(readiness).chain(view.connectors.iter().map(readiness));
+    states.all(|(word, _)| word == "Ready")
+}
+
+fn activity_line(node: &str, activity: &str) -> String {
+    format!("  … {node}: {activity}")
 }
 
 /// Returns the problems that do not resolve by themselves.
@@ -275,8 +310,10 @@ fn failures(view: &View) -> Vec<String> {
     let are_sources_ready = is_ready(view) && view.users.iter().all(|user| readiness(user).0 == "Ready");
     let of_accesses =
         view.accesses.iter().filter(|_| are_sources_ready).map(|access| (access.name(), readiness(access)));
-    let unready =
-        of_kafkas.chain(of_topics).chain(of_users).chain(of_accesses).filter(|(_, (word, _))| is_settled(word));
+    let of_workers = view.workers.iter().map(|workers| (workers.name(), readiness(workers)));
+    let of_connectors = view.connectors.iter().map(|connector| (connector.name(), readiness(connector)));
+    let all = of_kafkas.chain(of_topics).chain(of_users).chain(of_accesses).chain(of_workers).chain(of_connectors);
+    let unready = all.filter(|(_, (word, _))| is_settled(word));
     let unready = unready.filter_map(|(name, (word, why))| Some(format!("{name} is not ready ({word}): {}", why?)));
     unready.chain(view.complaints.iter().cloned()).collect()
 }

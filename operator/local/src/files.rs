@@ -57,7 +57,7 @@ pub(crate) fn remove_folder(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Returns the last `count` non-empty lines within the last 8 KiB of a file.
+/// Returns the last `count` non-empty lines within the last 8 KiB of a file, without the frames of Java's stack traces.
 pub(crate) fn last_lines(path: &Path, count: usize) -> Vec<String> {
     use std::io::{Read, Seek, SeekFrom};
     const BYTES_MAX: u64 = 8 * 1024;
@@ -70,6 +70,6 @@ pub(crate) fn last_lines(path: &Path, count: usize) -> Vec<String> {
         Ok::<_, io::Error>(String::from_utf8_lossy(&bytes).into_owned())
     };
     let text = read().unwrap_or_default();
-    let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
+    let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('\t')).collect();
     lines[lines.len().saturating_sub(count)..].iter().map(|line| (*line).to_owned()).collect()
 }

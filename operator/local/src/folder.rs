@@ -16,7 +16,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::files;
+use crate::localize::MOUNTS;
 use crate::state::State;
+use crate::supervisor::WORKERS;
 
 /// The state that the next run continues from.
 const STATE: &str = "state.json";
@@ -211,7 +213,7 @@ pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
                 files::remove_folder(&volume).map_err(refused(&volume))?;
             }
         }
-        for part in ["nodes", "users", "bindings"] {
+        for part in ["nodes", "users", "bindings", WORKERS, MOUNTS] {
             files::remove_folder(&place.join(part)).map_err(refused(&place))?;
         }
         kept.extend(of_namespace);

@@ -2,16 +2,20 @@
 //!
 //! The plans come from `ottla-plan`, so clusters are created, changed and restarted by the same rules as under the
 //! operator. This crate takes the role of Kubernetes: it stores the objects, creates folders for claims, and keeps
-//! nodes running. Each node's files and options come from an [`ottla_plan::WantedNode`].
+//! nodes running. Each node's files and options come from an [`ottla_plan::WantedNode`], and each Connect worker's
+//! from an [`ottla_connect_plan::WantedWorker`].
 //!
 //! Reading order: [`supervisor`] is the main loop; [`manifests`] is the input; `state` and `objects` are the persistent
-//! state; `process` runs a node; `topics` and `users` reconcile those resources; [`client_files`] and `bindings` write
+//! state; `process` runs a node or a worker; `topics`, `users` and `connectors` reconcile those resources; `localize`
+//! translates addresses and paths for workers; [`client_files`] and `bindings` write
 //! client credentials; [`folder`] is the layout on disk; [`view`] is the output for other commands.
 
 mod bindings;
 pub mod client_files;
+mod connectors;
 mod files;
 pub mod folder;
+mod localize;
 pub mod manifests;
 mod objects;
 mod ports;

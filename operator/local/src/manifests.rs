@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use ottla_crds::manifest::{DEFAULT_NAMESPACE, documents};
-use ottla_crds::{Kafka, KafkaAccess, KafkaNodePool, KafkaTopic, KafkaUser, Kind};
+use ottla_crds::{Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaTopic, KafkaUser, Kind, WorkerResource};
 use ottla_plan::{Object, ObjectKind, names};
 use serde_json::Value;
 
@@ -23,6 +23,10 @@ pub struct Manifests {
     pub users: Vec<KafkaUser>,
     /// The KafkaAccess resources.
     pub accesses: Vec<KafkaAccess>,
+    /// The resources that run Connect workers.
+    pub workers: Vec<WorkerResource>,
+    /// The KafkaConnectors.
+    pub connectors: Vec<KafkaConnector>,
     /// Secrets and ConfigMaps, with their namespaces.
     pub objects: Vec<(String, Object)>,
     /// A message for each resource whose kind is ignored without Kubernetes.
@@ -88,7 +92,7 @@ pub enum ManifestError {
         resource: String,
     },
     /// There is nothing to run.
-    #[error("there is no Kafka resource in {paths}")]
+    #[error("there is no Kafka resource in {paths}, and no KafkaConnect or KafkaMirrorMaker2")]
     Empty {
         /// The files and folders.
         paths: String,
@@ -138,7 +142,7 @@ pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
             manifests.take(&kind, &resource, document).map_err(|error| invalid(error.to_string()))?;
         }
     }
-    if manifests.kafkas.is_empty() {
+    if manifests.kafkas.is_empty() && manifests.workers.is_empty() {
         let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
         return Err(ManifestError::Empty { paths: paths.join(", ") });
     }
@@ -157,6 +161,10 @@ impl Manifests {
             }
             "KafkaUser" => self.users.push(serde_json::from_value(document)?),
             "KafkaAccess" => self.accesses.push(serde_json::from_value(document)?),
+            "KafkaConnector" => self.connectors.push(serde_json::from_value(document)?),
+            _ if Kind::WORKERS.iter().any(|one| one.name() == kind) => {
+                self.workers.push(serde_json::from_value(document)?);
+            }
             "Namespace" => {}
             _ => self.unserved.push(format!("{resource}: ignored, because this kind needs Kubernetes")),
         }

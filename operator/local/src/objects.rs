@@ -87,6 +87,23 @@ impl Objects {
         }
     }
 
+    /// Sets one entry of a ConfigMap, which is created if it does not exist.
+    pub(crate) fn set_entry(
+        &mut self,
+        home: &str,
+        name: &str,
+        entry: &str,
+        text: &str,
+    ) -> Result<(), random::Unavailable> {
+        let key = ObjectKind::ConfigMap.named(name);
+        if !self.0.contains_key(&key) {
+            let metadata = json!({"name": name, "namespace": home});
+            self.create(key.clone(), json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}))?;
+        }
+        self.update(&key, |own| merge(own, &json!({"data": {entry: text}})));
+        Ok(())
+    }
+
     /// Marks an object as being deleted.
     pub(crate) fn terminate(&mut self, key: &ObjectKey) {
         // Only the presence of the timestamp matters.

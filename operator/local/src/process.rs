@@ -1,13 +1,16 @@
-//! Runs a node as a process: writes its files, formats its disks, starts it, probes it, and restarts it until it is
-//! stopped.
+//! Runs a node or a Connect worker as a process: writes its files, prepares it, starts it, probes it, and restarts it
+//! until it is stopped.
 //!
 //! A node stops when its standard input closes, so it never outlives this program, even if this program is killed.
+
+mod worker;
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_connect_plan::WantedWorker;
 use ottla_plan::{Liveness, NodeState, WantedNode};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -29,6 +32,10 @@ const STOP_MAX: Duration = Duration::from_secs(30);
 /// The initial restart delay. It doubles with each restart, and is reset once the node has been ready.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// Apache's worker takes up to 10 seconds to report on its health, and reports none while its brokers restart.
+const WORKER_LIVENESS: Liveness = Liveness { period_s: 10, timeout_s: 15, failures_max: 6 };
+/// The interval between readiness probes of a worker that is not ready. Each costs a starting JVM some time.
+const WHILE_WORKER_STARTS: Duration = Duration::from_millis(100);
 /// The name of a node's log file.
 const LOG: &str = "log";
 /// A larger log is rotated at the next start.
@@ -41,14 +48,64 @@ pub struct Program {
     pub path: PathBuf,
     /// The arguments that make it run as a broker.
     pub arguments: Vec<String>,
+    /// The arguments that make it run as `ottla-connect`.
+    pub worker_arguments: Vec<String>,
 }
 
 /// The inputs of a process, which may change while it runs.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Recipe {
-    pub(crate) node: WantedNode,
-    /// The node's rack, which may be empty at first; `None` if the node needs no rack.
-    pub(crate) rack: Option<String>,
+pub(crate) enum Recipe {
+    Node {
+        node: Box<WantedNode>,
+        /// The node's rack, which may be empty at first; `None` if the node needs no rack.
+        rack: Option<String>,
+    },
+    Worker(Box<WantedWorker>),
+}
+
+/// How a process is probed.
+struct Probes {
+    address: String,
+    readiness_path: &'static str,
+    readiness_timeout: Duration,
+    /// The interval between readiness probes while the process is not ready.
+    while_starting: Duration,
+    liveness_path: &'static str,
+    liveness: Liveness,
+}
+
+impl Recipe {
+    fn probes(&self) -> Probes {
+        match self {
+            Recipe::Node { node, .. } => Probes {
+                address: node.health.clone(),
+                readiness_path: "/readyz",
+                readiness_timeout: WHILE_READY,
+                while_starting: WHILE_STARTING,
+                liveness_path: "/healthz",
+                liveness: node.liveness,
+            },
+            Recipe::Worker(worker) => Probes {
+                address: worker.address.clone(),
+                readiness_path: "/health",
+                readiness_timeout: Duration::from_secs(WORKER_LIVENESS.timeout_s),
+                while_starting: WHILE_WORKER_STARTS,
+                liveness_path: "/health",
+                liveness: WORKER_LIVENESS,
+            },
+        }
+    }
+
+    /// Writes the files that the process reads.
+    fn write_files(&self, folder: &Path, previous: Option<&Recipe>) -> std::io::Result<()> {
+        match (self, previous) {
+            (Recipe::Node { node, rack }, _) => write_node_files(folder, node, rack.as_deref()),
+            (Recipe::Worker(worker), Some(Recipe::Worker(previous))) => {
+                worker::write_files(folder, worker, Some(previous))
+            }
+            (Recipe::Worker(worker), _) => worker::write_files(folder, worker, None),
+        }
+    }
 }
 
 /// A node's process, from its start until it has stopped.
@@ -57,6 +114,7 @@ pub(crate) struct Process {
     recipe: watch::Sender<Recipe>,
     folder: PathBuf,
     node_state: watch::Receiver<NodeState>,
+    phase: watch::Receiver<Phase>,
     stop: Option<oneshot::Sender<Stop>>,
     task: JoinHandle<()>,
 }
@@ -66,22 +124,23 @@ impl Process {
     pub(crate) fn start(program: Program, folder: PathBuf, recipe: Recipe, changed: Arc<Notify>) -> Process {
         let (recipe, recipes) = watch::channel(recipe);
         let (node_states, node_state) = watch::channel(NodeState { since: now(), ..NodeState::default() });
+        let (phases, phase) = watch::channel(Phase::Running);
         let (stop, stopped) = oneshot::channel();
         let runner =
-            NodeRunner { program, folder: folder.clone(), recipes, node_states, changed: Arc::clone(&changed) };
+            NodeRunner { program, folder: folder.clone(), recipes, node_states, phases, changed: Arc::clone(&changed) };
         let task = tokio::spawn(async move {
             runner.keep(stopped).await;
             // Wake the supervisor, so that it cleans up after the node.
             changed.notify_one();
         });
-        Process { recipe, folder, node_state, stop: Some(stop), task }
+        Process { recipe, folder, node_state, phase, stop: Some(stop), task }
     }
 
     /// Updates the files of a running node. The node reloads certificates by itself, and reads everything else at its
     /// next start.
     pub(crate) fn update(&self, recipe: Recipe) -> std::io::Result<()> {
         if *self.recipe.borrow() != recipe {
-            write_files(&self.folder, &recipe)?;
+            recipe.write_files(&self.folder, Some(&self.recipe.borrow()))?;
             self.recipe.send_replace(recipe);
         }
         Ok(())
@@ -114,6 +173,31 @@ impl Process {
     pub(crate) fn node_state(&self) -> NodeState {
         self.node_state.borrow().clone()
     }
+
+    /// Returns the phase of the current attempt to run the process.
+    pub(crate) fn phase(&self) -> Phase {
+        *self.phase.borrow()
+    }
+
+    /// Returns the address at which the process is probed.
+    pub(crate) fn health(&self) -> String {
+        self.recipe.borrow().probes().address
+    }
+
+    /// Returns whether the process is a Connect worker.
+    pub(crate) fn is_worker(&self) -> bool {
+        matches!(*self.recipe.borrow(), Recipe::Worker(_))
+    }
+}
+
+/// The phase of an attempt to run a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// This lengthy step precedes the start.
+    Preparing(&'static str),
+    Running,
+    /// The process has ended, and the next attempt begins after a delay.
+    BackingOff,
 }
 
 /// How a node stops.
@@ -131,6 +215,7 @@ struct NodeRunner {
     folder: PathBuf,
     recipes: watch::Receiver<Recipe>,
     node_states: watch::Sender<NodeState>,
+    phases: watch::Sender<Phase>,
     changed: Arc<Notify>,
 }
 
@@ -152,7 +237,8 @@ impl NodeRunner {
             if self.node_states.borrow().is_ready {
                 pause = PAUSE_MIN;
             }
-            tracing::debug!("{}: {trouble}", self.recipes.borrow().node.pod);
+            tracing::debug!("{}: {trouble}", self.folder.file_name().unwrap_or_default().display());
+            self.enter(Phase::BackingOff);
             self.show(|node_state| (node_state.is_ready, node_state.trouble) = (false, Some(trouble)));
             tokio::select! {
                 _ = &mut stopped => return,
@@ -163,29 +249,26 @@ impl NodeRunner {
 
     /// Starts the node once and supervises it until it ends.
     async fn run(&self, stopped: &mut oneshot::Receiver<Stop>) -> std::io::Result<End> {
-        // Clear the error of the previous attempt.
-        self.show(|node_state| node_state.trouble = None);
+        self.enter(Phase::Running);
         let recipe = self.recipes.borrow().clone();
-        write_files(&self.folder, &recipe)?;
-        for volume in &recipe.node.volumes {
-            files::create_folder(Path::new(&volume.folder))?;
+        // A worker may take a minute to fail again, so the error of its previous attempt stays until it is ready.
+        if matches!(recipe, Recipe::Node { .. }) {
+            self.show(|node_state| node_state.trouble = None);
         }
-        let log = self.folder.join(LOG);
-        let config = self.folder.join("server.properties");
-        let mut format = self.command(&log)?;
-        format.arg("format").arg("--config").arg(&config).args(&recipe.node.format).stdin(Stdio::null());
-        let formatted = format.status().await?;
-        if !formatted.success() {
-            return Ok(End::Trouble(self.describe("its disks could not be formatted", &log)));
-        }
-        self.show(|node_state| node_state.is_formatted = true);
-        let mut command = self.command(&log)?;
-        command.arg("--config").arg(&config).args(["--metrics", &recipe.node.health, "--stop-with-stdin"]);
-        if recipe.rack.is_some() {
-            command.arg("--rack-file").arg(self.folder.join("rack"));
-        }
-        let mut child =
-            command.args(&recipe.node.options).envs(&recipe.node.environment).stdin(Stdio::piped()).spawn()?;
+        recipe.write_files(&self.folder, None)?;
+        let (log, probes) = (self.folder.join(LOG), recipe.probes());
+        let prepared = match &recipe {
+            Recipe::Node { node, rack } => self.prepare_node(node, rack.is_some(), &log).await?,
+            // Unlike the formatting of a disk, a download may take minutes and can be interrupted.
+            Recipe::Worker(worker) => tokio::select! {
+                _ = &mut *stopped => return Ok(End::Stopped),
+                prepared = self.prepare_worker(worker, &log) => prepared?,
+            },
+        };
+        let mut child = match prepared {
+            Ok(mut command) => command.stdin(Stdio::piped()).spawn()?,
+            Err(trouble) => return Ok(End::Trouble(trouble)),
+        };
         // `Child::wait` would close standard input, which stops the node.
         let input = child.stdin.take();
         tokio::select! {
@@ -200,38 +283,74 @@ impl NodeRunner {
                 }
                 Ok(End::Stopped)
             }
-            ended = child.wait() => Ok(End::Trouble(self.describe(&format!("it exited with {}", ended?), &log))),
-            () = self.watch(&recipe.node.health, recipe.node.liveness) => {
+            ended = child.wait() => {
+                let what = format!("it exited with {}", ended?);
+                Ok(End::Trouble(match &recipe {
+                    Recipe::Node { .. } => self.describe(&what, &log),
+                    Recipe::Worker(_) => self.describe_worker(&what, &log),
+                }))
+            }
+            never = self.report_if_stuck(&recipe, &log) => match never {},
+            () = self.watch(&probes) => {
                 child.kill().await?;
                 Ok(End::Trouble("it failed its liveness probe and was killed".to_owned()))
             }
         }
     }
 
-    fn command(&self, log: &Path) -> std::io::Result<Command> {
+    /// Formats the disks of a node. Returns the command that runs it, or why it cannot run.
+    async fn prepare_node(
+        &self,
+        node: &WantedNode,
+        has_rack: bool,
+        log: &Path,
+    ) -> std::io::Result<Result<Command, String>> {
+        for volume in &node.volumes {
+            files::create_folder(Path::new(&volume.folder))?;
+        }
+        let config = self.folder.join("server.properties");
+        let mut format = self.command(&self.program.arguments, log)?;
+        format.arg("format").arg("--config").arg(&config).args(&node.format).stdin(Stdio::null());
+        let formatted = format.status().await?;
+        if !formatted.success() {
+            return Ok(Err(self.describe("its disks could not be formatted", log)));
+        }
+        self.show(|node_state| node_state.is_formatted = true);
+        let mut command = self.command(&self.program.arguments, log)?;
+        command.arg("--config").arg(&config).args(["--metrics", &node.health, "--stop-with-stdin"]);
+        if has_rack {
+            command.arg("--rack-file").arg(self.folder.join("rack"));
+        }
+        command.args(&node.options).envs(&node.environment);
+        Ok(Ok(command))
+    }
+
+    fn command(&self, arguments: &[String], log: &Path) -> std::io::Result<Command> {
         let mut command = Command::new(&self.program.path);
         let output = files::append(log, LOG_BYTES_MAX)?;
-        command.args(&self.program.arguments).stdout(output.try_clone()?).stderr(output).kill_on_drop(true);
+        command.args(arguments).stdout(output.try_clone()?).stderr(output).kill_on_drop(true);
         // Keep signals from the terminal, such as Ctrl-C, away from the node.
         command.process_group(0);
         Ok(command)
     }
 
     /// Probes the node's readiness and liveness. Returns once the node is considered dead.
-    async fn watch(&self, health: &str, liveness: Liveness) {
+    async fn watch(&self, probes: &Probes) {
+        let (health, liveness) = (probes.address.as_str(), probes.liveness);
         let (mut refusals, mut is_alive, mut silences) = (0, false, 0);
         let mut next_liveness_probe = Instant::now();
         loop {
-            let is_ready = is_healthy(health, "/readyz", WHILE_READY).await;
+            let is_ready = is_healthy(health, probes.readiness_path, probes.readiness_timeout).await;
             refusals = if is_ready { 0 } else { refusals + 1 };
             let was_ready = self.node_states.borrow().is_ready;
             let is_ready = is_ready || (was_ready && refusals < FAILURES_MAX);
             if is_ready != was_ready {
-                self.show(|node_state| node_state.is_ready = is_ready);
+                self.show(|node_state| (node_state.is_ready, node_state.trouble) = (is_ready, None));
             }
             if next_liveness_probe <= Instant::now() {
                 next_liveness_probe = Instant::now() + Duration::from_secs(liveness.period_s);
-                let is_healthy = is_healthy(health, "/healthz", Duration::from_secs(liveness.timeout_s)).await;
+                let is_healthy =
+                    is_healthy(health, probes.liveness_path, Duration::from_secs(liveness.timeout_s)).await;
                 // Until its first successful probe, the node may still be loading its logs.
                 is_alive |= is_healthy;
                 silences = if is_healthy || !is_alive { 0 } else { silences + 1 };
@@ -239,8 +358,13 @@ impl NodeRunner {
                     return;
                 }
             }
-            sleep(if is_ready { WHILE_READY } else { WHILE_STARTING }).await;
+            sleep(if is_ready { WHILE_READY } else { probes.while_starting }).await;
         }
+    }
+
+    fn enter(&self, phase: Phase) {
+        self.phases.send_replace(phase);
+        self.changed.notify_one();
     }
 
     fn show(&self, change: impl FnOnce(&mut NodeState)) {
@@ -260,17 +384,16 @@ impl NodeRunner {
     }
 }
 
-/// Writes the files that a node reads.
-fn write_files(folder: &Path, recipe: &Recipe) -> std::io::Result<()> {
-    let certificates = Path::new(&recipe.node.certificates_folder);
+fn write_node_files(folder: &Path, node: &WantedNode, rack: Option<&str>) -> std::io::Result<()> {
+    let certificates = Path::new(&node.certificates_folder);
     files::create_folder(certificates)?;
-    for (name, content) in &recipe.node.certificates {
+    for (name, content) in &node.certificates {
         files::write(&certificates.join(name), &content.0)?;
     }
-    if let Some(rack) = &recipe.rack {
+    if let Some(rack) = rack {
         files::write(&folder.join("rack"), rack.as_bytes())?;
     }
-    files::write(&folder.join("server.properties"), recipe.node.configuration.as_bytes())
+    files::write(&folder.join("server.properties"), node.configuration.as_bytes())
 }
 
 /// Returns whether the node's HTTP endpoint responds with 200 OK.
@@ -302,10 +425,11 @@ mod tests {
             "health": health, "liveness": liveness, "rack_label": null, "document": {},
         });
         NodeRunner {
-            program: Program { path: PathBuf::new(), arguments: Vec::new() },
+            program: Program { path: PathBuf::new(), arguments: Vec::new(), worker_arguments: Vec::new() },
             folder: PathBuf::new(),
-            recipes: watch::channel(Recipe { node: serde_json::from_value(node).unwrap(), rack: None }).1,
+            recipes: watch::channel(Recipe::Node { node: serde_json::from_value(node).unwrap(), rack: None }).1,
             node_states: watch::channel(NodeState::default()).0,
+            phases: watch::channel(Phase::Running).0,
             changed: Arc::default(),
         }
     }
@@ -329,10 +453,11 @@ mod tests {
         let health = listener.local_addr().unwrap().to_string();
         let liveness = Liveness { period_s: 0, timeout_s: 60, failures_max: 2 };
         let keeper = keeper(&health, liveness);
+        let probes = keeper.recipes.borrow().probes();
         // The node starts slowly, recovers from one failure, and then fails twice.
         let mut statuses = [503, 503, 200, 503, 200, 503, 503].into_iter();
         tokio::select! {
-            () = keeper.watch(&health, liveness) => {}
+            () = keeper.watch(&probes) => {}
             () = answer_probes(&listener, &mut statuses) => panic!("the node still counts as alive"),
         }
         assert_eq!(statuses.len(), 0, "the node was given up too early");

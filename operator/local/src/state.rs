@@ -3,7 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use ottla_crds::{CustomResource, resource::Marker};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_connect_plan::WantedWorker;
+use ottla_connect_plan::connector::still_answered;
+use ottla_crds::{CustomResource, WorkerResource, resource::Marker};
+use ottla_plan::names::Keys;
 use ottla_plan::platform::Socket;
 use ottla_plan::{Object, ObjectKey, ObjectKind, WantedNode, World, names, world};
 use serde::{Deserialize, Serialize};
@@ -27,6 +31,9 @@ pub(crate) struct Namespace {
     /// The nodes that should run. Missing ones are recreated until a plan removes them, even while their Kafka resource
     /// is paused or invalid, and across restarts of this program.
     pub(crate) nodes: BTreeMap<String, WantedNode>,
+    /// The Connect workers that should run, under the same rules.
+    #[serde(default)]
+    pub(crate) workers: BTreeMap<String, WantedWorker>,
     ports: Vec<(String, u16, u16)>,
 }
 
@@ -36,23 +43,59 @@ struct Record {
     generation: i64,
     spec: Value,
     status: Value,
+    /// The annotations whose requests were carried out. They are still in the file, where nobody but the user writes.
+    #[serde(default, skip_serializing_if = "Keys::is_empty")]
+    answered: Keys,
+}
+
+/// A resource of any kind.
+pub(crate) trait Resource {
+    /// Returns its key in the state, its metadata, its spec and its status.
+    fn parts(&mut self) -> (String, &mut ObjectMeta, &Value, &mut Value);
+}
+
+impl<K: Marker> Resource for CustomResource<K> {
+    fn parts(&mut self) -> (String, &mut ObjectMeta, &Value, &mut Value) {
+        (key(K::NAME, self.namespace(), self.name()), &mut self.metadata, &self.spec, &mut self.status)
+    }
+}
+
+impl Resource for WorkerResource {
+    fn parts(&mut self) -> (String, &mut ObjectMeta, &Value, &mut Value) {
+        (key(self.kind.name(), self.namespace(), self.name()), &mut self.metadata, &self.spec, &mut self.status)
+    }
 }
 
 impl State {
-    /// Adds the uid, generation and status to a resource that was read from a file, as an API server would.
-    pub(crate) fn identify<K: Marker>(&mut self, resource: &mut CustomResource<K>) -> Result<(), random::Unavailable> {
-        let record = self.resources.entry(key(resource)).or_default();
+    /// Adds the uid, generation and status to a resource that was read from a file, as an API server would, and
+    /// removes the annotations that were answered.
+    pub(crate) fn identify(&mut self, resource: &mut impl Resource) -> Result<(), random::Unavailable> {
+        let (key, metadata, spec, status) = resource.parts();
+        let record = self.resources.entry(key).or_default();
         if record.uid.is_empty() {
             record.uid = random::uid()?;
         }
-        if record.generation == 0 || record.spec != resource.spec {
+        if record.generation == 0 || record.spec != *spec {
             record.generation += 1;
-            record.spec = resource.spec.clone();
+            record.spec = spec.clone();
         }
-        resource.metadata.uid = Some(record.uid.clone());
-        resource.metadata.generation = Some(record.generation);
-        resource.status = record.status.clone();
+        metadata.uid = Some(record.uid.clone());
+        metadata.generation = Some(record.generation);
+        *status = record.status.clone();
+        record.answered = still_answered(&record.answered, &metadata.annotations.clone().unwrap_or_default());
+        metadata.annotations.iter_mut().for_each(|all| all.retain(|key, _| !record.answered.contains_key(key)));
         Ok(())
+    }
+
+    /// Removes annotations whose requests were carried out, unless they have changed since.
+    pub(crate) fn answer(&mut self, resource: &mut impl Resource, answered: &[(String, String)]) {
+        let (key, metadata, ..) = resource.parts();
+        let Some((record, annotations)) = self.resources.get_mut(&key).zip(metadata.annotations.as_mut()) else {
+            return;
+        };
+        let answered = still_answered(&answered.iter().cloned().collect(), annotations);
+        annotations.retain(|key, _| !answered.contains_key(key));
+        record.answered.extend(answered);
     }
 
     /// Imports the Secrets and ConfigMaps of the manifests, each with its namespace, and removes those that are no
@@ -70,11 +113,12 @@ impl State {
     }
 
     /// Writes the status of a resource.
-    pub(crate) fn report<K: Marker>(&mut self, resource: &mut CustomResource<K>, status: Value) {
-        if let Some(record) = self.resources.get_mut(&key(resource)) {
+    pub(crate) fn report(&mut self, resource: &mut impl Resource, status: Value) {
+        let (key, .., present) = resource.parts();
+        if let Some(record) = self.resources.get_mut(&key) {
             record.status = status.clone();
         }
-        resource.status = status;
+        *present = status;
     }
 
     /// Returns an object of a namespace.
@@ -84,7 +128,7 @@ impl State {
 
     /// Forgets a resource.
     pub(crate) fn forget(&mut self, kind: &str, namespace: &str, name: &str) {
-        self.resources.remove(&format!("{kind} {namespace}/{name}"));
+        self.resources.remove(&key(kind, namespace, name));
     }
 
     /// Forgets all resources.
@@ -122,7 +166,7 @@ impl Namespace {
         let kept = claims.filter(|claim| world::annotation(&claim.body, names::DELETE_CLAIM) != Some("true"));
         let kept: Vec<String> = kept.map(|claim| claim.key.name).collect();
         self.objects.retain(|key| key.kind == ObjectKind::PersistentVolumeClaim && kept.contains(&key.name));
-        (self.nodes, self.ports) = (BTreeMap::new(), Vec::new());
+        (self.nodes, self.workers, self.ports) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         kept
     }
 
@@ -134,8 +178,8 @@ impl Namespace {
     }
 }
 
-fn key<K: Marker>(resource: &CustomResource<K>) -> String {
-    format!("{} {}/{}", K::NAME, resource.namespace(), resource.name())
+fn key(kind: &str, namespace: &str, name: &str) -> String {
+    format!("{kind} {namespace}/{name}")
 }
 
 #[cfg(test)]

@@ -1,9 +1,13 @@
 //! The main loop of `ottla up`: carries out the operator's plans, with this program in place of Kubernetes.
 //!
-//! A pass plans each Kafka resource, carries out the plan, and starts or stops nodes accordingly. The next pass begins
-//! when a node or a file changes, or at the time that a plan requested.
+//! A pass plans each Kafka resource and each resource with Connect workers, carries out the plan, and starts or stops
+//! processes accordingly. The next pass begins when a process or a file changes, or at the time that a plan requested.
+//! Between passes, the results of the connectors' jobs are recorded.
 
+mod connectors;
 mod nodes;
+mod view;
+mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -15,19 +19,21 @@ use ottla_crds::Kafka;
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Action, Answer, ObjectKind, Plan, Progress, Question, Settings, names, plan_kafka, world};
+use ottla_plan::{Action, Answer, ObjectKind, Plan, Progress, Question, Settings, World, names, plan_kafka, world};
 use serde_json::Value;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use self::connectors::Group;
 use self::nodes::refused;
+pub(crate) use self::workers::WORKERS;
+use crate::connectors::{Jobs, Key};
 use crate::folder::{Folder, FolderError};
 use crate::manifests::{self, ManifestError, Manifests};
 use crate::process::{Process, Program, Stop};
 use crate::state::{Namespace, State};
 use crate::topics::{self, Topics};
 use crate::users::{self, Users};
-use crate::view::{Node, View};
 use crate::{bindings, now, ports, random};
 
 /// How often the manifests are polled for changes.
@@ -75,7 +81,7 @@ pub enum LocalError {
     #[error(transparent)]
     Keys(#[from] CryptoError),
     /// A plan keeps asking questions, which is a bug.
-    #[error("the plan for Kafka {0} still has questions after {ROUNDS_MAX} rounds; please report this")]
+    #[error("the plan for {0} still has questions after {ROUNDS_MAX} rounds; please report this")]
     Questions(String),
 }
 
@@ -91,6 +97,8 @@ struct Supervisor {
     processes: BTreeMap<NodeKey, Process>,
     topics: Topics,
     users: Users,
+    groups: BTreeMap<Key, Group>,
+    jobs: Jobs,
     changed: Arc<Notify>,
     /// Why the current files cannot be used.
     complaint: Option<String>,
@@ -117,6 +125,8 @@ pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()
         processes: BTreeMap::new(),
         topics: Topics::default(),
         users: Users::default(),
+        groups: BTreeMap::new(),
+        jobs: Jobs::default(),
         changed: Arc::new(Notify::new()),
         complaint: None,
         failures: Vec::new(),
@@ -164,21 +174,13 @@ impl Supervisor {
 
     /// Adopts newly read manifests.
     fn take(&mut self, mut manifests: Manifests) -> Result<(), LocalError> {
-        for kafka in &mut manifests.kafkas {
-            self.state.identify(kafka)?;
-        }
-        for pool in &mut manifests.pools {
-            self.state.identify(pool)?;
-        }
-        for topic in &mut manifests.topics {
-            self.state.identify(topic)?;
-        }
-        for user in &mut manifests.users {
-            self.state.identify(user)?;
-        }
-        for access in &mut manifests.accesses {
-            self.state.identify(access)?;
-        }
+        manifests.kafkas.iter_mut().try_for_each(|kafka| self.state.identify(kafka))?;
+        manifests.pools.iter_mut().try_for_each(|pool| self.state.identify(pool))?;
+        manifests.topics.iter_mut().try_for_each(|topic| self.state.identify(topic))?;
+        manifests.users.iter_mut().try_for_each(|user| self.state.identify(user))?;
+        manifests.accesses.iter_mut().try_for_each(|access| self.state.identify(access))?;
+        manifests.workers.iter_mut().try_for_each(|workers| self.state.identify(workers))?;
+        manifests.connectors.iter_mut().try_for_each(|connector| self.state.identify(connector))?;
         self.state.import(&manifests.objects)?;
         topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
         self.topics.make_due();
@@ -215,15 +217,23 @@ impl Supervisor {
             };
             passes = if next.is_zero() { passes + 1 } else { 0 };
             let deadline = Instant::now() + if PASSES_MAX < passes { RETRY } else { next };
-            if let Err(error) = self.folder.show(&self.view()) {
-                tracing::warn!("{error}");
-            }
+            self.show();
+            let mut next_poll = Instant::now() + POLL_INTERVAL;
             loop {
                 tokio::select! {
                     () = &mut stop => return,
                     () = self.changed.notified() => break,
                     () = sleep_until(deadline) => break,
-                    () = sleep(POLL_INTERVAL) => {
+                    finished = self.jobs.finished(&self.manifests) => {
+                        self.record_jobs(finished);
+                        if self.folder.save(&self.state).is_err() {
+                            // The next pass reports the error.
+                            break;
+                        }
+                        self.show();
+                    }
+                    () = sleep_until(next_poll) => {
+                        next_poll = Instant::now() + POLL_INTERVAL;
                         if !self.folder.exists() {
                             return tracing::error!("the folder {} was removed; stopping all nodes", self.folder.path().display());
                         }
@@ -267,6 +277,7 @@ impl Supervisor {
             }
         }
         self.stop_removed_clusters();
+        next = next.min(self.pass_workers(&mut failures).await);
         let path = self.folder.path();
         failures.extend(bindings::pass(&mut self.manifests, &mut self.state, path).map_err(refused(path)).err());
         failures.extend(self.folder.save(&self.state).err().map(LocalError::from));
@@ -280,20 +291,7 @@ impl Supervisor {
         let kafka = self.manifests.kafkas[place].clone();
         let home = kafka.namespace().to_owned();
         let mut plan = self.plan(&kafka).await?;
-        let mut progress = Progress::default();
-        for issued in &plan.issued {
-            tracing::debug!("{issued}");
-        }
-        for action in &plan.actions {
-            if !progress.may(&plan.objects, action) {
-                continue;
-            }
-            tracing::debug!(cluster = kafka.name(), "{action}");
-            if let Err(why) = self.execute(&home, action).await? {
-                tracing::warn!(cluster = kafka.name(), "{action}: {why}");
-                progress.failed(action, Some(why));
-            }
-        }
+        let progress = self.execute_plan(&home, kafka.name(), &plan).await?;
         plan.conclude(&kafka, &self.manifests.pools, &progress, now());
         self.state.report(&mut self.manifests.kafkas[place], plan.status.clone());
         for pool in self.manifests.pools.iter_mut().filter(|pool| pool.namespace() == home) {
@@ -326,25 +324,30 @@ impl Supervisor {
     /// Plans until no question is open.
     async fn plan(&mut self, kafka: &Kafka) -> Result<Plan, LocalError> {
         let home = kafka.namespace();
-        let namespace = self.state.namespaces.entry(home.to_owned()).or_default();
-        let folder = self.folder.path().join(home).display().to_string();
-        let mut world = namespace.world();
-        world.platform = Platform::Machine(Machine { host: self.options.host, folder, ports: namespace.ports() });
+        let mut world = self.world(home);
         for _ in 0..ROUNDS_MAX {
             let mut plan = plan_kafka(kafka, &self.manifests.pools, &world, &self.settings, now());
             if plan.questions.is_empty() {
                 return Ok(plan);
             }
             for question in std::mem::take(&mut plan.questions) {
-                let answer = self.answer(kafka, &question).await?;
+                let answer = self.answer(home, &question, constrains_key_algorithm(kafka)).await?;
                 world.learn(question, answer);
             }
         }
-        Err(LocalError::Questions(format!("{home}/{}", kafka.name())))
+        Err(LocalError::Questions(format!("Kafka {home}/{}", kafka.name())))
     }
 
-    async fn answer(&mut self, kafka: &Kafka, question: &Question) -> Result<Answer, LocalError> {
-        let home = kafka.namespace();
+    /// Returns the objects and ports of a namespace.
+    fn world(&mut self, home: &str) -> World {
+        let namespace = self.state.namespaces.entry(home.to_owned()).or_default();
+        let folder = self.folder.path().join(home).display().to_string();
+        let mut world = namespace.world();
+        world.platform = Platform::Machine(Machine { host: self.options.host, folder, ports: namespace.ports() });
+        world
+    }
+
+    async fn answer(&mut self, home: &str, question: &Question, needs_rsa: bool) -> Result<Answer, LocalError> {
         if let Some(answer) = ottla_administration::answer(question).await {
             return Ok(answer);
         }
@@ -356,9 +359,7 @@ impl Supervisor {
                 self.state.namespaces.entry(home.to_owned()).or_default().record_ports(&ports);
                 Answer::Ports(ports)
             }
-            Question::PrivateKey { size: KeySize::Authority | KeySize::Node, .. }
-                if constrains_key_algorithm(kafka) =>
-            {
+            Question::PrivateKey { size: KeySize::Authority | KeySize::Node, .. } if needs_rsa => {
                 let making = tokio::task::spawn_blocking(|| PrivateKey::generate(KeySize::Node));
                 Answer::PrivateKey(making.await.expect("making a key does not panic")?)
             }
@@ -369,6 +370,25 @@ impl Supervisor {
             }
             asked => unreachable!("the world has all objects, and brokers answer the rest: {asked}"),
         })
+    }
+
+    /// Carries out the actions of a plan, except those that depend on a failed one.
+    async fn execute_plan(&mut self, home: &str, cluster: &str, plan: &Plan) -> Result<Progress, LocalError> {
+        let mut progress = Progress::default();
+        for issued in &plan.issued {
+            tracing::debug!("{issued}");
+        }
+        for action in &plan.actions {
+            if !progress.may(&plan.objects, action) {
+                continue;
+            }
+            tracing::debug!(cluster, "{action}");
+            if let Err(why) = self.execute(home, action).await? {
+                tracing::warn!(cluster, "{action}: {why}");
+                progress.failed(action, Some(why));
+            }
+        }
+        Ok(progress)
     }
 
     /// Carries out one action. The inner error is a rejection by the brokers.
@@ -392,45 +412,19 @@ impl Supervisor {
         Ok(Ok(()))
     }
 
-    fn view(&self) -> View {
-        let of_process = |((namespace, name), process): (&NodeKey, &Process)| {
-            let node = self.state.namespaces.get(namespace)?;
-            let body = node.objects.get(&ObjectKind::Pod.named(name))?;
-            let roles = [("controller", names::CONTROLLER_ROLE), ("broker", names::BROKER_ROLE)];
-            let roles = roles.into_iter().filter(|(_, label)| world::label(&body, label) == Some("true"));
-            let node_state = process.node_state();
-            Some(Node {
-                namespace: namespace.clone(),
-                cluster: world::label(&body, names::CLUSTER).unwrap_or_default().to_owned(),
-                name: name.clone(),
-                roles: roles.map(|(role, _)| role.to_owned()).collect(),
-                is_ready: node_state.is_ready,
-                since: node_state.since.0,
-                trouble: node_state.trouble,
-                health: node.nodes.get(name).map(|node| node.health.clone()).unwrap_or_default(),
-                log: process.log().display().to_string(),
-            })
-        };
-        View {
-            process: std::process::id(),
-            kafkas: self.manifests.kafkas.clone(),
-            pools: self.manifests.pools.clone(),
-            topics: self.manifests.topics.clone(),
-            users: self.manifests.users.clone(),
-            accesses: self.manifests.accesses.clone(),
-            nodes: self.processes.iter().filter_map(of_process).collect(),
-            complaints: self.complaint.iter().chain(&self.failures).chain(&self.manifests.unserved).cloned().collect(),
-        }
-    }
-
     /// Stops all nodes and saves the state.
     async fn end(mut self) -> Result<(), LocalError> {
         let mut last = self.view();
         last.process = 0;
         last.nodes.iter_mut().for_each(|node| node.is_ready = false);
-        self.processes.values_mut().for_each(|process| process.stop(Stop::WithAll));
-        for process in std::mem::take(&mut self.processes).into_values() {
-            process.end().await;
+        // Workers need the brokers to commit their offsets and to leave their groups.
+        let (workers, nodes): (Vec<_>, Vec<_>) =
+            std::mem::take(&mut self.processes).into_values().partition(Process::is_worker);
+        for (mut processes, how) in [(workers, Stop::Alone), (nodes, Stop::WithAll)] {
+            processes.iter_mut().for_each(|process| process.stop(how));
+            for process in processes {
+                process.end().await;
+            }
         }
         self.folder.save(&self.state)?;
         self.folder.show(&last)?;

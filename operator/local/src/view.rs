@@ -1,7 +1,7 @@
 //! The snapshot that other commands read during and after a run: resources with their statuses, and nodes. It contains
 //! no keys.
 
-use ottla_crds::{Kafka, KafkaAccess, KafkaNodePool, KafkaTopic, KafkaUser};
+use ottla_crds::{Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaTopic, KafkaUser, WorkerResource};
 use serde::{Deserialize, Serialize};
 
 /// A snapshot of the clusters in a state folder.
@@ -21,13 +21,19 @@ pub struct View {
     /// The KafkaAccess resources.
     #[serde(default)]
     pub accesses: Vec<KafkaAccess>,
-    /// The nodes of all clusters.
+    /// The resources that run Connect workers.
+    #[serde(default)]
+    pub workers: Vec<WorkerResource>,
+    /// The KafkaConnectors.
+    #[serde(default)]
+    pub connectors: Vec<KafkaConnector>,
+    /// The nodes of all clusters, and the workers.
     pub nodes: Vec<Node>,
     /// Problems that belong to no resource's status, such as an unreadable file.
     pub complaints: Vec<String>,
 }
 
-/// A node that runs as a process.
+/// A node or a Connect worker that runs as a process.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Node {
     /// The namespace of its cluster.
@@ -36,7 +42,7 @@ pub struct Node {
     pub cluster: String,
     /// The name that its pod would have.
     pub name: String,
-    /// `controller`, `broker` or both.
+    /// `controller`, `broker` or both; or `worker`.
     pub roles: Vec<String>,
     /// Whether it is ready.
     pub is_ready: bool,
@@ -44,7 +50,10 @@ pub struct Node {
     pub since: i64,
     /// Why the node is not running, if it is not.
     pub trouble: Option<String>,
-    /// The address of its health and metrics endpoint.
+    /// The lengthy step that precedes its start, such as a download.
+    #[serde(default)]
+    pub activity: Option<String>,
+    /// The address of its health and metrics endpoint, or of a worker's REST API.
     pub health: String,
     /// The path of its log.
     pub log: String,

@@ -73,7 +73,8 @@ impl Driver for Local {
     fn diagnosis(&self) -> String {
         let said = |arguments: &[&str]| self.said(arguments).unwrap_or_else(|error| format!("{error:#}"));
         let mut text = format!("── ottla up\n{}\n── ottla status\n{}", self.log_of_up(), said(&["status"]));
-        for node in Local::nodes(self).unwrap_or_default().keys() {
+        let all = said(&["logs"]);
+        for node in all.lines().skip(1).filter_map(|line| line.split(' ').next()) {
             let log = said(&["logs", node]);
             let lines: Vec<&str> = log.lines().collect();
             text += &format!("\n── ottla logs {node}\n{}", lines[lines.len().saturating_sub(15)..].join("\n"));

@@ -134,6 +134,8 @@ impl Local {
     /// When it was not built.
     pub fn command(&self, arguments: &[&str]) -> Result<Command> {
         let mut command = Command::new(process::built("ottla", "OTTLA", "ottla-cli")?);
+        // Java workers live for seconds here, so the optimizing compiler only costs time.
+        command.env("OTTLA_JAVA_PROFILE", "short");
         command.arg("--state").arg(self.state()).args(arguments).stdin(Stdio::null());
         Ok(command)
     }

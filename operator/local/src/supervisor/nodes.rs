@@ -8,10 +8,10 @@ use std::sync::Arc;
 use ottla_crds::Kafka;
 use ottla_plan::{ObjectKind, Plan, WantedNode, names, world};
 
-use super::{LocalError, NodeKey, Supervisor, is_free};
+use super::{LocalError, NodeKey, Supervisor, WORKERS, is_free};
 use crate::files;
 use crate::objects::Objects;
-use crate::process::{Process, Recipe, Stop};
+use crate::process::{Phase, Process, Recipe, Stop};
 use crate::state::Namespace;
 
 impl Supervisor {
@@ -21,7 +21,7 @@ impl Supervisor {
             let Some(namespace) = self.state.namespaces.get_mut(namespace) else { continue };
             let status = process.node_state().status();
             namespace.objects.update(&ObjectKind::Pod.named(pod), |body| body["status"] = status);
-            if process.node_state().trouble.is_some() {
+            if process.phase() == Phase::BackingOff {
                 // Another program may have taken a port since it was assigned.
                 let host = self.options.host;
                 namespace.keep_ports(|socket, port| {
@@ -41,7 +41,9 @@ impl Supervisor {
                 let is_running = self.processes.contains_key(&(home.clone(), pod.key.name.clone()));
                 if world::is_terminating(&pod.body) && !is_running {
                     namespace.objects.remove(&pod.key);
-                    if !namespace.nodes.contains_key(&pod.key.name) {
+                    if !namespace.nodes.contains_key(&pod.key.name) && !namespace.workers.contains_key(&pod.key.name) {
+                        let of_worker = self.folder.path().join(home).join(WORKERS).join(&pod.key.name);
+                        files::remove_folder(&of_worker).map_err(refused(&of_worker))?;
                         remove_unclaimed(&self.folder.path().join(home), &pod.key.name, &namespace.objects)?;
                     }
                 }
@@ -98,7 +100,8 @@ impl Supervisor {
         let pod = objects.and_then(|objects| objects.get(&ObjectKind::Pod.named(&node.pod)));
         let Some(pod) = pod.filter(|pod| !world::is_terminating(pod)) else { return Ok(()) };
         let folder = self.folder.path().join(home).join("nodes").join(&node.pod);
-        let (key, recipe) = ((home.to_owned(), node.pod.clone()), Recipe { rack: node.rack(&pod), node });
+        let (key, recipe) =
+            ((home.to_owned(), node.pod.clone()), Recipe::Node { rack: node.rack(&pod), node: Box::new(node) });
         match self.processes.get(&key) {
             Some(process) => process.update(recipe).map_err(refused(&folder))?,
             None => {
@@ -143,10 +146,11 @@ fn remove_unclaimed(home: &Path, pod: &str, objects: &Objects) -> Result<(), Loc
     Ok(())
 }
 
-/// Stops a node for good.
-fn terminate(namespace: &mut Namespace, processes: &mut BTreeMap<NodeKey, Process>, home: &str, pod: &str) {
+/// Stops a node or a worker for good.
+pub(super) fn terminate(namespace: &mut Namespace, processes: &mut BTreeMap<NodeKey, Process>, home: &str, pod: &str) {
     let key = ObjectKind::Pod.named(pod);
     namespace.nodes.remove(pod);
+    namespace.workers.remove(pod);
     match processes.get_mut(&(home.to_owned(), pod.to_owned())) {
         Some(process) => {
             namespace.objects.terminate(&key);
