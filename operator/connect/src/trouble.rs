@@ -157,7 +157,10 @@ fn out_of_memory(workers: &Workers, name: &str, exit: &Value) -> Option<Trouble>
     } else if log.contains("OutOfMemoryError") || log.contains("ran out of memory") {
         let field =
             if workers.jvm.heap_max.is_some() { "spec.jvmOptions.-Xmx" } else { "spec.resources.limits.memory" };
-        format!("the worker of pod {name} ran out of memory in its Java heap; raise {field}, or add workers")
+        // Kafka's client takes the start of a TLS alert for the size of a response, and allocates that much.
+        let tls =
+            if workers.connection.tls.is_none() { "; if the brokers' listener uses TLS, add tls instead" } else { "" };
+        format!("the worker of pod {name} ran out of memory in its Java heap; raise {field}, or add workers{tls}")
     } else {
         return None;
     };

@@ -117,7 +117,7 @@ fn a_worker_that_is_down_says_why() {
         (
             logged("Terminating due to java.lang.OutOfMemoryError: Java heap space"),
             "OutOfMemory",
-            "in its Java heap; raise",
+            "or add workers; if the brokers' listener uses TLS",
         ),
         (logged(unreachable), "BrokersUnreachable", "a node assignment; check that the brokers at kafka:9092 run"),
         (
