@@ -145,7 +145,7 @@ pub fn plain_text(value: &Value) -> Option<String> {
 }
 
 /// Converts a scalar to a string, and a list of scalars to a comma-separated string, as brokers read settings.
-pub(crate) fn setting_text(value: &Value) -> Option<String> {
+pub fn setting_text(value: &Value) -> Option<String> {
     match value {
         Value::Array(elements) => Some(elements.iter().map(plain_text).collect::<Option<Vec<_>>>()?.join(",")),
         scalar => plain_text(scalar),

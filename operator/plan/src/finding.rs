@@ -52,6 +52,10 @@ pub enum Reason {
     NoAuthorization,
     /// Brokers cannot use an identity provider or a policy engine.
     ServiceUnavailable,
+    /// The resource is of a kind that has a successor.
+    DeprecatedObjects,
+    /// An older resource uses the same group or topics.
+    ResourceConflict,
 }
 
 impl Reason {
@@ -80,6 +84,8 @@ impl Reason {
             Reason::ScaleDown => "ScaleDownPreventionCheck",
             Reason::NoAuthorization => "NoAuthorization",
             Reason::ServiceUnavailable => "ServiceUnavailable",
+            Reason::DeprecatedObjects => "DeprecatedObjects",
+            Reason::ResourceConflict => "ResourceConflict",
         }
     }
 }
@@ -95,6 +101,10 @@ pub enum Subject {
     User,
     /// A KafkaAccess.
     Access,
+    /// A resource that runs workers of Kafka Connect.
+    Workers,
+    /// A KafkaConnector.
+    Connector,
 }
 
 /// A refusal, warning or note.

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Parses a quantity into its base unit. Returns `None` if the text is not a quantity.
-pub(crate) fn parse(text: &str) -> Option<f64> {
+pub fn parse(text: &str) -> Option<f64> {
     const SUFFIXES: [(&str, f64); 16] = [
         ("Ki", 1024.0),
         ("Mi", 1_048_576.0),

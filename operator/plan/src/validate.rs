@@ -3,6 +3,8 @@
 //! The schema is checked first, so the later rules find each field absent or of the right type. After a refusal nothing
 //! is written, and a running cluster is left as it is. Fields that no rule has read become warnings with their paths,
 //! so nothing is silently ignored.
+//!
+//! The public items read the sections that other kinds have too.
 
 mod authority;
 mod authorization;
@@ -12,11 +14,11 @@ mod ids;
 mod listeners;
 mod machine;
 mod nodes;
-mod rack;
+pub mod rack;
 mod services;
 mod storage;
-mod template;
-mod unread;
+pub mod template;
+pub mod unread;
 mod users;
 
 use std::collections::BTreeSet;
@@ -48,7 +50,7 @@ use crate::world::{self, World};
 /// The default reconciliation interval for topics and users, as in Strimzi.
 const INTERVAL_MS: i64 = 120_000;
 /// The Kafka release whose protocol our brokers implement. `spec.kafka.version` may name it without a warning.
-pub(crate) const KAFKA_VERSION: &str = "4.4.0";
+pub const KAFKA_VERSION: &str = "4.4.0";
 /// The metadata version that clusters are created with.
 pub(crate) const METADATA_VERSION: &str = "4.4";
 
@@ -98,7 +100,12 @@ pub(crate) fn check_schema<K: ottla_crds::resource::Marker>(
     subject: &Subject,
     findings: &mut Findings,
 ) {
-    let spec = if resource.spec.is_null() { Value::Object(serde_json::Map::new()) } else { resource.spec.clone() };
+    check_spec(&resource.spec, kind, subject, findings);
+}
+
+/// Reports where a spec violates the schema of its kind.
+pub fn check_spec(spec: &Value, kind: Kind, subject: &Subject, findings: &mut Findings) {
+    let spec = if spec.is_null() { Value::Object(serde_json::Map::new()) } else { spec.clone() };
     let problems = kind.schema().check(&json!({ "spec": spec }));
     for Problem { path, fault } in problems {
         match fault {
@@ -183,9 +190,9 @@ fn read(
         may_have_default_quotas: false,
         image: image(&part, settings, findings),
         templates: template::of_cluster(&template, &listeners::types(&part), findings),
-        rack: rack::read(&part.field("rack"), findings),
+        rack: rack::read(&part.field("rack"), &Subject::Kafka, findings),
         nodes_down_max: template::nodes_down_max(&template),
-        probes: template::probes(&part, findings),
+        probes: template::probes(&part, &Subject::Kafka, findings),
         cluster_ca: authority::read(&spec.field("clusterCa"), findings),
         clients_ca: authority::read(&spec.field("clientsCa"), findings),
         key_algorithm: authority::key_algorithm(kafka, findings),
@@ -204,7 +211,7 @@ fn read(
 }
 
 /// Returns the owner reference that makes Kubernetes delete an object together with its resource.
-pub(crate) fn owner(metadata: &ObjectMeta, kind: Kind) -> OwnerReference {
+pub fn owner(metadata: &ObjectMeta, kind: Kind) -> OwnerReference {
     OwnerReference {
         api_version: kind.api_version().to_owned(),
         kind: kind.name().to_owned(),
@@ -217,7 +224,7 @@ pub(crate) fn owner(metadata: &ObjectMeta, kind: Kind) -> OwnerReference {
 
 /// Returns the labels that objects inherit from a resource: all except the operator's own and those by which other
 /// tools track their objects.
-pub(crate) fn inherited(metadata: &ObjectMeta, settings: &Settings) -> Keys {
+pub fn inherited(metadata: &ObjectMeta, settings: &Settings) -> Keys {
     let passes = |key: &str| match &settings.labels_exclusion {
         Some(pattern) => !pattern.matches(key),
         None if key.starts_with("app.kubernetes.io/") => key == "app.kubernetes.io/part-of",
@@ -303,7 +310,7 @@ fn check_versions(part: &Place<'_>, findings: &mut Findings) {
 }
 
 /// Returns whether a string names an Apache Kafka release from 2.0 to 4.4, with an optional patch number.
-fn is_kafka_version(text: &str) -> bool {
+pub fn is_kafka_version(text: &str) -> bool {
     let numbers: Option<Vec<u32>> = text.split('.').map(|part| part.parse().ok()).collect();
     match numbers.as_deref() {
         Some([2, minor] | [2, minor, _]) => *minor <= 8,
@@ -357,6 +364,6 @@ fn interval_ms(section: &Place<'_>) -> i64 {
 }
 
 /// Builds a path from field names.
-pub(crate) fn field(path: &[&str]) -> Path {
+pub fn field(path: &[&str]) -> Path {
     path.iter().fold(Path::root(), |path, name| path.field(name))
 }

@@ -1,11 +1,11 @@
-//! Validates `spec.kafka.rack`, the source of a broker's rack.
+//! Validates `rack`, the source of the rack of a broker or worker.
 
 use crate::document::Place;
 use crate::finding::{Findings, Subject};
 use crate::model::Rack;
 
 /// Reads the section. Without `type`, it is the original form with a `topologyKey`.
-pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> Option<Rack> {
+pub fn read(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Option<Rack> {
     if !place.is_present() {
         return None;
     }
@@ -16,7 +16,8 @@ pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> Option<Rack> {
         _ => (label.clone(), label.text().map(|key| Rack::Label(key.to_owned()))),
     };
     if rack.is_none() {
-        findings.refuse(&Subject::Kafka, field.path(), "is missing: without it no broker can know its rack");
+        let member = if *subject == Subject::Workers { "worker" } else { "broker" };
+        findings.refuse(subject, field.path(), format!("is missing: without it no {member} can know its rack"));
     }
     rack
 }

@@ -46,7 +46,7 @@ pub(super) fn of_cluster(template: &Place<'_>, types: &BTreeSet<ListenerType>, f
 }
 
 /// Reads how many nodes may be down for maintenance at once.
-pub(super) fn nodes_down_max(template: &Place<'_>) -> i32 {
+pub fn nodes_down_max(template: &Place<'_>) -> i32 {
     let most = template.field("podDisruptionBudget").field("maxUnavailable").whole();
     most.and_then(|most| i32::try_from(most).ok()).unwrap_or(1)
 }
@@ -100,11 +100,7 @@ pub(super) fn of_pool(
 }
 
 /// Reads CPU and memory. Quantities are strings, or numbers in older manifests.
-pub(super) fn resources(
-    place: &Place<'_>,
-    subject: &Subject,
-    findings: &mut Findings,
-) -> Option<core::ResourceRequirements> {
+pub fn resources(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Option<core::ResourceRequirements> {
     let mut value = Map::new();
     for name in ["limits", "requests"] {
         let place = place.field(name);
@@ -129,7 +125,7 @@ pub(super) fn resources(
 }
 
 /// Reads the liveness and readiness probes.
-pub(super) fn probes(part: &Place<'_>, findings: &mut Findings) -> Probes {
+pub fn probes(part: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Probes {
     let mut probe = |name: &str| {
         let place = part.field(name);
         let mut value = Map::new();
@@ -138,12 +134,13 @@ pub(super) fn probes(part: &Place<'_>, findings: &mut Findings) -> Probes {
             let number = place.whole().filter(|number| *number != 0 || field == "initialDelaySeconds");
             value.extend(number.map(|number| (field.to_owned(), json!(number))));
         }
-        typed(&Value::Object(value), &place, &Subject::Kafka, findings).unwrap_or_default()
+        typed(&Value::Object(value), &place, subject, findings).unwrap_or_default()
     };
     Probes { liveness: probe("livenessProbe"), readiness: probe("readinessProbe") }
 }
 
-fn service(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> ServiceTemplate {
+/// Reads the template of a Service.
+pub fn service(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> ServiceTemplate {
     let families = place.field("ipFamilies").elements();
     ServiceTemplate {
         metadata: metadata(place, subject, findings),
@@ -153,7 +150,7 @@ fn service(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Ser
 }
 
 /// Reads the labels and annotations that a template adds.
-pub(crate) fn metadata(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Metadata {
+pub fn metadata(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Metadata {
     let place = place.field("metadata");
     Metadata {
         labels: keys(&place.field("labels"), true, subject, findings),
@@ -207,7 +204,8 @@ const POD_FIELDS: [&str; 12] = [
     "volumes",
 ];
 
-fn pod_spec(template: &Place<'_>, part: &Place<'_>, subject: &Subject, findings: &mut Findings) -> PodTemplate {
+/// Reads the template of a pod's spec. `part` is the section that has the template.
+pub fn pod_spec(template: &Place<'_>, part: &Place<'_>, subject: &Subject, findings: &mut Findings) -> PodTemplate {
     let mut spec = core::PodSpec::default();
     for name in POD_FIELDS {
         lay(&template.field(name), name, subject, &mut spec, findings);
@@ -258,7 +256,8 @@ fn convert_size_limit(volume: &mut Value) {
     *limit = text.map_or(Value::Null, Value::String);
 }
 
-fn container(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> ContainerTemplate {
+/// Reads the template of a container.
+pub fn container(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> ContainerTemplate {
     let mounts = place.field("volumeMounts");
     for mount in mounts.elements() {
         let path = mount.field("mountPath");
@@ -274,7 +273,8 @@ fn container(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> C
     }
 }
 
-fn taken<T: DeserializeOwned>(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Option<T> {
+/// Takes a value and parses it into a Kubernetes type.
+pub fn taken<T: DeserializeOwned>(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Option<T> {
     typed(place.take()?, place, subject, findings)
 }
 

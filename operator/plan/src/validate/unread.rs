@@ -47,8 +47,22 @@ const INAPPLICABLE: &[(&str, &str)] = &[
     ("spec.kafka.template.statefulset.podManagementPolicy", "pods are always managed in parallel"),
 ];
 
-/// Reports all unread fields.
+/// Path prefixes, each with an explanation.
+pub type Explanations<'a> = &'a [(&'a str, &'a str)];
+
+/// Reports all unread fields of a Kafka resource or a pool.
 pub(super) fn report(document: &Document<'_>, subject: &Subject, findings: &mut Findings) {
+    report_with(document, REASONS, INAPPLICABLE, subject, findings);
+}
+
+/// Reports all unread fields: with a note those that only `inapplicable` explains, and the others with a warning.
+pub fn report_with<'a>(
+    document: &Document<'_>,
+    reasons: Explanations<'a>,
+    inapplicable: Explanations<'a>,
+    subject: &Subject,
+    findings: &mut Findings,
+) {
     for path in document.unread() {
         let text = path.to_string();
         // Unknown fields were already reported by the schema check.
@@ -60,10 +74,10 @@ pub(super) fn report(document: &Document<'_>, subject: &Subject, findings: &mut 
         if findings.warnings.iter().any(is_unknown) {
             continue;
         }
-        let find = |table: &'static [(&str, &str)]| {
+        let find = |table: Explanations<'a>| {
             table.iter().filter(|(beginning, _)| begins(&text, beginning)).max_by_key(|(beginning, _)| beginning.len())
         };
-        match (find(REASONS), find(INAPPLICABLE)) {
+        match (find(reasons), find(inapplicable)) {
             (None, Some((_, why))) => findings.note(subject, format!("{text} is not needed: {why}")),
             (reason, _) => {
                 let why = reason.map_or("it is not built yet", |(_, why)| why);
