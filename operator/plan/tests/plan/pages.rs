@@ -1,7 +1,7 @@
 //! Checks the YAML examples of the Markdown pages against the schemas and the operator's validation.
 //!
 //! An example is either a complete resource, or a fragment whose first line is `# Part of a KIND`. A fragment is merged into a minimal
-//! resource of that kind.
+//! resource of that kind. `operator/connect` checks the kinds of Kafka Connect and MirrorMaker.
 
 use ottla_crds::Kind;
 use ottla_harness::pages;
@@ -13,6 +13,10 @@ use crate::support::{NOW, Namespace, Resources, pooled, smallest, users};
 
 /// Condition reasons that mean that the example itself is wrong. Others, such as a missing Secret, depend on its surroundings.
 const FAULTS: [&str; 4] = ["InvalidResourceException", "NotSupported", "UnknownFields", "UnsupportedFields"];
+
+fn is_of_connect(kind: Kind) -> bool {
+    kind == Kind::KafkaConnector || Kind::WORKERS.contains(&kind)
+}
 
 fn merge(target: &mut Value, fragment: &Value) {
     match fragment.as_object() {
@@ -70,10 +74,14 @@ fn the_resources_in_the_pages_are_valid() {
         let place = &block.place;
         let documents = ottla_crds::manifest::documents(&block.text).unwrap_or_else(|error| panic!("{place}: {error}"));
         let part_of = block.text.lines().next().and_then(|line| line.strip_prefix("# Part of a "));
+        if part_of.and_then(Kind::from_name).is_some_and(is_of_connect) {
+            continue;
+        }
         let mut resources = Vec::new();
         for document in documents {
             let resource = part_of.map_or_else(|| document.clone(), |kind| complete(kind, &document));
-            if let Some(kind) = resource["kind"].as_str().and_then(Kind::from_name) {
+            if let Some(kind) = resource["kind"].as_str().and_then(Kind::from_name).filter(|kind| !is_of_connect(*kind))
+            {
                 let problems = kind.schema().check(&json!({"spec": resource["spec"]}));
                 assert!(problems.is_empty(), "{place}: {problems:?}");
                 resources.push(resource.to_string());

@@ -1,0 +1,33 @@
+//! The operator of Kafka Connect and MirrorMaker as a function: resources and observed state in, a plan out. Like
+//! `ottla-plan`, on which it builds, it has no client, clock, thread or randomness.
+//!
+//! Reading order:
+//!
+//! - [`model`] describes a cluster of workers and a connector, whatever their kind and API version.
+//! - [`validate`] builds the model from a resource, chooses the runtime of a mirror, and finds conflicts.
+//! - [`client`] turns a connection into the settings of Kafka's clients.
+//! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials` and `configuration` find what
+//!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` the next restart. `trouble` and
+//!   `status` report.
+//! - [`connector`] decides the REST calls for one connector, and builds its status.
+
+pub mod model;
+pub mod client;
+pub mod connector;
+pub mod names;
+pub mod validate;
+
+pub mod plan;
+
+mod configuration;
+mod credentials;
+mod image;
+mod inspect;
+mod references;
+mod render;
+mod roll;
+mod status;
+mod trouble;
+
+pub use plan::{Api, Inputs, WorkersPlan, plan_workers};
+pub use render::WantedWorker;

@@ -1,0 +1,214 @@
+//! Turns a resource of any kind and API version into the [model](crate::model) and a list of findings.
+//!
+//! As in `ottla-plan`, the schema is checked first, and fields that no rule has read become warnings with their paths.
+//! Older shapes are converted while they are read; the user's resource is never rewritten.
+//!
+//! Each kind first yields a [`Role`]: what its workers connect to and what they run. The role decides the runtime and
+//! the conflicts with other resources. The remaining sections are the same for all kinds.
+
+mod conflict;
+mod connect;
+mod connection;
+mod connector;
+mod mirror;
+mod mirror_connectors;
+mod mirror_maker;
+mod oauth;
+mod plugins;
+mod process;
+mod runtime;
+mod settings;
+mod templates;
+mod unread;
+
+use ottla_crds::{Kind, WorkerResource};
+use ottla_plan::Settings;
+use ottla_plan::document::{Document, Place};
+use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_plan::model::Probes;
+use ottla_plan::platform::Platform;
+use ottla_plan::validate::{self as shared, rack, template};
+
+pub use connector::connector;
+pub use runtime::RUNTIME;
+
+use crate::model::{Connection, Connector, JvmOptions, Properties, Runtime, Source, StorageTopics, Workers};
+use crate::names::Names;
+
+/// The annotation with which a KafkaConnect asks the operator to manage its connectors.
+pub const USE_CONNECTOR_RESOURCES: &str = "strimzi.io/use-connector-resources";
+
+const WORKERS: &Subject = &Subject::Workers;
+
+/// The number of workers if the resource gives none, as in Strimzi.
+const REPLICAS: i32 = 3;
+/// Every pass builds the name of each pod, so one resource with an absurd number could exhaust the operator's memory.
+const REPLICAS_MAX: i32 = 1000;
+/// The longest name of a StatefulSet. Kubernetes appends 11 characters to it in a label value, which may have 63.
+const COMPONENT_LENGTH_MAX: usize = 52;
+
+/// What the workers of a resource connect to and what they run.
+struct Role {
+    replicas: i32,
+    connection: Connection,
+    group_id: String,
+    topics: StorageTopics,
+    config: Properties,
+    sources: Vec<Source>,
+    connectors: Vec<Connector>,
+}
+
+/// Validates a resource that runs workers. Returns no model if the resource is refused.
+///
+/// `others` are the resources with which it could conflict: those of all [`Kind::WORKERS`] in all namespaces. They may
+/// include the resource itself.
+pub fn workers(
+    resource: &WorkerResource,
+    others: &[&WorkerResource],
+    platform: &Platform,
+    settings: &Settings,
+) -> (Option<Workers>, Findings) {
+    let mut findings = Findings::default();
+    shared::check_spec(&resource.spec, resource.kind, WORKERS, &mut findings);
+    check_name(resource, &mut findings);
+    if !findings.refusals.is_empty() {
+        return (None, findings);
+    }
+    let document = Document::new("spec", &resource.spec);
+    let spec = document.place();
+    let Some(role) = role(resource, &spec, &mut findings) else { return (None, findings) };
+    conflict::check(resource, &role, others, &mut findings);
+    let has_pods = platform.machine().is_none();
+    let workers = read(resource, role, &spec, has_pods, settings, &mut findings);
+    if !findings.refusals.is_empty() {
+        return (None, findings);
+    }
+    unread::report(&document, &workers, has_pods, &mut findings);
+    (Some(workers), findings)
+}
+
+/// Reads the fields that differ between kinds. Returns `None`, after a refusal, if the workers' own cluster is unknown.
+fn role(resource: &WorkerResource, spec: &Place<'_>, findings: &mut Findings) -> Option<Role> {
+    let replicas = replicas(&spec.field("replicas"), findings);
+    match resource.kind {
+        Kind::KafkaMirrorMaker2 => mirror::read(spec, replicas, findings),
+        Kind::KafkaMirrorMaker => Some(mirror_maker::read(resource, spec, replicas, findings)),
+        _ => Some(connect::read(resource, spec, replicas, findings)),
+    }
+}
+
+/// Reads the sections that all kinds share. Those that need pods stay unread on a machine, and are reported.
+fn read(
+    resource: &WorkerResource,
+    mut role: Role,
+    spec: &Place<'_>,
+    has_pods: bool,
+    settings: &Settings,
+    findings: &mut Findings,
+) -> Workers {
+    let kind = resource.kind;
+    let image = has_pods.then(|| process::image(kind, spec, findings)).flatten();
+    let has_tracing = process::tracing(&spec.field("tracing"), findings);
+    let metrics = process::metrics(spec, findings);
+    let rack = (has_pods && kind != Kind::KafkaMirrorMaker)
+        .then(|| rack::read(&spec.field("rack"), WORKERS, findings))
+        .flatten();
+    let jmx = (has_pods && kind != Kind::KafkaMirrorMaker).then(|| process::jmx(&spec.field("jmxOptions"))).flatten();
+    let needs =
+        runtime::Needs { has_image: image.is_some(), has_tracing, has_jmx: jmx.is_some(), has_rack: rack.is_some() };
+    let (runtime, runtime_reason) = runtime::decide(resource, &role, &needs, findings);
+    let is_java = runtime == Runtime::Java;
+    if kind == Kind::KafkaMirrorMaker && is_java {
+        mirror_maker::warn_of_java(spec, &runtime_reason, findings);
+    }
+    let reporter = metrics.as_ref().filter(|_| is_java);
+    mirror_connectors::add_instruments(&mut role.connectors, rack.is_some(), has_tracing, reporter);
+    let (mounted_plugins, build) = plugins::read(kind, spec, has_pods, findings);
+    let (external_environment, external_volumes) = process::external(kind, spec, findings);
+    let templates = templates::read(kind, spec, has_pods, jmx, findings);
+    Workers {
+        kind,
+        name: resource.name().to_owned(),
+        namespace: resource.namespace().to_owned(),
+        owner: shared::owner(&resource.metadata, kind),
+        inherited_labels: shared::inherited(&resource.metadata, settings),
+        replicas: role.replicas,
+        runtime,
+        runtime_reason,
+        image,
+        connection: role.connection,
+        group_id: role.group_id,
+        topics: role.topics,
+        config: role.config,
+        manages_connectors: kind.is_mirror() || uses_connector_resources(resource, findings),
+        sources: role.sources,
+        connectors: role.connectors,
+        mounted_plugins,
+        build,
+        resources: has_pods.then(|| template::resources(&spec.field("resources").enter(), WORKERS, findings)).flatten(),
+        probes: if has_pods { template::probes(spec, WORKERS, findings) } else { Probes::default() },
+        jvm: if is_java { process::jvm(&spec.field("jvmOptions"), findings) } else { JvmOptions::default() },
+        jmx,
+        logging: process::logging(&spec.field("logging"), findings),
+        metrics,
+        has_tracing,
+        rack,
+        external_environment,
+        external_volumes,
+        workers_down_max: if has_pods { template::nodes_down_max(&spec.field("template")) } else { 1 },
+        templates,
+    }
+}
+
+fn check_name(resource: &WorkerResource, findings: &mut Findings) {
+    let name = resource.name();
+    let suffix_length = Names { kind: resource.kind, resource: "" }.component().len();
+    let length_max = COMPONENT_LENGTH_MAX - suffix_length;
+    let is_label = ottla_plan::names::is_valid(name)
+        && !name.contains('.')
+        && name.starts_with(|letter: char| letter.is_ascii_lowercase());
+    if !is_label || length_max < name.len() {
+        let rule = format!(
+            "must start with a letter and have at most {length_max} lowercase letters, digits and hyphens, because the \
+             names of Services and pods are derived from it (got {name:?})"
+        );
+        findings.refuse(WORKERS, &shared::field(&["metadata", "name"]), rule);
+    }
+}
+
+fn replicas(place: &Place<'_>, findings: &mut Findings) -> i32 {
+    let Some(number) = place.whole() else { return REPLICAS };
+    i32::try_from(number).ok().filter(|number| *number <= REPLICAS_MAX).unwrap_or_else(|| {
+        findings.refuse(WORKERS, place.path(), format!("must be at most {REPLICAS_MAX} (got {number})"));
+        REPLICAS_MAX
+    })
+}
+
+fn uses_connector_resources(resource: &WorkerResource, findings: &mut Findings) -> bool {
+    match resource.annotation(USE_CONNECTOR_RESOURCES) {
+        Some(text) if text.eq_ignore_ascii_case("true") => true,
+        Some(text) if !text.eq_ignore_ascii_case("false") => {
+            let message = format!(
+                "the annotation {USE_CONNECTOR_RESOURCES} must be \"true\" or \"false\" (got {text:?}); KafkaConnector \
+                 resources are not used"
+            );
+            findings.warn(WORKERS, Reason::InvalidAnnotation, message);
+            false
+        }
+        _ => false,
+    }
+}
+
+/// Takes a string that the other fields make necessary, and refuses the resource if it is absent or blank.
+fn required(place: &Place<'_>, why: &str, subject: &Subject, findings: &mut Findings) -> String {
+    let text = place.text().unwrap_or_default();
+    if text.trim().is_empty() {
+        findings.refuse(subject, place.path(), format!("is missing: {why}"));
+    }
+    text.to_owned()
+}
+
+/// Takes an optional string.
+fn optional(place: &Place<'_>) -> Option<String> {
+    place.text().map(str::to_owned)
+}

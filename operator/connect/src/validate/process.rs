@@ -1,0 +1,220 @@
+//! Reads the sections about a worker's process: its image, JVM, logging, metrics, tracing and external configuration.
+
+use k8s_openapi::api::core::v1 as core;
+use ottla_crds::Kind;
+use ottla_plan::document::Place;
+use ottla_plan::finding::{Findings, Reason};
+use ottla_plan::validate::template;
+use serde_json::Value;
+
+use super::{WORKERS, connector, optional, required};
+use crate::model::{ConfigMapEntry, Jmx, JvmOptions, Logging, Metrics, Properties};
+
+/// The first Strimzi release whose images read the worker's settings from a file rather than from variables.
+const STRIMZI_MIN: [u32; 2] = [0, 46];
+/// The oldest Kafka release in the images of that Strimzi release.
+const KAFKA_MIN: [u32; 2] = [3, 9];
+
+/// The keys with which manifests for Log4j 1 set the root logger's level.
+const ROOT_LOGGERS: [&str; 3] = ["connect.root.logger.level", "mirrormaker.root.logger", "log4j.rootLogger"];
+
+/// Reads the user's image. The images of the two older kinds hold other programs, and stay unread.
+pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Option<String> {
+    if matches!(kind, Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I) {
+        return None;
+    }
+    let place = spec.field("image");
+    let image = place.text().filter(|image| !image.is_empty())?;
+    let strimzi_tag =
+        ["strimzi/kafka:", "strimzi/kafka-connect:"].iter().find_map(|name| Some(image.split_once(name)?.1));
+    if strimzi_tag.and_then(release).is_some_and(|release| release < STRIMZI_MIN) {
+        let message = format!(
+            "{} has no effect: images of Strimzi before 0.46 cannot read the configuration (got {image}); the operator's \
+             image is used",
+            place.path()
+        );
+        findings.warn(WORKERS, Reason::UnsupportedFields, message);
+        return None;
+    }
+    let version = spec.field("version");
+    if let Some(text) =
+        version.peek().and_then(Value::as_str).filter(|text| release(text).is_some_and(|release| release < KAFKA_MIN))
+    {
+        let message = format!(
+            "{} is {text}, so {} may be based on Strimzi before 0.46, whose images cannot read the configuration; if the \
+             workers do not start, rebuild the image on Ottla's connect image, or list its plugins in spec.build",
+            version.path(),
+            place.path()
+        );
+        findings.warn(WORKERS, Reason::KafkaVersion, message);
+    }
+    Some(image.to_owned())
+}
+
+/// Parses the first two numbers of a version or an image tag.
+fn release(text: &str) -> Option<[u32; 2]> {
+    let mut numbers = text.split(['.', '-']).map(|part| part.parse().ok());
+    Some([numbers.next()??, numbers.next()??])
+}
+
+/// Reads whether records are traced.
+pub(super) fn tracing(place: &Place<'_>, findings: &mut Findings) -> bool {
+    let kind = place.field("type");
+    if kind.text() == Some("jaeger") {
+        let message = format!(
+            "{} has no effect: Jaeger's client library is discontinued; use opentelemetry, which Jaeger accepts",
+            kind.path()
+        );
+        findings.warn(WORKERS, Reason::UnsupportedFields, message);
+    }
+    kind.text() == Some("opentelemetry")
+}
+
+/// Reads `jvmOptions`.
+pub(super) fn jvm(place: &Place<'_>, findings: &mut Findings) -> JvmOptions {
+    let place = place.enter();
+    let mut heap = |name: &str| {
+        let place = place.field(name);
+        let text = place.text()?;
+        let bytes = heap_bytes(text);
+        if bytes.is_none() {
+            findings.refuse(
+                WORKERS,
+                place.path(),
+                format!("must be a size in Java's notation, such as 512m or 2g (got {text:?})"),
+            );
+        }
+        Some((text.to_owned(), bytes?))
+    };
+    let (initial, max) = (heap("-Xms"), heap("-Xmx"));
+    if let (Some((initial, initial_bytes)), Some((max, max_bytes))) = (&initial, &max)
+        && max_bytes < initial_bytes
+    {
+        findings.refuse(
+            WORKERS,
+            place.field("-Xms").path(),
+            format!("must not exceed -Xmx, which is {max} (got {initial})"),
+        );
+    }
+    let property = |property: &Place<'_>| {
+        let name = required(&property.field("name"), "a system property needs a name", WORKERS, findings);
+        (name, optional(&property.field("value")).unwrap_or_default())
+    };
+    JvmOptions {
+        heap_initial: initial.map(|(text, _)| text),
+        heap_max: max.map(|(text, _)| text),
+        advanced: place.field("-XX").keys(),
+        logs_collections: place.field("gcLoggingEnabled").flag().unwrap_or(false),
+        system_properties: place.field("javaSystemProperties").enter().elements().iter().map(property).collect(),
+    }
+}
+
+fn heap_bytes(text: &str) -> Option<u64> {
+    let text = text.to_ascii_lowercase();
+    let units = [("k", 10), ("m", 20), ("g", 30), ("", 0)];
+    let (digits, shift) = units.into_iter().find_map(|(unit, shift)| Some((text.strip_suffix(unit)?, shift)))?;
+    digits.parse::<u64>().ok()?.checked_mul(1 << shift)
+}
+
+/// Reads `jmxOptions`. An empty section opens the port without a password.
+pub(super) fn jmx(place: &Place<'_>) -> Option<Jmx> {
+    let has_password = place.enter().field("authentication").field("type").text().is_some();
+    place.is_present().then_some(Jmx { has_password })
+}
+
+/// Reads `logging`.
+pub(super) fn logging(place: &Place<'_>, findings: &mut Findings) -> Logging {
+    if place.field("type").text() != Some("external") {
+        return Logging::Inline(loggers(&place.field("loggers"), findings));
+    }
+    let older = place.field("name");
+    if older.is_present() && !place.field("valueFrom").is_present() {
+        let config_map = connector::config_map_name(&older, WORKERS, findings);
+        return Logging::External(ConfigMapEntry { config_map, key: "log4j.properties".to_owned() });
+    }
+    Logging::External(config_map_entry(place, findings))
+}
+
+/// Reads inline loggers, and converts the levels of Log4j 1 to Log4j 2.
+fn loggers(place: &Place<'_>, findings: &mut Findings) -> Properties {
+    let (mut converted, mut current) = (Properties::new(), Properties::new());
+    for (key, value) in place.keys() {
+        // In Log4j 1, the level may be followed by appenders.
+        let level = value.split(',').next().unwrap_or_default().trim().to_owned();
+        let is_level = !level.is_empty() && level.chars().all(|letter| letter.is_ascii_alphabetic());
+        let logger = key.strip_prefix("log4j.logger.");
+        if is_level && ROOT_LOGGERS.contains(&key.as_str()) {
+            converted.insert("rootLogger.level".to_owned(), level);
+        } else if let Some(logger) = logger.filter(|_| is_level) {
+            let id = logger.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+            converted.extend([(format!("logger.{id}.name"), logger.to_owned()), (format!("logger.{id}.level"), level)]);
+        } else if key.starts_with("log4j.") || ROOT_LOGGERS.contains(&key.as_str()) {
+            let message = format!(
+                "{} has no effect: only plain levels are converted from Log4j 1; use the keys of Log4j 2",
+                place.path().field(&key)
+            );
+            findings.warn(WORKERS, Reason::UnsupportedFields, message);
+        } else {
+            current.insert(key, value);
+        }
+    }
+    converted.append(&mut current);
+    converted
+}
+
+/// Reads `metricsConfig`, or else the older `metrics`.
+pub(super) fn metrics(spec: &Place<'_>, findings: &mut Findings) -> Option<Metrics> {
+    let place = spec.field("metricsConfig");
+    match place.field("type").text() {
+        None => spec.field("metrics").take().cloned().map(Metrics::InlineExporter),
+        Some("strimziMetricsReporter") => {
+            let patterns = place.field("values").field("allowList").enter().elements();
+            Some(Metrics::Reporter { allow_list: patterns.iter().filter_map(optional).collect() })
+        }
+        Some(_) => Some(Metrics::Exporter(config_map_entry(&place, findings))),
+    }
+}
+
+fn config_map_entry(section: &Place<'_>, findings: &mut Findings) -> ConfigMapEntry {
+    let place = section.field("valueFrom").field("configMapKeyRef");
+    if !place.is_present() {
+        findings.refuse(WORKERS, place.path(), "is missing: this type reads its configuration from a ConfigMap");
+        return ConfigMapEntry { config_map: String::new(), key: String::new() };
+    }
+    // The default is accepted without a word. `optional: true` stays unread, and is reported.
+    if place.field("optional").peek().is_some_and(|optional| optional == false) {
+        place.field("optional").take();
+    }
+    ConfigMapEntry {
+        config_map: connector::config_map_name(&place.field("name"), WORKERS, findings),
+        key: required(&place.field("key"), "name the entry of the ConfigMap", WORKERS, findings),
+    }
+}
+
+/// Reads the variables and volumes of `externalConfiguration`.
+pub(super) fn external(
+    kind: Kind,
+    spec: &Place<'_>,
+    findings: &mut Findings,
+) -> (Vec<core::EnvVar>, Vec<core::Volume>) {
+    if kind == Kind::KafkaMirrorMaker {
+        return Default::default();
+    }
+    let place = spec.field("externalConfiguration").enter();
+    let (variables, volumes) = (place.field("env"), place.field("volumes"));
+    let mut check_one_of = |place: &Place<'_>, [one, other]: [&str; 2]| {
+        if place.field(one).is_present() == place.field(other).is_present() {
+            findings.refuse(WORKERS, place.path(), format!("must have either {one} or {other}"));
+        }
+    };
+    for variable in variables.elements() {
+        check_one_of(&variable.field("valueFrom"), ["secretKeyRef", "configMapKeyRef"]);
+    }
+    volumes.elements().iter().for_each(|volume| check_one_of(volume, ["secret", "configMap"]));
+    let mut names = Vec::new();
+    for volume in volumes.elements() {
+        super::plugins::directory(&volume.field("name"), &mut names, findings);
+    }
+    let variables = template::taken(&variables, WORKERS, findings).unwrap_or_default();
+    (variables, template::taken(&volumes, WORKERS, findings).unwrap_or_default())
+}

@@ -1,0 +1,91 @@
+//! Chooses the program that the workers run: the native mirror if it can honour the whole resource, and otherwise
+//! Apache's worker. `docs/decisions/0054-two-runtimes-for-connect.md` has the reasoning.
+
+use ottla_crds::WorkerResource;
+use ottla_plan::finding::{Findings, Reason};
+
+use super::{Role, WORKERS};
+use crate::model::Runtime;
+use crate::names;
+
+/// The annotation that forces a runtime: `native` or `java`.
+pub const RUNTIME: &str = "ottla.io/runtime";
+
+/// The prefixes of the JVM's system properties that change how it connects. Others only tune or describe the JVM.
+const CONNECTION_PROPERTIES: [&str; 5] =
+    ["javax.net.ssl.", "java.security.", "socksProxy", "jdk.tls.", "jdk.net.hosts"];
+
+/// The sections outside the [`Role`] that may need Java.
+pub(super) struct Needs {
+    pub(super) has_image: bool,
+    pub(super) has_tracing: bool,
+    pub(super) has_jmx: bool,
+    pub(super) has_rack: bool,
+}
+
+/// Returns the runtime, and the reason as a sentence.
+pub(super) fn decide(
+    resource: &WorkerResource,
+    role: &Role,
+    needs: &Needs,
+    findings: &mut Findings,
+) -> (Runtime, String) {
+    let obstacle = match resource.kind.is_mirror() {
+        true => obstacle(resource, role, needs),
+        false => Some("connectors are Java plugins".to_owned()),
+    };
+    let forced = format!("the annotation {RUNTIME} asks for it");
+    let (runtime, why) = match (resource.annotation(RUNTIME), obstacle) {
+        (None, None) => (Runtime::Native, "it supports all settings of the resource".to_owned()),
+        (None, Some(obstacle)) => (Runtime::Java, obstacle),
+        (Some("java"), _) => (Runtime::Java, forced),
+        (Some("native"), None) => (Runtime::Native, forced),
+        (Some("native"), Some(obstacle)) => {
+            let message = format!(
+                "the annotation {RUNTIME} cannot be native, because {obstacle}; remove the annotation to use Apache's worker"
+            );
+            findings.refuse_as(WORKERS, Reason::NotSupported, message);
+            (Runtime::Java, obstacle)
+        }
+        (Some(other), _) => {
+            let message = format!(
+                "the annotation {RUNTIME} must be native or java (got {other:?}); remove it to let the operator choose"
+            );
+            findings.refuse_as(WORKERS, Reason::InvalidAnnotation, message);
+            (Runtime::Java, forced)
+        }
+    };
+    let program = if runtime == Runtime::Native { "the native mirror" } else { "Apache's Java worker" };
+    (runtime, format!("{program} is used, because {why}"))
+}
+
+/// Returns the first thing in a mirror's resource that the native runtime cannot honour.
+fn obstacle(resource: &WorkerResource, role: &Role, needs: &Needs) -> Option<String> {
+    let needs_rack = needs.has_rack && ottla_mirroring::client::unsupported("client.rack", names::RACK).is_some();
+    let sections = [
+        (needs.has_image, "spec.image names an image with a Java worker"),
+        (needs.has_tracing, "spec.tracing needs Java's interceptors"),
+        (needs.has_jmx, "spec.jmxOptions needs a Java virtual machine"),
+        (needs_rack, "spec.rack needs a consumer that reads from the nearest replica"),
+    ];
+    let of_sections = sections.into_iter().find(|(applies, _)| *applies).map(|(_, why)| why.to_owned());
+    let of_jvm = || {
+        let properties = resource.spec["jvmOptions"]["javaSystemProperties"].as_array()?;
+        let mut names = properties.iter().filter_map(|property| property["name"].as_str());
+        let name = names.find(|name| CONNECTION_PROPERTIES.iter().any(|prefix| name.starts_with(prefix)))?;
+        Some(format!("the system property {name} in spec.jvmOptions needs a Java virtual machine"))
+    };
+    let of_connectors = || {
+        role.connectors.iter().find_map(|connector| {
+            let error = ottla_mirroring::unsupported(&connector.config)?;
+            Some(format!("the native mirror does not support a setting of the connector {} ({error})", connector.name))
+        })
+    };
+    let of_workers = || {
+        role.config.iter().find_map(|(key, value)| {
+            let why = ottla_mirroring::worker::unsupported(key, value)?;
+            Some(format!("the native mirror does not support a setting of the workers ({key}: {why})"))
+        })
+    };
+    of_sections.or_else(of_jvm).or_else(of_connectors).or_else(of_workers)
+}

@@ -1,0 +1,57 @@
+//! Which runtime a mirror gets, and the reason that its condition gives.
+
+use ottla_connect_plan::model::{Runtime, Workers};
+use ottla_crds::Kind;
+
+use crate::support::{self, lines, minimal};
+
+fn mirror(fragment: &str) -> Workers {
+    let (workers, findings) = support::workers(&minimal(Kind::KafkaMirrorMaker2, fragment));
+    workers.unwrap_or_else(|| panic!("{fragment}: {}", lines(&findings)))
+}
+
+fn with_setting(setting: &str) -> String {
+    format!("spec: {{mirrors: [{{sourceConnector: {{config: {{{setting}}}}}}}]}}")
+}
+
+#[test]
+fn a_mirror_is_native_by_default() {
+    for fragment in [
+        "spec: {version: 3.9.0, jvmOptions: {-Xmx: 1g}}",
+        "spec: {mirrors: [{checkpointConnector: {}, heartbeatConnector: {}}]}",
+        "spec: {image: 'strimzi/kafka:0.45.0-kafka-3.9.0'}",
+        "metadata: {annotations: {ottla.io/runtime: native}}",
+        &with_setting("replication.policy.class: org.apache.kafka.connect.mirror.IdentityReplicationPolicy"),
+    ] {
+        let workers = mirror(fragment);
+        assert_eq!(workers.runtime, Runtime::Native, "{fragment}: {}", workers.runtime_reason);
+    }
+}
+
+#[test]
+fn the_reason_for_java_names_its_cause() {
+    for (fragment, cause) in [
+        ("metadata: {annotations: {ottla.io/runtime: java}}", "ottla.io/runtime"),
+        ("spec: {image: example.com/mirror}", "spec.image"),
+        ("spec: {tracing: {type: opentelemetry}}", "spec.tracing"),
+        ("spec: {jmxOptions: {}}", "spec.jmxOptions"),
+        ("spec: {rack: {topologyKey: zone}}", "spec.rack"),
+        ("spec: {jvmOptions: {javaSystemProperties: [{name: javax.net.ssl.trustStore, value: /ca}]}}", "trustStore"),
+        ("spec: {target: {config: {exactly.once.source.support: enabled}}}", "exactly.once.source.support"),
+        ("spec: {mirrors: [{sourceConnector: {version: 4.1.0}}]}", "connector.plugin.version"),
+        ("spec: {mirrors: [{source: {authentication: {type: oauth, accessTokenLocation: /token}}}]}", "sasl."),
+        (&with_setting("replication.policy.class: com.example.Policy"), "replication.policy.class"),
+        (&with_setting("transforms: rename"), "transforms"),
+    ] {
+        let workers = mirror(fragment);
+        assert_eq!(workers.runtime, Runtime::Java, "{fragment}");
+        assert!(workers.runtime_reason.contains(cause), "{fragment}: {}", workers.runtime_reason);
+    }
+}
+
+#[test]
+fn a_change_of_runtime_keeps_the_group_the_topics_and_the_connectors() {
+    let [native, java] =
+        ["native", "java"].map(|name| mirror(&format!("metadata: {{annotations: {{ottla.io/runtime: {name}}}}}")));
+    assert_eq!((native.group_id, native.topics, native.connectors), (java.group_id, java.topics, java.connectors));
+}
