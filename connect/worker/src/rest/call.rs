@@ -1,0 +1,135 @@
+//! A REST request with its body, and the responses and errors in the format of Apache's worker.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use hyper::body::Incoming;
+use hyper::header::CONTENT_TYPE;
+use hyper::{Method, Request, StatusCode, Uri};
+use percent_encoding::percent_decode_str;
+use serde_json::{Value, json};
+
+use crate::http::{self, Response};
+use crate::worker::NotLeader;
+
+/// Settings that are larger do not fit into a record, with the brokers' default limit.
+const BODY_BYTES_MAX: usize = 1024 * 1024;
+/// The time limit for a body. Meanwhile the request holds one of the few places for changes.
+const BODY_TIME_MAX: Duration = Duration::from_secs(10);
+/// The media type of all bodies.
+pub(super) const JSON: &str = "application/json";
+
+/// A request that has been received completely.
+#[derive(Debug)]
+pub(super) struct Call {
+    pub(super) method: Method,
+    pub(super) uri: Uri,
+    /// The decoded segments of the path.
+    pub(super) path: Vec<String>,
+    pub(super) body: Bytes,
+    query: Vec<(String, String)>,
+}
+
+/// An error response.
+#[derive(Debug)]
+pub(super) struct Refusal {
+    status: StatusCode,
+    message: String,
+}
+
+/// The result of a handler.
+pub(super) type Answer = Result<Response, Refusal>;
+
+impl Call {
+    /// Receives a request. The body of a GET is ignored.
+    pub(super) async fn read(request: Request<Incoming>) -> Result<Call, Refusal> {
+        let (head, body) = request.into_parts();
+        let body = if head.method.is_safe() { Bytes::new() } else { read_body(body).await? };
+        // A web page can send a form to any address, but not JSON.
+        let is_json = |media_type: &[u8]| media_type.to_ascii_lowercase().starts_with(JSON.as_bytes());
+        if !body.is_empty() && head.headers.get(CONTENT_TYPE).is_some_and(|value| !is_json(value.as_bytes())) {
+            return Err(Refusal::plain(StatusCode::UNSUPPORTED_MEDIA_TYPE));
+        }
+        let segments = head.uri.path().split('/').filter(|segment| !segment.is_empty());
+        let path = segments.map(|segment| percent_decode_str(segment).decode_utf8_lossy().into_owned()).collect();
+        let query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()).into_owned().collect();
+        Ok(Call { method: head.method, uri: head.uri, path, body, query })
+    }
+
+    /// Returns the values of a query parameter.
+    pub(super) fn values(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.query.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+
+    /// Returns a boolean query parameter. As in Java, every value but `true` is false.
+    pub(super) fn flag(&self, name: &str, default: bool) -> bool {
+        self.values(name).next().map_or(default, |value| value.eq_ignore_ascii_case("true"))
+    }
+
+    /// Returns the body, which must be a JSON object.
+    pub(super) fn json(&self) -> Result<Value, Refusal> {
+        let object = serde_json::from_slice(&self.body).map(Value::Object);
+        object.map_err(|error| Refusal::bad_request(format!("The body must be a JSON object: {error}")))
+    }
+}
+
+impl Refusal {
+    pub(super) fn new(status: StatusCode, message: impl Into<String>) -> Refusal {
+        Refusal { status, message: message.into() }
+    }
+
+    /// Returns an error that only repeats its status.
+    pub(super) fn plain(status: StatusCode) -> Refusal {
+        Refusal::new(status, format!("HTTP {status}"))
+    }
+
+    pub(super) fn bad_request(message: impl Into<String>) -> Refusal {
+        Refusal::new(StatusCode::BAD_REQUEST, message)
+    }
+
+    pub(super) fn not_found(message: String) -> Refusal {
+        Refusal::new(StatusCode::NOT_FOUND, message)
+    }
+
+    pub(super) fn no_connector(name: &str) -> Refusal {
+        Refusal::not_found(format!("Connector {name} not found"))
+    }
+
+    pub(super) fn into_response(self) -> Response {
+        json_response(self.status, &json!({ "error_code": self.status.as_u16(), "message": self.message }))
+    }
+}
+
+impl From<anyhow::Error> for Refusal {
+    fn from(error: anyhow::Error) -> Refusal {
+        let status = if error.is::<NotLeader>() { StatusCode::CONFLICT } else { StatusCode::INTERNAL_SERVER_ERROR };
+        Refusal::new(status, format!("{error:#}"))
+    }
+}
+
+pub(super) fn json_response(status: StatusCode, body: &Value) -> Response {
+    http::response(status, JSON, body.to_string())
+}
+
+pub(super) fn ok(body: &Value) -> Answer {
+    Ok(json_response(StatusCode::OK, body))
+}
+
+pub(super) fn empty(status: StatusCode) -> Answer {
+    let mut response = Response::default();
+    *response.status_mut() = status;
+    Ok(response)
+}
+
+async fn read_body(body: Incoming) -> Result<Bytes, Refusal> {
+    match tokio::time::timeout(BODY_TIME_MAX, Limited::new(body, BODY_BYTES_MAX).collect()).await {
+        Ok(Ok(body)) => Ok(body.to_bytes()),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(Refusal::new(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            format!("The body must have at most {BODY_BYTES_MAX} bytes"),
+        )),
+        Ok(Err(error)) => Err(Refusal::bad_request(format!("The body cannot be read: {error}"))),
+        Err(_) => Err(Refusal::plain(StatusCode::REQUEST_TIMEOUT)),
+    }
+}

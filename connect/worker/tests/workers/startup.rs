@@ -1,0 +1,51 @@
+//! What a worker waits for when it starts, and what it refuses.
+
+use ottla_client::group::classic::{ClassicMember, Protocol};
+use ottla_client::{GroupSettings, NewTopic};
+use ottla_harness::ports;
+
+use crate::rig::{PATIENCE, Rig, eventually};
+
+#[test]
+fn a_worker_tells_what_it_waits_for() {
+    let rig = Rig::start();
+    let [closed] = ports::free().unwrap();
+    for (more, text) in [
+        (format!("bootstrap.servers=127.0.0.1:{closed}"), "cannot reach the brokers"),
+        ("status.storage.replication.factor=3".to_owned(), "set status.storage.replication.factor to -1"),
+    ] {
+        let worker = rig.spawn(&more);
+        worker.await_health(503, text);
+        worker.stop();
+    }
+}
+
+#[test]
+fn a_worker_joins_only_after_apaches_workers_have_left() {
+    let rig = Rig::start();
+    let settings = GroupSettings { session: 5 * PATIENCE, ..GroupSettings::default() };
+    let (mut java, _) =
+        ClassicMember::new(&rig.bootstrap(), settings, "mirror", Protocol { kind: "connect", name: "sessioned" });
+    let members = eventually(|| rig.runtime.block_on(java.join(b"")), Result::is_ok).unwrap();
+    rig.runtime.block_on(java.sync(members.unwrap())).unwrap();
+    let worker = rig.spawn("");
+    worker.await_health(503, "cannot share a group with Apache's workers");
+    rig.runtime.block_on(java.leave()).unwrap();
+    worker.await_health(200, "ready");
+}
+
+#[test]
+fn a_worker_refuses_what_would_lose_data_or_be_ignored() {
+    let rig = Rig::start();
+    rig.create_topic(&NewTopic { name: "expiring".to_owned(), partitions: Some(1), ..NewTopic::default() });
+    for (more, text) in [
+        ("config.storage.topic=flights", "config.storage.topic: the topic must have exactly one partition"),
+        ("internal.topics.automatic.creation.enable=false", "config.storage.topic: the topic must exist"),
+        ("offset.storage.topic=expiring", "offset.storage.topic: the topic must have cleanup.policy=compact"),
+        ("exactly.once.source.support=enabled", "exactly.once.source.support: "),
+    ] {
+        let mut worker = rig.spawn(more);
+        assert!(!eventually(|| worker.process.ended().unwrap(), Option::is_some).unwrap().success());
+        assert!(worker.process.output().contains(text), "{more}");
+    }
+}
