@@ -127,6 +127,17 @@ rules:
   - apiGroups: [access.strimzi.io]
     resources: [kafkaaccesses/status]
     verbs: [patch]
+  # Annotations that ask for a restart, offsets or a new build are removed afterwards; specs are never changed.
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkaconnects, kafkaconnects2is, kafkamirrormaker2s, kafkamirrormakers, kafkaconnectors]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkaconnects/status, kafkaconnects2is/status, kafkamirrormaker2s/status, kafkamirrormakers/status, kafkaconnectors/status]
+    verbs: [patch]
+  # The Job that pushes an image with plugins. It is read by name.
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, create, patch, delete]
   # Topics are not deleted with their KafkaTopics when the whole namespace is being deleted.
   - apiGroups: [""]
     resources: [namespaces]
@@ -298,6 +309,10 @@ spec:
                   fieldPath: metadata.name
             - name: OTTLA_BROKER_IMAGE
               value: localhost/ottla/broker:0.1.0
+            - name: OTTLA_CONNECT_IMAGE
+              value: localhost/ottla/connect:0.1.0
+            - name: OTTLA_MIRROR_IMAGE
+              value: localhost/ottla/mirror:0.1.0
             - name: STRIMZI_IMAGE_PULL_POLICY
               value: IfNotPresent
             - name: STRIMZI_LOG_LEVEL

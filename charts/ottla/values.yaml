@@ -24,7 +24,7 @@ image:
   # Used instead of the tag, such as sha256:...
   digest: ""
   imagePullPolicy: IfNotPresent
-  # Image pull Secrets, as names or as {name: ...}. Broker pods use them too.
+  # Image pull Secrets, as names or as {name: ...}. The pods of brokers and workers use them too.
   imagePullSecrets: []
 
 # The image of brokers and controllers, unless a Kafka resource sets its own.
@@ -33,6 +33,24 @@ kafka:
     registry: ""
     repository: ""
     name: broker
+    tag: ""
+    digest: ""
+
+# The image of Java workers: those of a KafkaConnect without an image of its own, and mirrors that need Java.
+kafkaConnect:
+  image:
+    registry: ""
+    repository: ""
+    name: connect
+    tag: ""
+    digest: ""
+
+# The image of the native mirror.
+kafkaMirrorMaker2:
+  image:
+    registry: ""
+    repository: ""
+    name: mirror
     tag: ""
     digest: ""
 
@@ -60,6 +78,8 @@ rbac:
   create: true
   # Lets the operator serve KafkaAccess resources.
   kafkaAccess: true
+  # Lets the operator serve KafkaConnect, KafkaConnector, KafkaMirrorMaker2 and their older forms.
+  kafkaConnect: true
   # A ClusterRole to read nodes by name, for racks and for listeners of type nodeport.
   readNodes: true
   # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.
@@ -127,6 +147,7 @@ operatorNetworkPolicy:
   enabled: false
   metricsFrom: []
   # Complete NetworkPolicy rules: `ingress` replaces `metricsFrom`, and `egress` limits outgoing connections.
+  # The operator connects to DNS, the API server, port 9091 of brokers, and port 8083 of Connect and MirrorMaker workers.
   ingress: []
   egress: []
 

@@ -96,7 +96,7 @@ fn inspect(helm: &Path, chart: &Path) -> Result<()> {
             Command::new(helm).args(["template", "ottla"]).arg(chart).arg("--values").arg(&values).output()?;
         let text = String::from_utf8_lossy(&rendered.stdout);
         ensure!(rendered.status.success(), "{}", String::from_utf8_lossy(&rendered.stderr));
-        for wanted in ["/operator", "/broker"] {
+        for wanted in ["/operator", "/broker", "/connect", "/mirror"] {
             let is_ours = text.lines().any(|line| line.contains("ottla") && line.contains(wanted));
             ensure!(is_ours, "with {} the chart does not name our image …{wanted}", values.display());
         }

@@ -28,7 +28,7 @@ chart may name Strimzi's images: its repository stands for ours, with a tag and 
 */}}
 {{- define "ottla.image" -}}
 {{- $values := (index . 0).Values }}
-{{- $image := index . 1 }}
+{{- $image := index . 1 | default dict }}
 {{- $version := (index . 0).Chart.AppVersion }}
 {{- $registry := coalesce $values.imageRegistryOverride $image.registry $values.defaultImageRegistry }}
 {{- $repository := coalesce $values.imageRepositoryOverride $image.repository $values.defaultImageRepository }}
@@ -42,7 +42,8 @@ chart may name Strimzi's images: its repository stands for ours, with a tag and 
 {{- $registry = "localhost" }}
 {{- end }}
 {{- end }}
-{{- $name := ternary (index . 2) $image.name (eq $image.name "kafka") }}
+{{- $name := $image.name | default "kafka" }}
+{{- $name = ternary (index . 2) $name (eq $name "kafka") }}
 {{- list $registry $repository $name | compact | join "/" }}
 {{- if $digest }}@{{ $digest }}{{ else }}:{{ $tag }}{{ end }}
 {{- end }}

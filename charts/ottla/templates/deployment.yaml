@@ -94,6 +94,11 @@ spec:
                   fieldPath: metadata.name
             - name: OTTLA_BROKER_IMAGE
               value: {{ include "ottla.image" (list . .Values.kafka.image "broker") }}
+            {{- /* After `helm upgrade --reuse-values` from a release without these values, their defaults are missing. */}}
+            - name: OTTLA_CONNECT_IMAGE
+              value: {{ include "ottla.image" (list . (.Values.kafkaConnect).image "connect") }}
+            - name: OTTLA_MIRROR_IMAGE
+              value: {{ include "ottla.image" (list . (.Values.kafkaMirrorMaker2).image "mirror") }}
             - name: STRIMZI_IMAGE_PULL_POLICY
               value: {{ .Values.image.imagePullPolicy }}
             {{- with include "ottla.pullSecrets" . }}

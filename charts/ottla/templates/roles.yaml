@@ -30,6 +30,19 @@ rules:
     resources: [kafkaaccesses/status]
     verbs: [patch]
   {{- end }}
+  {{- if dig "kafkaConnect" true .Values.rbac }}
+  # Annotations that ask for a restart, offsets or a new build are removed afterwards; specs are never changed.
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkaconnects, kafkaconnects2is, kafkamirrormaker2s, kafkamirrormakers, kafkaconnectors]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkaconnects/status, kafkaconnects2is/status, kafkamirrormaker2s/status, kafkamirrormakers/status, kafkaconnectors/status]
+    verbs: [patch]
+  # The Job that pushes an image with plugins. It is read by name.
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, create, patch, delete]
+  {{- end }}
   # Topics are not deleted with their KafkaTopics when the whole namespace is being deleted.
   - apiGroups: [""]
     resources: [namespaces]
@@ -149,6 +162,9 @@ rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkas, kafkanodepools, kafkatopics, kafkausers]
     verbs: [get, list, watch]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkaconnects, kafkaconnects2is, kafkamirrormaker2s, kafkamirrormakers, kafkaconnectors]
+    verbs: [get, list, watch]
   - apiGroups: [access.strimzi.io]
     resources: [kafkaaccesses]
     verbs: [get, list, watch]
@@ -164,6 +180,19 @@ metadata:
 rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkas, kafkanodepools, kafkanodepools/scale, kafkatopics, kafkausers]
+    verbs: [create, patch, update, delete, deletecollection]
+  - apiGroups: [kafka.strimzi.io]
+    resources:
+      - kafkaconnects
+      - kafkaconnects/scale
+      - kafkaconnects2is
+      - kafkaconnects2is/scale
+      - kafkamirrormaker2s
+      - kafkamirrormaker2s/scale
+      - kafkamirrormakers
+      - kafkamirrormakers/scale
+      - kafkaconnectors
+      - kafkaconnectors/scale
     verbs: [create, patch, update, delete, deletecollection]
   - apiGroups: [access.strimzi.io]
     resources: [kafkaaccesses]

@@ -8,8 +8,7 @@ use std::time::Instant;
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
-use kube::runtime::events::{Event, EventType};
-use ottla_crds::Kafka;
+use kube::runtime::events::EventType;
 use ottla_plan::{
     Action, Object, ObjectKey, ObjectKind, Plan, Progress, World, admitted, first_difference, is_up_to_date, names,
     with_additions, world,
@@ -19,6 +18,8 @@ use serde_json::{Value, json};
 use crate::context::Context;
 use crate::error::{Attempt, Error};
 use crate::kubernetes::{self, FIELD_MANAGER};
+use crate::owner::Owner;
+use crate::report;
 
 /// The `action` field of restart events. Users filter by Strimzi's value.
 const RESTART: &str = "StrimziInitiatedPodRestart";
@@ -33,23 +34,23 @@ pub(crate) struct Applied {
 
 /// Carries out the actions of a plan. Stops early only if the API server does not respond, since nothing else would
 /// succeed.
-pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: &World) -> Applied {
+pub(crate) async fn apply(context: &Context, owner: Owner<'_>, plan: &Plan, world: &World) -> Applied {
     let mut applied = Applied { progress: Progress::default(), error: None };
     for certificate in &plan.issued {
-        tracing::info!(cluster = %format_args!("{}/{}", kafka.namespace(), kafka.name()), "{certificate}");
+        tracing::info!(cluster = %format_args!("{}/{}", owner.namespace(), owner.name()), "{certificate}");
     }
     for action in &plan.actions {
         if !applied.progress.may(&plan.objects, action) {
             continue;
         }
-        let cluster = format!("{}/{}", kafka.namespace(), kafka.name());
-        tracing::info!(%cluster, "{action}");
-        let Err(error) = execute(context, kafka, action, plan, world).await else { continue };
-        tracing::warn!(%cluster, %error, "a step of the plan failed");
+        let cluster = format!("{}/{}", owner.namespace(), owner.name());
+        tracing::info!(kind = owner.kind.name(), %cluster, "{action}");
+        let Err(error) = execute(context, owner, action, plan, world).await else { continue };
+        tracing::warn!(kind = owner.kind.name(), %cluster, %error, "a step of the plan failed");
         let (is_answer, refusal) = (error.is_answer(), error.refusal());
         if let Some(why) = &refusal {
             let note = format!("{}: {why}", action.target());
-            publish_event(context, kafka, EventType::Warning, "StepFailed", "Apply", note, None).await;
+            report::event(context, owner, EventType::Warning, "StepFailed", "Apply", note, None).await;
         }
         applied.progress.failed(action, refusal);
         applied.error.get_or_insert(error);
@@ -60,8 +61,14 @@ pub(crate) async fn apply(context: &Context, kafka: &Kafka, plan: &Plan, world: 
     applied
 }
 
-async fn execute(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan, world: &World) -> Result<(), Error> {
-    let namespace = kafka.namespace();
+async fn execute(
+    context: &Context,
+    owner: Owner<'_>,
+    action: &Action,
+    plan: &Plan,
+    world: &World,
+) -> Result<(), Error> {
+    let namespace = owner.namespace();
     match action {
         Action::Apply(object) => write(context, namespace, object, world).await?,
         Action::Delete { key, uid } => {
@@ -96,16 +103,16 @@ async fn execute(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan,
         | Action::Replicate { .. }
         | Action::Relocate { .. }
         | Action::RemoveVoter { .. }
-        | Action::Unregister { .. } => execute_on_brokers(context, kafka, action).await?,
+        | Action::Unregister { .. } => execute_on_brokers(context, owner, action).await?,
         Action::RestartPod { pod, uid, reasons } => {
             let key = ObjectKind::Pod.named(pod);
             let delete = DeleteParams::default().preconditions(unchanged(&key, uid, world));
             remove(context, namespace, &key, &delete).await?;
-            context.metrics.restarted(namespace);
+            context.metrics.restarted(owner.kind, namespace);
             for reason in reasons {
                 let note = format!("{pod} was restarted: {reason}");
                 let pod = reference(namespace, pod, uid);
-                publish_event(context, kafka, EventType::Normal, reason.name(), RESTART, note, Some(pod)).await;
+                report::event(context, owner, EventType::Normal, reason.name(), RESTART, note, Some(pod)).await;
             }
         }
     }
@@ -113,7 +120,7 @@ async fn execute(context: &Context, kafka: &Kafka, action: &Action, plan: &Plan,
 }
 
 /// Carries out an action that goes to the brokers, and publishes an event about it.
-async fn execute_on_brokers(context: &Context, kafka: &Kafka, action: &Action) -> Result<(), Error> {
+async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action) -> Result<(), Error> {
     let done = ottla_administration::execute(action).await.expect("the action goes to the brokers");
     let summary = || action.to_string().split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
     let (reason, verb, note) = match action {
@@ -150,7 +157,7 @@ async fn execute_on_brokers(context: &Context, kafka: &Kafka, action: &Action) -
         }
         other => unreachable!("this action does not go to the brokers: {other}"),
     };
-    publish_event(context, kafka, EventType::Normal, reason, verb, note, None).await;
+    report::event(context, owner, EventType::Normal, reason, verb, note, None).await;
     Ok(())
 }
 
@@ -227,7 +234,7 @@ fn document(object: &DynamicObject) -> Value {
 /// The patch adds a second `managedFields` entry, which would keep fields alive after we stop applying them. That entry
 /// is removed afterwards.
 async fn overwrite(api: &Api<DynamicObject>, key: &ObjectKey, body: &Value) -> kube::Result<()> {
-    let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
+    let params = kubernetes::patch_params();
     let written = api.patch(&key.name, &params, &Patch::Merge(body)).await?;
     let is_kept = |entry: &&ManagedFieldsEntry| {
         entry.manager.as_deref() != Some(FIELD_MANAGER) || entry.operation.as_deref() != Some("Update")
@@ -272,7 +279,7 @@ async fn patch_metadata(
 ) -> Result<(), Error> {
     metadata["uid"] = world.get(key).map(world::uid).into();
     let patch = json!({"metadata": metadata});
-    let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
+    let params = kubernetes::patch_params();
     let done = api(context, namespace, key.kind).patch(&key.name, &params, &Patch::Merge(&patch)).await;
     done.map(drop).attempt(|| format!("change labels and annotations of {key}"))
 }
@@ -283,27 +290,6 @@ fn unchanged(key: &ObjectKey, uid: &str, world: &World) -> Preconditions {
     Preconditions { uid: Some(uid.to_owned()), resource_version }
 }
 
-/// Publishes an event on the Kafka resource, where `kubectl describe` shows it. A failure is only logged.
-async fn publish_event(
-    context: &Context,
-    kafka: &Kafka,
-    type_: EventType,
-    reason: &str,
-    action: &str,
-    mut note: String,
-    secondary: Option<ObjectReference>,
-) {
-    /// The API server's limit.
-    const NOTE_BYTES_MAX: usize = 1024;
-    while NOTE_BYTES_MAX < note.len() {
-        note.pop();
-    }
-    let event = Event { type_, reason: reason.to_owned(), note: Some(note), action: action.to_owned(), secondary };
-    if let Err(error) = context.recorder.publish(&event, &resource_reference(kafka)).await {
-        tracing::warn!(%reason, %error, "failed to publish an event");
-    }
-}
-
 fn reference(namespace: &str, pod: &str, uid: &str) -> ObjectReference {
     ObjectReference {
         api_version: Some("v1".to_owned()),
@@ -311,17 +297,6 @@ fn reference(namespace: &str, pod: &str, uid: &str) -> ObjectReference {
         name: Some(pod.to_owned()),
         namespace: Some(namespace.to_owned()),
         uid: Some(uid.to_owned()),
-        ..ObjectReference::default()
-    }
-}
-
-fn resource_reference(kafka: &Kafka) -> ObjectReference {
-    ObjectReference {
-        api_version: Some(kafka.api_version.clone()),
-        kind: Some(kafka.kind.clone()),
-        name: kafka.metadata.name.clone(),
-        namespace: kafka.metadata.namespace.clone(),
-        uid: kafka.metadata.uid.clone(),
         ..ObjectReference::default()
     }
 }

@@ -4,7 +4,6 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::channel::mpsc;
 use kube::api::{Api, ListParams};
@@ -19,17 +18,13 @@ use serde_json::Value;
 use crate::compact::{CompactAccess, CompactKafka};
 use crate::context::{Context, now};
 use crate::dependents::Trigger;
-use crate::error::{Attempt, Error, doubled};
+use crate::error::{Attempt, Error};
 use crate::settings::Scope;
 use crate::watched::Failures;
-use crate::{apply, kubernetes, observe, report, wake};
+use crate::{apply, discovery, kubernetes, observe, report, wake};
 
 /// The number of concurrent reconciliations. A change of a cluster wakes all of its bindings, which must not crowd out other work.
 const CONCURRENT_MAX: u16 = 4;
-/// The first delay between checks for the CRD. It doubles with each attempt.
-const PROBE_FIRST: Duration = Duration::from_secs(1);
-/// A CRD that is installed later is noticed within this time.
-const PROBE_LONGEST: Duration = Duration::from_secs(30);
 
 /// Reconciles the KafkaAccess resources of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(
@@ -39,7 +34,7 @@ pub(crate) async fn run(
 ) {
     let (namespace, mut stop) = (namespace.as_deref(), Box::pin(stop));
     tokio::select! {
-        () = available(&context, namespace) => {}
+        () = discovery::optional(&context.client, namespace, Kind::KafkaAccess, || {}) => {}
         () = &mut stop => return,
     }
     let (store, writer) = reflector::store::<CompactAccess>();
@@ -63,19 +58,6 @@ pub(crate) async fn run(
         context.gone(Kind::KafkaAccess, namespace, name);
     })
     .await;
-}
-
-/// Waits until KafkaAccess resources can be listed.
-async fn available(context: &Context, namespace: Option<&str>) {
-    let api = kubernetes::resources::<CompactAccess>(&context.client, namespace);
-    let mut failures = 0_u32;
-    while let Err(error) = api.list(&ListParams::default().limit(1)).await.attempt(|| "list them".to_owned()) {
-        if failures == 0 {
-            tracing::info!(namespace, %error, "KafkaAccess resources are not served until their definition and permissions are installed");
-        }
-        tokio::time::sleep(doubled(PROBE_FIRST, failures, PROBE_LONGEST)).await;
-        failures = failures.saturating_add(1);
-    }
 }
 
 struct Bindings {
@@ -104,9 +86,9 @@ impl Bindings {
         };
         let client = &self.context.client;
         if let Some(why) = written.as_ref().err().and_then(Error::refusal) {
-            report::status(client, access, &binding_failed(access, REFUSED, &why, now())).await?;
+            report::status(client, access.into(), &binding_failed(access, REFUSED, &why, now())).await?;
         }
-        report::status(client, access, &written?).await?;
+        report::status(client, access.into(), &written?).await?;
         Ok(Action::requeue(self.context.settings.full_interval))
     }
 

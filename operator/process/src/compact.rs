@@ -15,12 +15,17 @@ use std::collections::BTreeMap;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube::Resource;
-use ottla_crds::resource::{Marker, OfKafka, OfKafkaAccess, OfKafkaNodePool, OfKafkaTopic, OfKafkaUser};
-use ottla_crds::{CustomResource, Kind};
+use kube::core::DynamicResourceScope;
+use ottla_crds::resource::{
+    Marker, OfKafka, OfKafkaAccess, OfKafkaConnector, OfKafkaNodePool, OfKafkaTopic, OfKafkaUser,
+};
+use ottla_crds::{CustomResource, Kind, WorkerResource};
 use ottla_plan::names;
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
+
+use crate::owner::{self, Reference};
 
 /// Values nested more deeply than this within a spec or a status are dropped. No real field is half as deep, and the
 /// JSON parser gives up at 128.
@@ -52,6 +57,12 @@ pub(crate) struct CompactResource<K: Marker> {
     is_within_depth_limit: bool,
     marker: PhantomData<K>,
 }
+
+/// A custom resource of a kind that is known only at run time. Each type that a watch or a request is compiled for adds
+/// to the size of the program, so the kinds of Connect and MirrorMaker share this one, and so do all patches.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct CompactAny(pub(crate) CompactResource<OfKafkaConnector>);
 
 /// The labels and annotations of topics and users that the operator acts on. The full maps would more than double a
 /// resource's size. Users keep their labels anyway, because these are copied to their Secrets.
@@ -119,6 +130,11 @@ impl<K: Marker> CompactResource<K> {
         self.metadata.namespace.as_deref().unwrap_or_default()
     }
 
+    /// Returns the resource's kind, namespace and name.
+    pub(crate) fn id(&self) -> Reference {
+        owner::reference(K::KIND, self.namespace(), self.name())
+    }
+
     /// Returns an annotation. Always `None` for topics and users.
     pub(crate) fn annotation(&self, key: &str) -> Option<&str> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
@@ -170,8 +186,22 @@ impl<K: Marker> CompactResource<K> {
             && self.marks == other.marks
             && ours.uid == theirs.uid
             && ours.labels == theirs.labels
+            && ours.annotations == theirs.annotations
             && ours.finalizers == theirs.finalizers
             && ours.deletion_timestamp == theirs.deletion_timestamp
+    }
+}
+
+impl CompactAny {
+    /// Returns the parsed resource, which is of one of [`Kind::WORKERS`].
+    pub(crate) fn workers(&self, kind: Kind) -> WorkerResource {
+        let CustomResource { metadata, spec, status, .. } = self.0.resource();
+        WorkerResource { api_version: kind.api_version().to_owned(), kind, metadata, spec, status }
+    }
+
+    /// Returns a label.
+    pub(crate) fn label(&self, key: &str) -> Option<&str> {
+        self.0.metadata.labels.as_ref()?.get(key).map(String::as_str)
     }
 }
 
@@ -282,6 +312,35 @@ impl<K: Marker> Resource for CompactResource<K> {
 
     fn meta_mut(&mut self) -> &mut ObjectMeta {
         &mut self.metadata
+    }
+}
+
+impl Resource for CompactAny {
+    type DynamicType = Kind;
+    type Scope = DynamicResourceScope;
+
+    fn kind(kind: &Kind) -> Cow<'_, str> {
+        kind.name().into()
+    }
+
+    fn group(kind: &Kind) -> Cow<'_, str> {
+        kind.group().into()
+    }
+
+    fn version(kind: &Kind) -> Cow<'_, str> {
+        kind.stored_version().into()
+    }
+
+    fn plural(kind: &Kind) -> Cow<'_, str> {
+        kind.plural().into()
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        &self.0.metadata
+    }
+
+    fn meta_mut(&mut self) -> &mut ObjectMeta {
+        &mut self.0.metadata
     }
 }
 

@@ -21,7 +21,7 @@ use crate::settings::Settings;
 /// The reporting controller of events. Users filter by Strimzi's value.
 const REPORTER: &str = "strimzi.io/cluster-operator";
 
-/// How many topics and users are written at a time: enough to keep an API server busy without being throttled by it.
+/// How many topics, users and connectors are written at a time: enough to keep an API server busy without being throttled by it.
 pub(crate) const WRITES_MAX: usize = 16;
 
 /// The limit on users being processed at once, across all clusters. Each needs tens of kilobytes for its Secret and plan.
@@ -50,7 +50,7 @@ pub(crate) struct Context {
     pub(crate) predecessor: Option<String>,
     /// The source of new private keys.
     pub(crate) keys: Arc<Keys>,
-    /// Permits for writing topics and users.
+    /// Permits for writing topics, users and connectors.
     pub(crate) writes: Semaphore,
     /// Permits for holding the Secrets and plans of users in memory.
     pub(crate) users: Semaphore,
@@ -98,10 +98,21 @@ impl Context {
         name: &str,
         work: impl Future<Output = Result<Action, Error>>,
     ) -> Action {
+        self.timed(kind, namespace, name, work).await.unwrap_or_else(Action::requeue)
+    }
+
+    /// Runs one reconciliation with a timeout. A failure is logged, and converted into the delay before the retry.
+    pub(crate) async fn timed<T>(
+        &self,
+        kind: Kind,
+        namespace: &str,
+        name: &str,
+        work: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, Duration> {
         let start = Instant::now();
         let timeout = self.settings.operation_timeout;
         let done = tokio::time::timeout(timeout, work).await.unwrap_or(Err(Error::TimedOut(timeout)));
-        self.settled(kind, namespace, name, start.elapsed(), done).unwrap_or_else(Action::requeue)
+        self.settled(kind, namespace, name, start.elapsed(), done)
     }
 
     /// Counts and logs the result of a reconciliation. Converts a failure into the delay before the retry.

@@ -1,20 +1,25 @@
-//! API discovery at startup: waits for our CRDs, and detects whether the platform assigns user ids to pods.
+//! API discovery: waits for our CRDs, and detects whether the platform assigns user ids to pods.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::Api;
+use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
 use ottla_crds::{GROUP, Kind, RELEASE, STORED_VERSION};
 use tokio::time::{Instant, sleep};
 
+use crate::error::{Attempt, doubled};
 use crate::kubernetes;
 
 /// How often to check for the CRDs.
 const RETRY: Duration = Duration::from_secs(2);
 /// How often to log that they are still missing.
 const REMINDER: Duration = Duration::from_secs(60);
+/// The first delay between checks for an optional CRD. It doubles with each attempt.
+const PROBE_FIRST: Duration = Duration::from_secs(1);
+/// An optional CRD that is installed later is noticed within this time.
+const PROBE_LONGEST: Duration = Duration::from_secs(30);
 /// The API group of OpenShift's security context constraints, which assign users and groups to pods.
 const SECURITY_CONSTRAINTS: &str = "security.openshift.io";
 const REPLACE: &str = "kubectl apply --server-side --force-conflicts --filename charts/ottla/crds/";
@@ -42,6 +47,21 @@ pub(crate) async fn definitions(client: &Client) {
                 kind.name()
             );
         }
+    }
+}
+
+/// Waits until the resources of an optional kind can be listed. Calls `on_missing` if the first attempt fails.
+pub(crate) async fn optional(client: &Client, namespace: Option<&str>, kind: Kind, on_missing: impl Fn()) {
+    let api = kubernetes::of_kind(client, namespace, kind);
+    let mut failures = 0_u32;
+    while let Err(error) = api.list(&ListParams::default().limit(1)).await.attempt(|| "list them".to_owned()) {
+        if failures == 0 {
+            let kind = kind.name();
+            tracing::info!(namespace, %error, "{kind} resources are not served until their definition and permissions are installed");
+            on_missing();
+        }
+        sleep(doubled(PROBE_FIRST, failures, PROBE_LONGEST)).await;
+        failures = failures.saturating_add(1);
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use ottla_administration::connectors::RestError;
 use ottla_client::ClientError;
 
 use crate::kubernetes;
@@ -31,6 +32,14 @@ pub(crate) enum Error {
         attempt: String,
         /// The underlying error.
         error: Box<ClientError>,
+    },
+    /// A call to the REST API of workers failed.
+    #[error("{attempt}: {error}")]
+    Connect {
+        /// The operation and its object.
+        attempt: String,
+        /// The underlying error.
+        error: RestError,
     },
     /// An object was mutated as it was written, for example by a webhook.
     #[error("{object} is mutated whenever it is written: a webhook or the API server changes {field}")]
@@ -75,8 +84,8 @@ impl Error {
         match self {
             Error::Rewritten { .. } => true,
             Error::Kubernetes { error, .. } => matches!(&**error, kube::Error::Api(_)),
-            // A broker's error says nothing about the API server.
-            Error::Kafka { .. } => true,
+            // An error of a broker or a worker says nothing about the API server.
+            Error::Kafka { .. } | Error::Connect { .. } => true,
             Error::Questions(_) | Error::TimedOut(_) => false,
         }
     }
@@ -102,7 +111,7 @@ impl Error {
                 _ => None,
             },
             Error::Kafka { error, .. } => (!error.is_retriable()).then(|| error.to_string()),
-            Error::Questions(_) | Error::TimedOut(_) => None,
+            Error::Connect { .. } | Error::Questions(_) | Error::TimedOut(_) => None,
         }
     }
 }
@@ -122,6 +131,12 @@ impl<T> Attempt<T> for Result<T, kube::Error> {
 impl<T> Attempt<T> for Result<T, ClientError> {
     fn attempt(self, attempt: impl FnOnce() -> String) -> Result<T, Error> {
         self.map_err(|error| Error::Kafka { attempt: attempt(), error: Box::new(error) })
+    }
+}
+
+impl<T> Attempt<T> for Result<T, RestError> {
+    fn attempt(self, attempt: impl FnOnce() -> String) -> Result<T, Error> {
+        self.map_err(|error| Error::Connect { attempt: attempt(), error })
     }
 }
 

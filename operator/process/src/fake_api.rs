@@ -1,4 +1,4 @@
-//! A fake API server for tests of the topic and user controllers. It counts the requests.
+//! A fake API server for tests of the controllers. It counts the requests.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -44,6 +44,8 @@ pub(crate) struct State {
     pub(crate) secrets: BTreeMap<String, Value>,
     /// The name of a Secret that must not be read.
     pub(crate) forbidden_secret: Option<&'static str>,
+    /// Fixed answers by method and path, such as `GET kafkaconnects/c`. They take precedence.
+    pub(crate) fixed: BTreeMap<String, Value>,
     /// Requests by method and kind, such as `PATCH kafkatopics/status`.
     pub(crate) requests: BTreeMap<String, usize>,
     /// Overrides for the metadata of the Kafka resource, the CRD and the namespace, by kind.
@@ -85,6 +87,11 @@ impl Server {
         Context::new(client.clone(), client, settings, Arc::new(Metrics::new()))
     }
 
+    /// Returns a URL under which the server gives its fixed answers to any client.
+    pub(crate) fn url(&self) -> String {
+        format!("http://{}/v1", self.address)
+    }
+
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap()
     }
@@ -121,6 +128,7 @@ impl Server {
         self.changed.notify_waiters();
         let (status, body) = match answer {
             Some(answer) if answer["code"] == 403 => (StatusCode::FORBIDDEN, answer),
+            Some(answer) if answer["code"] == 404 => (StatusCode::NOT_FOUND, answer),
             Some(answer) if answer["kind"] == "Status" => (StatusCode::CONFLICT, answer),
             Some(answer) => (StatusCode::OK, answer),
             None => (
@@ -207,6 +215,9 @@ impl State {
         let subresource = path.get(2).map(|name| format!("/{name}")).unwrap_or_default();
         let one = if path.len() == 1 { " all" } else { "" };
         *self.requests.entry(format!("{method} {}{subresource}{one}", path[0])).or_default() += 1;
+        if let Some(answer) = self.fixed.get(&format!("{method} {}", path.join("/"))) {
+            return Some(answer.clone());
+        }
         match (method.as_str(), path) {
             ("GET", ["kafkatopics" | "kafkausers"]) => {
                 let is_listed = |topic: &&Value| namespace.is_none_or(|name| topic["metadata"]["namespace"] == name);

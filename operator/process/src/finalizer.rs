@@ -3,12 +3,11 @@
 //! Strimzi's operators add it, and so did earlier versions of ours. It blocks the deletion of a namespace forever if
 //! the operator or its permissions in that namespace are deleted first.
 
-use kube::api::{Api, Patch, PatchParams};
-use ottla_crds::KafkaTopic;
+use kube::api::Patch;
+use ottla_crds::{KafkaTopic, Kind};
 use ottla_plan::names;
 use serde_json::json;
 
-use crate::compact::CompactTopic;
 use crate::context::Context;
 use crate::error::{Attempt, Error};
 use crate::kubernetes;
@@ -27,8 +26,8 @@ pub(crate) async fn remove(context: &Context, topic: &KafkaTopic) -> Result<(), 
         "resourceVersion": topic.metadata.resource_version,
         "finalizers": finalizers,
     });
-    let params = PatchParams { field_manager: Some(kubernetes::FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-    let api: Api<CompactTopic> = Api::namespaced(context.client.clone(), topic.namespace());
+    let params = kubernetes::patch_params();
+    let api = kubernetes::of_kind(&context.client, Some(topic.namespace()), Kind::KafkaTopic);
     match api.patch(topic.name(), &params, &Patch::Merge(&json!({"metadata": metadata}))).await {
         // The resource is already gone.
         Err(error) if kubernetes::is_absent(&error) => Ok(()),

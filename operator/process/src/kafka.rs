@@ -6,9 +6,10 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use futures::TryStreamExt;
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
 use kube::runtime::controller::{Action, Config, Controller};
-use kube::runtime::reflector::{self, Store, store::Writer};
+use kube::runtime::reflector::{self, ObjectRef, Store};
 use ottla_crds::Kind;
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::{Plan, Question, names, plan_kafka};
@@ -19,11 +20,12 @@ use crate::compact::CompactKafka;
 use crate::context::{Context, now};
 use crate::error::Error;
 use crate::observe::Observed;
-use crate::watched::{Failures, Watched};
-use crate::{kubernetes, observe, report, wake};
+use crate::owner::{self, Owner, Reference};
+use crate::watched::Watched;
+use crate::{observe, report, wake};
 
 /// The number of clusters that are reconciled at the same time. More of them would only wait for the API server.
-const CONCURRENT_MAX: u16 = 8;
+pub(crate) const CONCURRENT_MAX: u16 = 8;
 /// The requeue delay after a pass with actions, in case no watch event follows.
 const AFTER_ACTIONS: Duration = Duration::from_secs(2);
 /// The spacing between retries of clusters that found the queue for new keys full. Each retry reads everything from the
@@ -32,15 +34,18 @@ const KEY_TURNS_APART: Duration = Duration::from_secs(2);
 /// The requeue delay while a plan waits for something, in case no watch event arrives.
 const WHILE_WAITING: Duration = Duration::from_secs(10);
 
-/// Reconciles the Kafka resources of one namespace, or of all, until `stop` completes.
+/// Reconciles the Kafka resources of one namespace, or of all, until `stop` completes. `woken` yields those whose
+/// pools or objects have changed.
 pub(crate) async fn run(
     context: Arc<Context>,
     namespace: Option<String>,
+    watched: Arc<Watched>,
+    woken: BoxStream<'static, Reference>,
     stop: impl Future<Output = ()> + Send + Sync + 'static,
 ) {
-    let (client, namespace, failures) = (context.watch_client.clone(), namespace.as_deref(), Failures::default());
+    let (client, namespace) = (context.watch_client.clone(), namespace.as_deref());
     let (store, writer) = reflector::store();
-    let resources = wake::kafkas(&client, namespace, context.settings.selector.clone(), writer, &failures);
+    let resources = wake::kafkas(&client, namespace, context.settings.selector.clone(), writer, watched.failures());
     let resources = resources.inspect_ok({
         let context = Arc::clone(&context);
         move |kafka| context.dependents.wake(Kind::Kafka, kafka.namespace(), kafka.name())
@@ -49,24 +54,14 @@ pub(crate) async fn run(
         let store: Store<CompactKafka> = store.clone();
         move || store.state().iter().map(|kafka| (kafka.namespace().to_owned(), is_paused(kafka))).collect()
     });
-    let (pools, writer) = reflector::store();
-    let mut controller = Controller::for_stream(resources, store)
+    let controller = Controller::for_stream(resources, store)
         .with_config(Config::default().concurrency(CONCURRENT_MAX))
         .graceful_shutdown_on(stop)
-        .watches_stream(wake::pools(&client, namespace, writer, &failures), |pool| wake::cluster_of(&pool));
-    let mut objects = Vec::new();
-    for kind in wake::OWNED {
-        let writer = Writer::new(kubernetes::resource(kind));
-        objects.push((kind, writer.as_reader()));
-        let owned = wake::owned(&client, namespace, kind, writer, &failures);
-        controller =
-            controller.watches_stream_with(owned, |object| wake::cluster_of(&object), kubernetes::resource(kind));
-    }
-    let watched = Watched::new(pools, objects, failures, context.settings.full_interval);
+        .reconcile_on(woken.map(|id| ObjectRef::new(&id.name).within(&id.namespace)));
     let kafkas = Arc::new(Kafkas { context, watched, last_key_turn: Mutex::new(Instant::now()) });
     let results = controller.run(reconcile, |_, _: &Infallible, _| Action::await_change(), Arc::clone(&kafkas));
     wake::drive(results, |namespace, name| {
-        kafkas.watched.forget(namespace, name);
+        kafkas.watched.forget(&owner::reference(Kind::Kafka, namespace, name));
         kafkas.context.clusters.forget(namespace, name);
         kafkas.context.keys.written(namespace, name);
         kafkas.context.gone(Kind::Kafka, namespace, name);
@@ -76,7 +71,7 @@ pub(crate) async fn run(
 
 struct Kafkas {
     context: Arc<Context>,
-    watched: Watched,
+    watched: Arc<Watched>,
     /// When the last of the clusters that wait for keys will retry.
     last_key_turn: Mutex<Instant>,
 }
@@ -94,7 +89,7 @@ impl Kafkas {
             context.clusters.forget(namespace, name);
             return Ok(Action::await_change());
         };
-        let applied = apply(context, &seen.kafka, &plan, &seen.world).await;
+        let applied = apply(context, Owner::from(&seen.kafka), &plan, &seen.world).await;
         context.keys.applied(namespace, name, &applied.progress);
         plan.conclude(&seen.kafka, &seen.pools, &applied.progress, now());
         // Even if actions failed, topics and users are served as long as there are brokers.
@@ -115,7 +110,7 @@ impl Kafkas {
             return Ok(Action::requeue(self.next_key_turn()));
         }
         let next = requeue_delay(context, &plan);
-        watched.expect(kafka, &plan, &seen.world);
+        watched.expect(&kafka.id(), &plan, &seen.world);
         Ok(Action::requeue(next))
     }
 
@@ -142,20 +137,20 @@ impl Kafkas {
         {
             return Ok(Some((seen, plan)));
         }
-        self.watched.read(kafka);
+        self.watched.read(&kafka.id());
         let seen = observe::resource(&context.client, kafka.namespace(), kafka.name()).await?;
         // Kubernetes garbage-collects the objects with their owner.
         let Some(mut seen) = seen.filter(|seen| seen.kafka.metadata.deletion_timestamp.is_none()) else {
             return Ok(None);
         };
         let planned = async {
-            seen.world = observe::world(&context.client, &seen.kafka).await?;
+            seen.world = observe::world(&context.client, Owner::from(&seen.kafka)).await?;
             answered_plan(context, &mut seen, true).await
         };
         match planned.await {
             Ok(plan) => Ok(Some((seen, plan))),
             Err(error) => {
-                report::denied(&context.client, &seen.kafka, &error).await?;
+                report::denied(&context.client, Owner::from(&seen.kafka), &error).await?;
                 Err(error)
             }
         }
@@ -180,12 +175,13 @@ async fn answered_plan(context: &Context, seen: &mut Observed, makes_keys: bool)
             return Ok(Plan { questions: keys, ..plan });
         }
         let questions = if facts.is_empty() { keys } else { facts };
-        observe::answer(&context.client, &context.keys, kafka, questions, world).await?;
+        observe::answer(&context.client, &context.keys, Owner::from(&*kafka), questions, world).await?;
     }
     Err(Error::Questions(ROUNDS_MAX))
 }
 
-fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
+/// Returns the time until the next pass, unless a watch triggers one earlier.
+pub(crate) fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
     let usual = match (plan.actions.is_empty(), plan.waits.is_empty()) {
         (false, _) => AFTER_ACTIONS,
         (true, false) => WHILE_WAITING,

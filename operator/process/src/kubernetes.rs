@@ -1,9 +1,12 @@
 //! Maps the plan's object kinds to Kubernetes APIs, and classifies API errors.
 
-use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
+use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, PatchParams};
 use kube::{Client, Resource};
+use ottla_crds::Kind;
 use ottla_plan::ObjectKind;
 use serde_json::Value;
+
+use crate::compact::CompactAny;
 
 /// The operator's field manager in server-side apply.
 pub(crate) const FIELD_MANAGER: &str = "ottla-operator";
@@ -33,6 +36,19 @@ where
         Some(namespace) => Api::namespaced(client.clone(), namespace),
         None => Api::all(client.clone()),
     }
+}
+
+/// Returns the API for the custom resources of a kind that is known only at run time.
+pub(crate) fn of_kind(client: &Client, namespace: Option<&str>, kind: Kind) -> Api<CompactAny> {
+    match namespace {
+        Some(namespace) => Api::namespaced_with(client.clone(), namespace, &kind),
+        None => Api::all_with(client.clone(), &kind),
+    }
+}
+
+/// Returns the parameters of a patch that is not a server-side apply.
+pub(crate) fn patch_params() -> PatchParams {
+    PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() }
 }
 
 /// Returns the resource version of an observed object.

@@ -1,19 +1,20 @@
-//! The operator process: a thin shell around `ottla-plan`, which makes all decisions.
+//! The operator process: a thin shell around `ottla-plan` and `ottla-connect-plan`, which make all decisions.
 //!
-//! It watches Kafka, KafkaNodePool, KafkaTopic, KafkaUser and KafkaAccess resources and reconciles them: [`watched`]
-//! and [`observe`] read, the plan decides, [`apply`] writes objects, and [`report`] writes statuses. `plan -f FILE`
-//! prints a plan without a cluster.
+//! It watches the custom resources of clusters, topics, users, Kafka Connect and MirrorMaker, and reconciles them:
+//! [`watched`] and [`observe`] read, the plan decides, [`apply`] writes objects, and [`report`] writes statuses.
+//! `plan -f FILE` prints a plan without a cluster.
 //!
 //! Deliberately not here: the contents of objects and statuses, and when to restart a pod, which the plan decides; and
-//! requests to brokers, which `ottla-administration` sends.
+//! requests to brokers and workers, which `ottla-administration` sends.
 //!
-//! Reading order: the controllers [`kafka`], [`topic`], [`user`] and [`binding`]; then [`observe`], [`apply`] and
-//! [`report`]. [`run`] starts everything.
+//! Reading order: the controllers [`kafka`], [`topic`], [`user`], [`binding`] and [`connect`]; then [`observe`],
+//! [`apply`] and [`report`]. [`run`] starts everything.
 
 mod apply;
 mod binding;
 mod clusters;
 mod compact;
+mod connect;
 mod connection;
 mod context;
 mod dependents;
@@ -32,6 +33,7 @@ mod leader;
 mod members;
 mod metrics;
 mod observe;
+mod owner;
 mod passes;
 mod plan_command;
 mod report;
@@ -66,7 +68,7 @@ enum Command {
     Run,
     /// Prints the objects that the operator would create for resources. Needs no cluster.
     Plan {
-        /// Files with Kafka resources and their pools; `-` is standard input.
+        /// Files with Kafka resources and their pools, or with resources of Connect and MirrorMaker; `-` is standard input.
         #[arg(short, long = "file", required = true, num_args = 1..)]
         file: Vec<PathBuf>,
     },

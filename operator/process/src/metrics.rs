@@ -35,6 +35,7 @@ pub(crate) struct Metrics {
     successful: Family<Labels, Counter>,
     failed: Family<Labels, Counter>,
     restarts: Family<Labels, Counter>,
+    auto_restarts: Family<Labels, Counter>,
     seconds: Family<Labels, Histogram>,
     resources: Family<Labels, Gauge>,
     paused: Family<Labels, Gauge>,
@@ -50,6 +51,7 @@ impl Metrics {
             successful: Family::default(),
             failed: Family::default(),
             restarts: Family::default(),
+            auto_restarts: Family::default(),
             seconds: Family::new_with_constructor(|| Histogram::new(BUCKETS)),
             resources: Family::default(),
             paused: Family::default(),
@@ -63,6 +65,7 @@ impl Metrics {
         registry.register_with_unit("reconciliations_duration", what, Unit::Seconds, metrics.seconds.clone());
         registry.register("resources", "Existing custom resources", metrics.resources.clone());
         registry.register("resources_paused", "Custom resources that are paused", metrics.paused.clone());
+        registry.register("auto_restarts", "Automatic restarts of connectors", metrics.auto_restarts.clone());
         let ours = metrics.registry.sub_registry_with_prefix("ottla");
         ours.register("pod_restarts", "Pods that the operator has restarted", metrics.restarts.clone());
         metrics
@@ -79,9 +82,15 @@ impl Metrics {
     }
 
     /// Counts a restarted pod of a cluster.
-    pub(crate) fn restarted(&self, namespace: &str) {
-        let labels = Labels { kind: Kind::Kafka.name(), namespace: namespace.to_owned() };
+    pub(crate) fn restarted(&self, kind: Kind, namespace: &str) {
+        let labels = Labels { kind: kind.name(), namespace: namespace.to_owned() };
         self.restarts.get_or_create(&labels).inc();
+    }
+
+    /// Counts automatic restarts of connectors. A count of 0 creates the series.
+    pub(crate) fn auto_restarted(&self, kind: Kind, namespace: &str, count: u32) {
+        let labels = Labels { kind: kind.name(), namespace: namespace.to_owned() };
+        self.auto_restarts.get_or_create(&labels).inc_by(count.into());
     }
 
     /// Registers a function that lists the resources of a kind at each scrape.
@@ -116,7 +125,8 @@ mod tests {
         let metrics = Metrics::new();
         metrics.count(Kind::Kafka, || vec![("a".to_owned(), false)]);
         metrics.reconciled(Kind::Kafka, "a", Duration::ZERO, true);
-        metrics.restarted("a");
+        metrics.restarted(Kind::Kafka, "a");
+        metrics.auto_restarted(Kind::KafkaConnector, "a", 1);
         let text = metrics.text();
         let mut missing = ottla_harness::pages::metric_names("Operator metrics").unwrap();
         missing.retain(|name| !text.contains(&format!("\n{name}{{")) && !text.contains(&format!("# TYPE {name} ")));

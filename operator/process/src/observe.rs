@@ -1,4 +1,4 @@
-//! Reads the inputs of a Kafka resource's plan: the resource, its pools, all objects with its label, and the answers to
+//! Reads the inputs of a plan: the resource, a Kafka's pools, all objects with the resource's labels, and the answers to
 //! the plan's questions.
 //!
 //! All reads are consistent reads from the API server, never from a cache. [`crate::watched`] provides the cached
@@ -11,13 +11,15 @@ use k8s_openapi::api::core::v1::Node;
 use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams};
 use ottla_crds::{Kafka, KafkaNodePool};
-use ottla_plan::{Answer, Object, ObjectKey, ObjectKind, Question, World, names};
+use ottla_plan::{Answer, Object, ObjectKey, ObjectKind, Question, World, names, world};
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::compact::CompactAny;
 use crate::error::{Attempt, Error};
 use crate::keys::Keys;
 use crate::kubernetes;
+use crate::owner::{self, Owner, Reference};
 
 /// The API versions of StrimziPodSet, which depend on Strimzi's release.
 const POD_SET_VERSIONS: [&str; 2] = ["core.strimzi.io/v1", "core.strimzi.io/v1beta2"];
@@ -48,13 +50,23 @@ pub(crate) async fn resource(client: &Client, namespace: &str, name: &str) -> Re
     Ok(Some(Observed { kafka, pools: pools.items, world: World::partial() }))
 }
 
-/// Lists the objects that carry the cluster's label. The plan asks for any others by name.
-pub(crate) async fn world(client: &Client, kafka: &Kafka) -> Result<World, Error> {
+/// Reads a resource of any kind. Returns `None` if the resource is gone, or its kind is not defined.
+pub(crate) async fn any(client: &Client, id: &Reference) -> Result<Option<CompactAny>, Error> {
+    let Reference { kind, namespace, name } = id;
+    match kubernetes::of_kind(client, Some(namespace), *kind).get(name).await {
+        Err(error) if kubernetes::is_absent(&error) => Ok(None),
+        found => found.map(Some).attempt(|| format!("read {} {namespace}/{name}", kind.name())),
+    }
+}
+
+/// Lists the objects that carry the resource's labels. The plan asks for any others by name.
+pub(crate) async fn world(client: &Client, owner: Owner<'_>) -> Result<World, Error> {
     let mut world = World::partial();
-    if is_label_value(kafka.name()) {
+    if is_label_value(owner.name()) {
         let kinds = ObjectKind::ALL.into_iter().filter(|kind| !kind.is_asked_for());
-        let lists = kinds.map(|kind| list(client, kafka.namespace(), kind, kafka.name()));
-        try_join_all(lists).await?.into_iter().flatten().for_each(|object| world.insert(object));
+        let lists = kinds.map(|kind| list(client, owner.namespace(), kind, owner.name()));
+        let is_its = |object: &Object| owner::kind_of(world::label(&object.body, names::KIND)) == owner.kind;
+        try_join_all(lists).await?.into_iter().flatten().filter(is_its).for_each(|object| world.insert(object));
     }
     Ok(world)
 }
@@ -63,11 +75,11 @@ pub(crate) async fn world(client: &Client, kafka: &Kafka) -> Result<World, Error
 pub(crate) async fn answer(
     client: &Client,
     keys: &Keys,
-    kafka: &Kafka,
+    owner: Owner<'_>,
     questions: Vec<Question>,
     world: &mut World,
 ) -> Result<(), Error> {
-    let answers = questions.iter().map(|question| answer_one(client, keys, kafka, question));
+    let answers = questions.iter().map(|question| answer_one(client, keys, owner, question));
     let answers = try_join_all(answers).await?;
     questions.into_iter().zip(answers).for_each(|(question, answer)| world.learn(question, answer));
     Ok(())
@@ -82,8 +94,8 @@ fn why_unreadable(kind: ObjectKind, error: &Error) -> Option<String> {
     error.denial().filter(|_| kind.may_be_unavailable())
 }
 
-async fn answer_one(client: &Client, keys: &Keys, kafka: &Kafka, question: &Question) -> Result<Answer, Error> {
-    let namespace = kafka.namespace();
+async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Question) -> Result<Answer, Error> {
+    let namespace = owner.namespace();
     Ok(match question {
         Question::Object(key) => match get(client, namespace, key).await {
             Ok(found) => Answer::Object(found),
@@ -112,7 +124,7 @@ async fn answer_one(client: &Client, keys: &Keys, kafka: &Kafka, question: &Ques
         }
         Question::Ports(_) => unreachable!("pods have ports of their own"),
         Question::PrivateKey { holder, size } => {
-            Answer::PrivateKey(keys.give(namespace, kafka.name(), holder, *size).await)
+            Answer::PrivateKey(keys.give(namespace, owner.name(), holder, *size).await)
         }
     })
 }

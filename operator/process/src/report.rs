@@ -1,29 +1,32 @@
-//! Writes statuses that have changed.
+//! Reports on custom resources: writes statuses that have changed, removes answered annotations, and publishes events.
 //!
 //! A status is replaced as a whole by a JSON patch that also tests the resource's uid. The alternatives do not work.
 //! Server-side apply rejects the whole status if the installed CRD, which may be Strimzi's or an older one of ours,
 //! lacks a single field; a JSON patch loses only that field. A merge patch of a status may include the uid, but the API
 //! server does not check it.
 
-use kube::Client;
-use kube::api::{Api, Patch, PatchParams};
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka, KafkaNodePool, KafkaUser};
+use k8s_openapi::api::core::v1::ObjectReference;
+use kube::api::Patch;
+use kube::runtime::events::{Event, EventType};
+use kube::{Client, Resource, ResourceExt};
+use ottla_connect_plan::connector::still_answered;
+use ottla_crds::{KafkaNodePool, Kind};
+use ottla_plan::names::Keys;
 pub(crate) use ottla_plan::not_ready;
 use ottla_plan::{Plan, REFUSED};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
-use crate::compact::CompactResource;
-use crate::context::now;
+use crate::context::{Context, now};
 use crate::error::{Attempt, Error};
-use crate::kubernetes::{self, FIELD_MANAGER};
-use crate::observe::Observed;
+use crate::kubernetes;
+use crate::observe::{self, Observed};
+use crate::owner::{Owner, reference};
 
 /// Writes the statuses of a Kafka resource and its pools.
 pub(crate) async fn cluster(client: &Client, seen: &Observed, plan: &Plan) -> Result<(), Error> {
-    status(client, &seen.kafka, &plan.status).await?;
+    status(client, Owner::from(&seen.kafka), &plan.status).await?;
     for (pool, planned) in of_pools(seen, plan) {
-        status(client, pool, planned).await?;
+        status(client, pool.into(), planned).await?;
     }
     Ok(())
 }
@@ -46,46 +49,69 @@ fn of_pools<'a>(seen: &'a Observed, plan: &'a Plan) -> impl Iterator<Item = (&'a
     seen.pools.iter().filter_map(|pool| Some((pool, plan.pool_statuses.get(pool.name())?)))
 }
 
-/// Marks a Kafka resource as blocked if the API server denied a read that its plan needs. The cluster keeps running
+/// Marks a resource as not ready if the API server denied a read that its plan needs. Everything keeps running
 /// unchanged.
-pub(crate) async fn denied(client: &Client, kafka: &Kafka, error: &Error) -> Result<(), Error> {
+pub(crate) async fn denied(client: &Client, owner: Owner<'_>, error: &Error) -> Result<(), Error> {
     let Some(why) = error.denial() else { return Ok(()) };
-    let mut planned = kafka.status.as_object().cloned().unwrap_or_default();
-    planned.insert("phase".to_owned(), json!("Blocked"));
-    planned.insert("observedGeneration".to_owned(), json!(kafka.metadata.generation.unwrap_or(0)));
-    status(client, kafka, &not_ready(&Value::Object(planned), &kafka.status, REFUSED, &why, now())).await
-}
-
-/// Marks a KafkaUser as not ready if the API server denied reading one of its Secrets. The user stays unchanged on the
-/// brokers.
-pub(crate) async fn user_denied(client: &Client, user: &KafkaUser, error: &Error) -> Result<(), Error> {
-    let Some(why) = error.denial() else { return Ok(()) };
-    let mut planned = user.status.as_object().cloned().unwrap_or_default();
-    planned.insert("observedGeneration".to_owned(), json!(user.metadata.generation.unwrap_or(0)));
-    status(client, user, &not_ready(&Value::Object(planned), &user.status, REFUSED, &why, now())).await
+    let mut planned = owner.status.as_object().cloned().unwrap_or_default();
+    if owner.kind == Kind::Kafka {
+        planned.insert("phase".to_owned(), json!("Blocked"));
+    }
+    planned.insert("observedGeneration".to_owned(), json!(owner.metadata.generation.unwrap_or(0)));
+    status(client, owner, &not_ready(&Value::Object(planned), owner.status, REFUSED, &why, now())).await
 }
 
 /// Writes the status of a resource, unless it is unchanged.
-pub(crate) async fn status<K: Marker>(
-    client: &Client,
-    resource: &CustomResource<K>,
-    status: &Value,
-) -> Result<(), Error> {
-    if resource.status == *status {
+pub(crate) async fn status(client: &Client, owner: Owner<'_>, status: &Value) -> Result<(), Error> {
+    if owner.status == status {
         return Ok(());
     }
     let patch = json!([
-        {"op": "test", "path": "/metadata/uid", "value": resource.metadata.uid},
+        {"op": "test", "path": "/metadata/uid", "value": owner.metadata.uid},
         {"op": "add", "path": "/status", "value": status},
     ]);
     let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("it is a JSON patch"));
-    // Parse the response in compact form: it is not needed, and may be nested too deeply for a full parse.
-    let api: Api<CompactResource<K>> = Api::namespaced(client.clone(), resource.namespace());
-    let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-    match api.patch_status(resource.name(), &params, &patch).await {
-        Ok(_) => Ok(()),
+    let api = kubernetes::of_kind(client, Some(owner.namespace()), owner.kind);
+    match api.patch_status(owner.name(), &kubernetes::patch_params(), &patch).await {
         Err(error) if kubernetes::is_absent(&error) => Ok(()),
-        Err(error) => Err(error)
-            .attempt(|| format!("write the status of {} {}/{}", resource.kind, resource.namespace(), resource.name())),
+        done => done.map(drop).attempt(|| format!("write the status of {owner}")),
+    }
+}
+
+/// Removes annotations whose requests were carried out. One that has changed since is a new request, and stays.
+///
+/// A JSON patch cannot test the values: the API server compares them in escaped form, so `a->b` never matches.
+pub(crate) async fn answered(client: &Client, owner: Owner<'_>, answered: &Keys) -> Result<(), Error> {
+    if answered.is_empty() {
+        return Ok(());
+    }
+    let present = observe::any(client, &reference(owner.kind, owner.namespace(), owner.name())).await?;
+    let Some(present) = present.filter(|present| present.meta().uid == owner.metadata.uid) else { return Ok(()) };
+    let removed = still_answered(answered, present.annotations()).into_keys().map(|key| (key, Value::Null));
+    let metadata = json!({"resourceVersion": present.resource_version(), "annotations": Map::from_iter(removed)});
+    let api = kubernetes::of_kind(client, Some(owner.namespace()), owner.kind);
+    let patched =
+        api.patch(owner.name(), &kubernetes::patch_params(), &Patch::Merge(&json!({"metadata": metadata}))).await;
+    patched.map(drop).attempt(|| format!("remove the answered annotations of {owner}"))
+}
+
+/// Publishes an event on a resource, where `kubectl describe` shows it. A failure is only logged.
+pub(crate) async fn event(
+    context: &Context,
+    owner: Owner<'_>,
+    type_: EventType,
+    reason: &str,
+    action: &str,
+    mut note: String,
+    secondary: Option<ObjectReference>,
+) {
+    /// The API server's limit.
+    const NOTE_BYTES_MAX: usize = 1024;
+    while NOTE_BYTES_MAX < note.len() {
+        note.pop();
+    }
+    let event = Event { type_, reason: reason.to_owned(), note: Some(note), action: action.to_owned(), secondary };
+    if let Err(error) = context.recorder.publish(&event, &owner.object_reference()).await {
+        tracing::warn!(%reason, %error, "failed to publish an event");
     }
 }

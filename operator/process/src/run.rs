@@ -1,11 +1,15 @@
 //! The lifecycle of the process: connect, serve HTTP, wait to be elected, reconcile, and stop on a signal.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
+use futures::channel::mpsc;
 use futures::future::{self, FutureExt};
+use futures::stream::{BoxStream, StreamExt};
 use kube::Client;
+use ottla_crds::Kind;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
@@ -13,8 +17,9 @@ use crate::context::Context;
 use crate::http::{self, Readiness};
 use crate::leader::Candidate;
 use crate::metrics::Metrics;
+use crate::owner::Reference;
 use crate::settings::{Scope, Settings};
-use crate::{binding, discovery, kafka, topic, user};
+use crate::{binding, connect, discovery, kafka, topic, user, wake};
 
 /// The read timeout for requests to the API server, which detects dead connections.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -99,14 +104,37 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
         Scope::Some(namespaces) => namespaces.iter().cloned().map(Some).collect(),
     };
     let context = Arc::new(context);
-    let each = namespaces.into_iter().map(|namespace| {
-        let clusters = kafka::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
+    let (wake_workers, woken_workers) = mpsc::unbounded();
+    let (mut each, mut caches) = (Vec::new(), BTreeMap::new());
+    for namespace in namespaces {
+        let (watched, owners) = wake::objects(&context, namespace.as_deref());
+        let (watched, woken) = (Arc::new(watched), divert_workers(owners, wake_workers.clone()));
+        caches.insert(namespace.clone(), Arc::clone(&watched));
+        let clusters = kafka::run(Arc::clone(&context), namespace.clone(), watched, woken, stop_signal(stopped));
         let topics = topic::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
         let users = user::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
         let bindings = binding::run(Arc::clone(&context), namespace, stop_signal(stopped));
-        future::join4(clusters, topics, users, bindings)
-    });
-    future::join_all(each).await;
+        each.push(future::join4(clusters, topics, users, bindings));
+    }
+    // Workers of different namespaces can conflict, so one controller serves them all.
+    let workers = connect::run(&context, caches, woken_workers.boxed(), stop_signal(stopped));
+    future::join(future::join_all(each), Box::pin(workers)).await;
+}
+
+/// Keeps the Kafka resources in a stream, and sends all others to the controller of workers. That controller never
+/// blocks, so the channel holds at most the events of one turn of the runtime.
+fn divert_workers(
+    owners: BoxStream<'static, Reference>,
+    workers: mpsc::UnboundedSender<Reference>,
+) -> BoxStream<'static, Reference> {
+    let is_kept = move |owner: &Reference| {
+        if owner.kind != Kind::Kafka {
+            // Sending fails only after the controller has stopped.
+            let _ = workers.unbounded_send(owner.clone());
+        }
+        future::ready(owner.kind == Kind::Kafka)
+    };
+    owners.filter(is_kept).boxed()
 }
 
 /// Returns a future that completes on a stop signal.

@@ -15,7 +15,7 @@ use ottla_plan::settings::{IGNORED_USERS, KeyPattern, WATCHED_NAMESPACES};
 pub(crate) struct Settings {
     /// Which namespaces are served.
     pub(crate) scope: Scope,
-    /// A label selector that Kafka resources must match.
+    /// A label selector that the resources of clusters of brokers and of workers must match.
     pub(crate) selector: Option<String>,
     /// The interval at which every resource is reconciled, even without changes.
     pub(crate) full_interval: Duration,
@@ -117,6 +117,8 @@ impl Variables<'_> {
         let defaults = ottla_plan::Settings::default();
         Ok(ottla_plan::Settings {
             image: self.text("OTTLA_BROKER_IMAGE").unwrap_or(defaults.image),
+            connect_image: self.text("OTTLA_CONNECT_IMAGE").unwrap_or(defaults.connect_image),
+            mirror_image: self.text("OTTLA_MIRROR_IMAGE").unwrap_or(defaults.mirror_image),
             image_pull_policy: self.text("STRIMZI_IMAGE_PULL_POLICY"),
             image_pull_secrets: self.text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
             operator_namespace: self.text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),

@@ -335,7 +335,7 @@ impl Topics {
             finalizer::remove(&self.context, topic).await?;
         }
         match status {
-            Some(status) => report::status(&self.context.client, topic, &status).await,
+            Some(status) => report::status(&self.context.client, topic.into(), &status).await,
             None => Ok(()),
         }
     }

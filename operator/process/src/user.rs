@@ -254,12 +254,12 @@ impl Users {
         let user = &task.user;
         let done = match (task.secrets, outcome) {
             (Err(error), _) => {
-                let written = report::user_denied(&self.context.client, user, &error).await;
+                let written = report::denied(&self.context.client, user.into(), &error).await;
                 written.and(Err(error))
             }
             (Ok(_), Outcome::Refused(error)) => {
                 let status = user_failed(user, &error.to_string(), now());
-                let written = report::status(&self.context.client, user, &status).await;
+                let written = report::status(&self.context.client, user.into(), &status).await;
                 written.and(Err(error).attempt(|| format!("update the user {}", user.name())))
             }
             (Ok([secret, _]), Outcome::Planned(plan)) => self.write(user, &plan, secret.as_ref()).await,
@@ -279,7 +279,7 @@ impl Users {
                 let planned = plan.status.as_ref().unwrap_or(&user.status);
                 let why = format!("{}: {why}", action.target());
                 let status = report::not_ready(planned, &user.status, REFUSED, &why, now());
-                report::status(&self.context.client, user, &status).await?;
+                report::status(&self.context.client, user.into(), &status).await?;
             }
             return Err(error);
         }
@@ -288,7 +288,7 @@ impl Users {
             self.context.dependents.wake(Kind::KafkaUser, user.namespace(), user.name());
         }
         if let Some(status) = &plan.status {
-            report::status(&self.context.client, user, status).await?;
+            report::status(&self.context.client, user.into(), status).await?;
         }
         Ok(plan.is_waiting.then_some(RETRY))
     }
@@ -344,7 +344,7 @@ impl Users {
             let _permit = self.context.writes.acquire().await;
             let user = member.compact.resource();
             let done = match status(&user).filter(|_| !member.compact.is_paused()) {
-                Some(status) => report::status(&self.context.client, &user, &status).await,
+                Some(status) => report::status(&self.context.client, (&user).into(), &status).await,
                 None => Ok(()),
             };
             let done = self.context.settled(Kind::KafkaUser, user.namespace(), user.name(), began.elapsed(), done);

@@ -4,22 +4,25 @@
 
 use std::convert::Infallible;
 
+use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use kube::api::Api;
 use kube::runtime::controller::Error;
-use kube::runtime::reflector::ObjectRef;
-use kube::runtime::reflector::store::Writer;
+use kube::runtime::reflector::{self, store::Writer};
 use kube::runtime::watcher::{self, Config, Event};
 use kube::runtime::{WatchStreamExt, watcher as watch};
 use kube::{Client, Resource, ResourceExt};
+use ottla_crds::Kind;
 use ottla_plan::{ObjectKind, names};
 
 use crate::compact::{CompactKafka, CompactPool};
+use crate::context::Context;
 use crate::kubernetes;
-use crate::watched::{CompactObject, Failures};
+use crate::owner::Reference;
+use crate::watched::{CompactObject, Failures, Watched};
 
-/// The kinds that are created for a Kafka resource, directly or by its StatefulSets.
-pub(crate) const OWNED: [ObjectKind; 8] = [
+/// The kinds that are created for a resource, directly or by its StatefulSets.
+const OWNED: [ObjectKind; 8] = [
     ObjectKind::ServiceAccount,
     ObjectKind::ConfigMap,
     ObjectKind::Service,
@@ -48,18 +51,26 @@ pub(crate) fn kafkas(
     cached(watch(kubernetes::resources(client, namespace), selected), writer, failures.clone())
 }
 
-/// Watches node pools.
-pub(crate) fn pools(
-    client: &Client,
-    namespace: Option<&str>,
-    writer: Writer<CompactPool>,
-    failures: &Failures,
-) -> impl Stream<Item = Result<CompactPool, watcher::Error>> + Send + use<> {
-    cached(watch(kubernetes::resources(client, namespace), Config::default()), writer, failures.clone())
+/// Watches the node pools and the objects that the operator manages, once for all kinds of owner. Returns their cache,
+/// and a stream that fills the cache and yields the owner of everything that changes.
+pub(crate) fn objects(context: &Context, namespace: Option<&str>) -> (Watched, BoxStream<'static, Reference>) {
+    let (client, failures) = (&context.watch_client, Failures::default());
+    let (pools, writer) = reflector::store::<CompactPool>();
+    let changes = cached(watch(kubernetes::resources(client, namespace), Config::default()), writer, failures.clone());
+    let mut owners = vec![changes.map_ok(|pool| owner_of(Kind::Kafka, &pool)).boxed()];
+    let mut objects = Vec::new();
+    for kind in OWNED {
+        let writer = Writer::new(kubernetes::resource(kind));
+        objects.push((kind, writer.as_reader()));
+        let changes = owned(client, namespace, kind, writer, &failures);
+        owners.push(changes.map_ok(|object| owner_of(object.owner_kind, &object)).boxed());
+    }
+    let owners = stream::select_all(owners).filter_map(|owner| std::future::ready(owner.ok().flatten()));
+    (Watched::new(pools, objects, failures, context.settings.full_interval), owners.boxed())
 }
 
 /// Watches the objects of one kind that the operator manages.
-pub(crate) fn owned(
+fn owned(
     client: &Client,
     namespace: Option<&str>,
     kind: ObjectKind,
@@ -121,10 +132,9 @@ pub(crate) fn log_errors<T: Send>(
     })
 }
 
-/// Returns the Kafka resource that an object's label names.
-pub(crate) fn cluster_of<K: ResourceExt>(object: &K) -> Option<ObjectRef<CompactKafka>> {
-    let cluster = object.labels().get(names::CLUSTER)?;
-    Some(ObjectRef::new(cluster).within(&object.namespace()?))
+/// Returns the resource that an object's label names.
+fn owner_of(kind: Kind, object: &impl ResourceExt) -> Option<Reference> {
+    Some(Reference { kind, namespace: object.namespace()?, name: object.labels().get(names::CLUSTER)?.clone() })
 }
 
 /// Drives a controller, and calls `gone` for each deleted resource. Reconciliations and watches log their own errors.
@@ -145,7 +155,7 @@ pub(crate) async fn drive<T>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kube::runtime::reflector;
+    use kube::runtime::reflector::ObjectRef;
     use serde_json::json;
 
     #[tokio::test]

@@ -1,8 +1,8 @@
-//! The cached view of clusters, so that a pass with nothing to do sends no request to the API server.
+//! The cached view of clusters of brokers and of workers, so that a pass with nothing to do sends no request to the API server.
 //!
 //! Watches lag, and may be broken for a while unnoticed. So the cache is trusted only to show that there is nothing to
 //! do, and only while it has all objects of the last pass. Everything else is decided on fresh reads
-//! ([`crate::kafka`]).
+//! ([`crate::kafka`], [`crate::connect`]).
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -15,14 +15,15 @@ use kube::Resource;
 use kube::api::ApiResource;
 use kube::core::DynamicResourceScope;
 use kube::runtime::reflector::Store;
+use ottla_crds::Kind;
 use ottla_plan::{Object, ObjectKey, ObjectKind, Plan, World, names};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::clusters::Key;
 use crate::compact::{CompactKafka, CompactPool};
 use crate::observe::{Observed, observed};
+use crate::owner::{self, Reference};
 
 /// How long the cache is distrusted after a watch fails. This exceeds the longest backoff of a watch, so one that keeps
 /// failing is never trusted.
@@ -44,7 +45,7 @@ pub(crate) struct Watched {
     /// How long Secrets and routes are cached. This is shorter than the full reconciliation interval, so each full
     /// reconciliation sees annotations that users have set.
     secret_ttl: Duration,
-    passes: Mutex<BTreeMap<Key, Pass>>,
+    passes: Mutex<BTreeMap<Reference, Pass>>,
 }
 
 /// The state kept from a cluster's previous passes.
@@ -69,54 +70,64 @@ impl Watched {
         Watched { pools, objects, failures, secret_ttl, passes: Mutex::default() }
     }
 
-    /// Returns a Kafka resource with its pools and objects, if the cache can be trusted. It is not trusted again until
-    /// [`Watched::expect`] is called, so a pass that fails or is cancelled makes the next one use fresh reads.
+    /// Returns a Kafka resource with its pools and objects, if the cache can be trusted.
     pub(crate) fn observed(&self, kafka: &CompactKafka) -> Option<Observed> {
-        let (expected, secrets) = {
-            let mut passes = self.passes();
-            let last = passes.get_mut(&key(kafka))?;
-            last.secrets.take_if(|(read_at, _)| self.secret_ttl <= read_at.elapsed());
-            let secrets = last.secrets.iter().flat_map(|(_, secrets)| secrets).cloned().collect::<Vec<_>>();
-            (last.left.take().filter(|_| last.read_at.elapsed() < UNREAD_MAX)?, secrets)
-        };
-        let is_filled = is_filled(&self.pools) && self.objects.iter().all(|(_, store)| is_filled(store));
-        if !is_filled || self.failures.is_recent() || kafka.meta().deletion_timestamp.is_some() {
+        let id = kafka.id();
+        let world = self.world(&id)?;
+        if !is_filled(&self.pools) || kafka.meta().deletion_timestamp.is_some() {
             return None;
         }
-        let mut pools = self.pools.state_filter(|pool| is_of(kafka, pool));
+        let mut pools = self.pools.state_filter(|pool| is_of(&id, pool));
         if !kafka.is_within_depth_limit() || !pools.iter().all(|pool| pool.is_within_depth_limit()) {
             return None;
         }
         // Use the same order as the API server.
         pools.sort_by(|one, other| one.name().cmp(other.name()));
+        Some(Observed { kafka: kafka.resource(), pools: pools.iter().map(|pool| pool.resource()).collect(), world })
+    }
+
+    /// Returns the objects of a resource, if the cache can be trusted. It is not trusted again until
+    /// [`Watched::expect`] is called, so a pass that fails or is cancelled makes the next one use fresh reads.
+    pub(crate) fn world(&self, id: &Reference) -> Option<World> {
+        let (expected, secrets) = {
+            let mut passes = self.passes();
+            let last = passes.get_mut(id)?;
+            last.secrets.take_if(|(read_at, _)| self.secret_ttl <= read_at.elapsed());
+            let secrets = last.secrets.iter().flat_map(|(_, secrets)| secrets).cloned().collect::<Vec<_>>();
+            (last.left.take().filter(|_| last.read_at.elapsed() < UNREAD_MAX)?, secrets)
+        };
+        if !self.objects.iter().all(|(_, store)| is_filled(store)) || self.failures.is_recent() {
+            return None;
+        }
         let mut world = World::partial();
         for (kind, store) in &self.objects {
-            let objects = store.state_filter(|object| is_of(kafka, object));
+            let objects = store.state_filter(|object| object.owner_kind == id.kind && is_of(id, object));
             objects.iter().filter_map(|object| object.object(*kind)).for_each(|object| world.insert(object));
         }
-        let pools = pools.iter().map(|pool| pool.resource()).collect();
         let is_complete = expected.iter().all(|key| world.get(key).is_some());
         secrets.into_iter().for_each(|secret| world.insert(secret));
-        is_complete.then(|| Observed { kafka: kafka.resource(), pools, world })
+        is_complete.then_some(world)
     }
 
     /// Records that a pass is reading everything from the API server.
-    pub(crate) fn read(&self, kafka: &CompactKafka) {
-        self.passes().insert(key(kafka), Pass { read_at: Instant::now(), left: None, secrets: None });
+    pub(crate) fn read(&self, id: &Reference) {
+        self.passes().insert(id.clone(), Pass { read_at: Instant::now(), left: None, secrets: None });
     }
 
     /// Records the objects of a successful pass, and caches the Secrets that it read unless it may have changed them.
-    pub(crate) fn expect(&self, kafka: &CompactKafka, plan: &Plan, world: &World) {
+    pub(crate) fn expect(&self, id: &Reference, plan: &Plan, world: &World) {
         let keys = plan.objects.iter().map(|object| &object.key);
         let left = keys.filter(|key| !key.kind.is_asked_for()).cloned().collect();
-        if let Some(pass) = self.passes().get_mut(&key(kafka)) {
+        if let Some(pass) = self.passes().get_mut(id) {
             pass.left = Some(left);
             if !plan.actions.is_empty() {
                 pass.secrets = None;
             } else if pass.secrets.is_none() {
-                // Do not cache a route without a host, which may get one at any moment.
-                let is_lasting = |key: &ObjectKey, body: &Value| {
-                    key.kind != ObjectKind::Route || body["status"]["ingress"].is_array()
+                // A Job may finish at any moment, and a route without a host may get one.
+                let is_lasting = |key: &ObjectKey, body: &Value| match key.kind {
+                    ObjectKind::Job => false,
+                    ObjectKind::Route => body["status"]["ingress"].is_array(),
+                    _ => true,
                 };
                 let secrets = world.iter().filter(|(key, body)| key.kind.is_asked_for() && is_lasting(key, body));
                 let secrets = secrets.map(|(key, body)| Object { key: key.clone(), body: body.clone() });
@@ -126,17 +137,18 @@ impl Watched {
     }
 
     /// Forgets a cluster that is gone.
-    pub(crate) fn forget(&self, namespace: &str, name: &str) {
-        self.passes().remove(&(namespace.to_owned(), name.to_owned()));
+    pub(crate) fn forget(&self, id: &Reference) {
+        self.passes().remove(id);
     }
 
-    fn passes(&self) -> MutexGuard<'_, BTreeMap<Key, Pass>> {
+    /// Returns where the watches of resources record their failures.
+    pub(crate) fn failures(&self) -> &Failures {
+        &self.failures
+    }
+
+    fn passes(&self) -> MutexGuard<'_, BTreeMap<Reference, Pass>> {
         self.passes.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-fn key(kafka: &CompactKafka) -> Key {
-    (kafka.namespace().to_owned(), kafka.name().to_owned())
 }
 
 /// Returns whether a store has received its initial list.
@@ -148,11 +160,11 @@ where
     store.wait_until_ready().now_or_never().is_some_and(|ready| ready.is_ok())
 }
 
-/// Returns whether an object or a pool has the label of this Kafka resource.
-fn is_of(kafka: &CompactKafka, object: &impl Resource) -> bool {
+/// Returns whether an object or a pool is in the namespace of a resource, and has its name as the cluster label.
+fn is_of(id: &Reference, object: &impl Resource) -> bool {
     let metadata = object.meta();
     let cluster = metadata.labels.as_ref().and_then(|labels| labels.get(names::CLUSTER));
-    metadata.namespace.as_deref() == Some(kafka.namespace()) && cluster.is_some_and(|cluster| cluster == kafka.name())
+    metadata.namespace.as_ref() == Some(&id.namespace) && cluster == Some(&id.name)
 }
 
 /// When a watch last failed.
@@ -178,6 +190,8 @@ impl Failures {
 pub(crate) struct CompactObject {
     /// Only the fields that a watch needs, and the cluster label. `text` has the whole object.
     metadata: ObjectMeta,
+    /// The kind of the resource that the cluster label names.
+    pub(crate) owner_kind: Kind,
     text: Arc<str>,
 }
 
@@ -203,6 +217,7 @@ impl From<Value> for CompactObject {
                 labels: cluster.map(|cluster| [(names::CLUSTER.to_owned(), cluster)].into()),
                 ..ObjectMeta::default()
             },
+            owner_kind: owner::kind_of(metadata["labels"][names::KIND].as_str()),
             text: body.to_string().into(),
         }
     }
@@ -267,9 +282,9 @@ mod tests {
         let kafka: CompactKafka = resource("b", &json!({}));
         let object = |kind: ObjectKind, name: &str| Object { key: kind.named(name), body: json!({}) };
         let plan = Plan { objects: vec![object(ObjectKind::ConfigMap, "x")], ..Plan::default() };
-        watched.read(&kafka);
+        watched.read(&kafka.id());
         let names_seen = || {
-            watched.expect(&kafka, &plan, &World::default());
+            watched.expect(&kafka.id(), &plan, &World::default());
             let seen = watched.observed(&kafka)?;
             Some(seen.world.iter().map(|(key, _)| key.name.clone()).collect::<Vec<_>>().join(" "))
         };
@@ -280,12 +295,14 @@ mod tests {
         for (name, more) in [("x", json!({})), ("y", json!({"namespace": "c"})), ("z", json!({"labels": {}}))] {
             writer.apply_watcher_event(&Event::Apply(resource(name, &more)));
         }
+        let of_workers = json!({"labels": {names::CLUSTER: "b", names::KIND: "KafkaConnect"}});
+        writer.apply_watcher_event(&Event::Apply(resource("w", &of_workers)));
         assert_eq!(names_seen().as_deref(), Some("x"), "only objects of the cluster belong to it");
         assert!(watched.observed(&kafka).is_none(), "the last pass did not come to its end");
 
         let going: CompactKafka = resource("b", &json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}));
-        watched.read(&going);
-        watched.expect(&going, &Plan::default(), &World::default());
+        watched.read(&going.id());
+        watched.expect(&going.id(), &Plan::default(), &World::default());
         assert!(watched.observed(&going).is_none());
         failures.note();
         assert_eq!(names_seen(), None, "a watch has failed");
@@ -293,19 +310,19 @@ mod tests {
         assert_eq!(names_seen().as_deref(), Some("x"));
         tokio::time::advance(UNREAD_MAX).await;
         assert_eq!(names_seen(), None, "nothing was read for long");
-        watched.read(&kafka);
+        watched.read(&kafka.id());
         assert_eq!(names_seen().as_deref(), Some("x"));
         // Secrets are not watched, but cached for a while after they are read.
         let mut world = World::default();
         world.insert(object(ObjectKind::Secret, "s"));
-        watched.read(&kafka);
-        watched.expect(&kafka, &plan, &world);
+        watched.read(&kafka.id());
+        watched.expect(&kafka.id(), &plan, &world);
         assert_eq!(names_seen().as_deref(), Some("x s"));
         tokio::time::advance(SECRET_TTL_MAX).await;
         assert_eq!(names_seen().as_deref(), Some("x"));
         let action = Action::Apply(object(ObjectKind::Secret, "s"));
-        watched.read(&kafka);
-        watched.expect(&kafka, &Plan { actions: vec![action], ..plan.clone() }, &world);
+        watched.read(&kafka.id());
+        watched.expect(&kafka.id(), &Plan { actions: vec![action], ..plan.clone() }, &world);
         assert_eq!(names_seen().as_deref(), Some("x"), "it is another by now");
 
         writer.apply_watcher_event(&Event::Delete(resource("x", &json!({}))));
@@ -321,9 +338,9 @@ mod tests {
         let kafka: CompactKafka = resource("b", &json!({}));
         let (key, mut world) = (ObjectKind::Secret.named("s"), World::default());
         world.insert(Object { key: key.clone(), body: json!({}) });
-        watched.read(&kafka);
+        watched.read(&kafka.id());
         for is_cached in [true, false] {
-            watched.expect(&kafka, &Plan::default(), &world);
+            watched.expect(&kafka.id(), &Plan::default(), &world);
             tokio::time::advance(interval / 2).await;
             assert_eq!(watched.observed(&kafka).unwrap().world.get(&key).is_some(), is_cached);
         }

@@ -1,0 +1,228 @@
+//! The controller of Kafka Connect and MirrorMaker: KafkaConnect, KafkaConnectS2I, KafkaMirrorMaker2, KafkaMirrorMaker
+//! and KafkaConnector resources.
+//!
+//! The pods of a cluster of workers, its REST API, and each of its connectors are separate items of one [`queue`], so a
+//! call that hangs delays only the item that made it. Items share no lock. They exchange their latest results through a
+//! [`Cluster`], and wake each other when a result changes.
+//!
+//! Reading order: [`resources`] watches, [`queue`] decides what runs, [`workers`] reconciles the pods, [`connectors`] the
+//! connectors of a KafkaConnect, and [`mirror`] those of a mirror. [`outcome`] writes the results of the last two.
+
+mod connectors;
+mod link;
+mod mirror;
+mod outcome;
+mod queue;
+mod resources;
+#[cfg(test)]
+mod tests;
+mod workers;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::{self, BoxStream, FuturesUnordered};
+use kube::ResourceExt;
+use ottla_crds::Kind;
+use ottla_plan::names;
+use serde_json::Value;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use self::link::Link;
+use self::queue::{Item, Part, Queue};
+use self::resources::{Change, Resources, Source};
+use crate::compact::CompactAny;
+use crate::context::Context;
+use crate::error::Error;
+use crate::observe;
+use crate::owner::{Reference, reference};
+use crate::watched::Watched;
+
+/// How long running passes may take after a stop signal. A call that hangs must not keep the lease from the next
+/// operator, and any pass can be repeated.
+const STOP_MAX: Duration = Duration::from_secs(5);
+
+/// The caches of objects, by namespace. The key `None` stands for all namespaces.
+pub(crate) type Caches = BTreeMap<Option<String>, Arc<Watched>>;
+
+/// The state of the controller. No borrow is held across an await.
+struct Connect<'a> {
+    context: &'a Context,
+    caches: Caches,
+    /// The metrics read them too.
+    resources: Arc<Mutex<Resources>>,
+    queue: RefCell<Queue>,
+    clusters: RefCell<BTreeMap<Reference, Cluster>>,
+    /// The resources that a pass over connectors has patched, until the cache is known to show that.
+    patched: RefCell<BTreeSet<Reference>>,
+    /// The annotations whose requests were carried out, but which could not be removed yet.
+    unremoved: RefCell<BTreeMap<Reference, names::Keys>>,
+}
+
+/// The latest results of the passes over one cluster of workers.
+#[derive(Default)]
+struct Cluster {
+    /// The result of the pass over its pods. `None` from a change of the resource until the next pass.
+    link: Option<Rc<Link>>,
+    /// The connector plugins that its workers have listed.
+    plugins: Option<Vec<Value>>,
+    /// The status of a mirror's connectors.
+    mirrored: Option<mirror::Mirrored>,
+}
+
+/// Reconciles the resources in the namespaces of `caches` until `stop` completes. `woken` yields the resources whose
+/// objects have changed.
+pub(crate) async fn run(
+    context: &Context,
+    caches: Caches,
+    mut woken: BoxStream<'static, Reference>,
+    stop: impl Future<Output = ()>,
+) {
+    let kinds = || Kind::WORKERS.into_iter().chain([Kind::KafkaConnector]);
+    let in_namespace = |namespace: &Option<String>| {
+        kinds().map(|kind| Source { kind, namespace: namespace.clone() }).collect::<Vec<_>>()
+    };
+    let sources: Vec<Source> = caches.keys().flat_map(in_namespace).collect();
+    let watch = |source: &Source| source.clone().watch(context, caches[&source.namespace].failures().clone());
+    let mut news = stream::select_all(sources.iter().map(watch));
+    let connect = Connect::new(context, caches, &sources);
+    kinds().for_each(|kind| connect.count(kind));
+    let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
+    loop {
+        // Which of two conflicting resources may run is known only once all have been listed.
+        let has_started = connect.resources().has_started();
+        while has_started && let Some(item) = connect.start_next() {
+            passes.push(connect.pass(item));
+        }
+        let next = connect.queue.borrow().next().filter(|_| has_started);
+        tokio::select! {
+            () = &mut stop => break,
+            Some((source, news)) = news.next() => {
+                let changes = connect.resources().on_news(&source, news);
+                changes.iter().for_each(|change| connect.on_change(change));
+            }
+            Some(cluster) = woken.next() => connect.on_object(&cluster),
+            Some(()) = passes.next() => {}
+            () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
+        }
+    }
+    let _ = timeout(STOP_MAX, passes.collect::<()>()).await;
+}
+
+impl<'a> Connect<'a> {
+    fn new(context: &'a Context, caches: Caches, sources: &[Source]) -> Connect<'a> {
+        Connect {
+            context,
+            caches,
+            resources: Arc::new(Mutex::new(Resources::new(sources))),
+            queue: RefCell::default(),
+            clusters: RefCell::default(),
+            patched: RefCell::default(),
+            unremoved: RefCell::default(),
+        }
+    }
+
+    /// Registers the resources of a kind with the metrics.
+    fn count(&self, kind: Kind) {
+        let resources = Arc::clone(&self.resources);
+        self.context.metrics.count(kind, move || {
+            let resources = resources.lock().unwrap_or_else(PoisonError::into_inner);
+            let is_paused = |resource: &CompactAny| resource.0.annotation(names::PAUSE) == Some("true");
+            resources.of_kind(kind).map(|(id, resource)| (id.namespace.clone(), is_paused(resource))).collect()
+        });
+    }
+
+    fn on_change(&self, Change { id, versions }: &Change) {
+        if id.kind == Kind::KafkaConnector {
+            // If the label has changed, one cluster loses the connector and another gets it.
+            for version in versions {
+                self.wake(&connectors::cluster_of(version), Part::Connector(id.name.clone()));
+            }
+            return;
+        }
+        self.wake(id, Part::Workers);
+        for (other, cluster) in &mut *self.clusters.borrow_mut() {
+            if other == id {
+                // The change may forbid further calls, for example by pausing the resource.
+                cluster.link = None;
+            } else if cluster.link.as_ref().is_some_and(|link| link.is_conflicting) {
+                self.wake(other, Part::Workers);
+            }
+        }
+    }
+
+    fn on_object(&self, cluster: &Reference) {
+        if self.resources().get(cluster).is_some() {
+            self.wake(cluster, Part::Workers);
+        }
+    }
+
+    fn start_next(&self) -> Option<Item> {
+        self.queue.borrow_mut().start(Instant::now())
+    }
+
+    /// Runs one item, and queues it again if it asks for that or fails.
+    async fn pass(&self, item: Item) {
+        let (context, cluster) = (self.context, &item.cluster);
+        let Reference { kind, namespace, name } = cluster;
+        let again = match &item.part {
+            Part::Workers => context.timed(*kind, namespace, name, Box::pin(self.reconcile_workers(cluster))).await,
+            Part::Api if kind.is_mirror() => {
+                // The name keeps its backoff apart from that of the pods.
+                let name = format!("{name} (connectors)");
+                context.timed(*kind, namespace, &name, Box::pin(self.reconcile_mirror(cluster))).await
+            }
+            Part::Api => Ok(Box::pin(self.survey(cluster)).await),
+            Part::Connector(name) => {
+                let work = Box::pin(self.reconcile_connector(cluster, name));
+                context.timed(Kind::KafkaConnector, namespace, name, work).await
+            }
+        };
+        let again_at = again.unwrap_or_else(Some).map(|delay| Instant::now() + delay);
+        self.queue.borrow_mut().finish(item, again_at);
+    }
+
+    fn wake(&self, cluster: &Reference, part: Part) {
+        self.queue.borrow_mut().schedule(Item { cluster: cluster.clone(), part }, Instant::now());
+    }
+
+    /// Wakes the KafkaConnectors that name a cluster.
+    fn wake_connectors(&self, cluster: &Reference) {
+        if cluster.kind.is_mirror() {
+            return;
+        }
+        let named = reference(Kind::KafkaConnect, &cluster.namespace, &cluster.name);
+        for (id, resource) in self.resources().of_kind(Kind::KafkaConnector) {
+            if connectors::cluster_of(resource) == named {
+                self.wake(&named, Part::Connector(id.name.clone()));
+            }
+        }
+    }
+
+    /// Returns a resource with everything that passes over its connectors have written. A stale status or annotation
+    /// would make a pass repeat a restart. Most passes write nothing, and are followed by no request.
+    async fn latest(&self, id: &Reference) -> Result<Option<Arc<CompactAny>>, Error> {
+        if !self.patched.borrow().contains(id) {
+            return Ok(self.resources().get(id));
+        }
+        let _permit = self.context.writes.acquire().await;
+        let fresh = observe::any(&self.context.client, id).await?.map(Arc::new);
+        let version = |resource: &Option<Arc<CompactAny>>| resource.as_ref().map(|found| found.resource_version());
+        if version(&fresh) == version(&self.resources().get(id)) {
+            self.patched.borrow_mut().remove(id);
+        }
+        Ok(fresh)
+    }
+
+    fn link(&self, cluster: &Reference) -> Option<Rc<Link>> {
+        self.clusters.borrow().get(cluster)?.link.clone()
+    }
+
+    fn resources(&self) -> MutexGuard<'_, Resources> {
+        self.resources.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

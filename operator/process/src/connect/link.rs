@@ -1,0 +1,96 @@
+//! What the pass over the pods of a cluster of workers tells the passes over its connectors.
+
+use std::sync::Arc;
+
+use ottla_administration::connectors::RestApi;
+use ottla_connect_plan::WorkersPlan;
+use ottla_connect_plan::connector::{self, SECRETS_DELAY, Sources, Unserved};
+use ottla_connect_plan::model::Connector;
+use ottla_crds::{Kind, WorkerResource};
+use ottla_plan::Object;
+use ottla_plan::finding::Reason;
+use ottla_plan::status::condition;
+
+use crate::compact::CompactAny;
+
+/// A cluster of workers as the passes over its connectors see it.
+pub(super) struct Link {
+    /// The kind of the resource.
+    pub(super) kind: Kind,
+    /// The version of the resource that all this was derived from.
+    pub(super) resource: Arc<CompactAny>,
+    /// Whether connectors may be changed.
+    pub(super) service: Service,
+    /// The REST API, while a worker is ready.
+    pub(super) api: Option<RestApi>,
+    /// The number of ready workers. Plugins can change only when it does.
+    pub(super) ready: usize,
+    /// The connectors of a mirror. `None` if they are to be left alone.
+    pub(super) wanted: Option<Vec<Connector>>,
+    /// Whether the resource is rejected because of another one.
+    pub(super) is_conflicting: bool,
+    /// Where the placeholders in the configuration of connectors are resolved.
+    pub(super) sources: Sources,
+    /// The selector of the workers' pods.
+    pub(super) label_selector: String,
+}
+
+/// Whether the operator serves the connectors of a cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Service {
+    /// It does.
+    Managed,
+    /// It does not, and KafkaConnectors say why.
+    Unserved(Unserved),
+    /// The resource is paused, or another operator runs it. Not even the statuses of KafkaConnectors are written.
+    Suspended,
+}
+
+impl Link {
+    /// Derives the link from a plan. It reuses the connections of the `earlier` link.
+    pub(super) fn new(
+        compact: Arc<CompactAny>,
+        resource: &WorkerResource,
+        plan: &WorkersPlan,
+        earlier: Option<&Link>,
+    ) -> Link {
+        let unready = condition(&plan.plan.status, "NotReady");
+        let is_unready_for = |reason: Reason| unready.is_some_and(|unready| unready["reason"] == reason.name());
+        let why = unready.and_then(|unready| unready["message"].as_str()).unwrap_or("its pods are starting");
+        let is_paused = condition(&plan.plan.status, "ReconciliationPaused").is_some();
+        let is_conflicting = is_unready_for(Reason::ResourceConflict);
+        let service = match &plan.api {
+            _ if is_paused || is_unready_for(Reason::ForeignObject) => Service::Suspended,
+            Some(api) if !api.manages_connectors => Service::Unserved(Unserved::NotEnabled),
+            Some(api) if api.replicas == 0 => Service::Unserved(Unserved::NoWorkers),
+            // Workers that share a group see each other's connectors, and would delete them.
+            Some(api) if 0 < api.ready && !is_conflicting => Service::Managed,
+            _ => Service::Unserved(Unserved::Unready(why.to_owned())),
+        };
+        let reachable = plan.api.as_ref().filter(|api| 0 < api.ready && service != Service::Suspended);
+        // The address depends only on the resource's name.
+        let connect = |url: &str| earlier.and_then(|link| link.api.clone()).unwrap_or_else(|| RestApi::new(url));
+        Link {
+            kind: resource.kind,
+            resource: compact,
+            service,
+            api: reachable.map(|api| connect(&api.url)),
+            ready: reachable.map_or(0, |api| api.ready),
+            wanted: plan.connectors.clone(),
+            is_conflicting,
+            sources: if resource.kind.is_mirror() { Sources::default() } else { Sources::of(resource) },
+            label_selector: plan.api.as_ref().map(|api| api.label_selector.clone()).unwrap_or_default(),
+        }
+    }
+
+    /// Returns the REST API if connectors may be changed through it.
+    pub(super) fn managed(&self) -> Option<&RestApi> {
+        self.api.as_ref().filter(|_| self.service == Service::Managed)
+    }
+
+    /// Returns the context of a pass over connectors that refer to these objects.
+    pub(super) fn context(&self, objects: Vec<Object>) -> connector::Context {
+        let (label_selector, sources) = (self.label_selector.clone(), self.sources.clone());
+        connector::Context { label_selector, objects, secrets_delay: SECRETS_DELAY, sources }
+    }
+}

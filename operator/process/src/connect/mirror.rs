@@ -1,0 +1,83 @@
+//! The pass over the connectors of a mirror.
+//!
+//! A mirror has one status for its pods and its connectors, and only the pass over the pods writes it. This pass leaves
+//! its part in memory, and wakes the other.
+
+use std::time::Duration;
+
+use ottla_administration::connectors::reconcile_mirror;
+use ottla_connect_plan::connector::{merge_mirror_status, mirror_references};
+use ottla_crds::WorkerResource;
+use serde_json::Value;
+
+use super::Connect;
+use super::queue::Part;
+use crate::context::now;
+use crate::error::Error;
+use crate::owner::Reference;
+use crate::report;
+
+/// The status of a mirror's connectors.
+#[derive(Clone, PartialEq)]
+pub(super) struct Mirrored {
+    /// The uid and the generation of the resource that it describes.
+    version: (Option<String>, Option<i64>),
+    status: Value,
+}
+
+/// Returns the status of a mirror. It is ready only once its connectors have been seen to run with the current spec.
+pub(super) fn status(resource: &WorkerResource, planned: &Value, mirrored: Option<&Mirrored>) -> Value {
+    let (old, current) = (&resource.status, version(resource));
+    if planned["replicas"] == 0 {
+        let mut status = planned.clone();
+        status.as_object_mut().map(|fields| fields.remove("connectors"));
+        return status;
+    }
+    // While workers are restarted for a new spec, the status still describes the previous generation.
+    let is_updating = planned["observedGeneration"].as_i64() != current.1;
+    match mirrored.filter(|mirrored| mirrored.version == current || (is_updating && mirrored.version.0 == current.0)) {
+        Some(mirrored) => merge_mirror_status(planned, &mirrored.status, old, now()),
+        // After a restart of the operator, the old status is the best knowledge until the connectors have been asked.
+        None if report::is_ready(planned)
+            && old["observedGeneration"].as_i64() == current.1
+            && old["connectors"].is_array() =>
+        {
+            old.clone()
+        }
+        None => merge_mirror_status(planned, &Value::Null, old, now()),
+    }
+}
+
+impl Connect<'_> {
+    /// Reconciles the connectors of a mirror. Returns the time until the next pass, or `None` if the pass over the pods
+    /// has to come first.
+    pub(super) async fn reconcile_mirror(&self, id: &Reference) -> Result<Option<Duration>, Error> {
+        let latest = self.latest(id).await?;
+        let (Some(latest), Some(link)) = (latest, self.link(id)) else { return Ok(None) };
+        let (Some(api), Some(wanted)) = (link.managed(), &link.wanted) else { return Ok(None) };
+        // The watch is about to deliver the difference, which leads to a new link.
+        if !latest.0.has_same_desired_state(&link.resource.0) {
+            return Ok(None);
+        }
+        let mut resource = latest.workers(id.kind);
+        self.hide_answered(id, &mut resource.metadata);
+        // The status of the resource may not have the last result yet, and so miss an automatic restart.
+        let last = self.clusters.borrow().get(id).and_then(|cluster| cluster.mirrored.clone());
+        if let Some(last) = last.filter(|last| last.version.0 == resource.metadata.uid) {
+            resource.status = last.status;
+        }
+        let objects = self.read_references(id, &mirror_references(&resource, wanted)).await?;
+        let mut outcome = reconcile_mirror(api, &resource, wanted, &link.context(objects), now).await;
+        let written = self.write_outcome(id, (&resource).into(), &mut outcome).await;
+        let mirrored = Some(Mirrored { version: version(&resource), status: outcome.status });
+        if let Some(cluster) = self.clusters.borrow_mut().get_mut(id).filter(|cluster| cluster.mirrored != mirrored) {
+            cluster.mirrored = mirrored;
+            self.wake(id, Part::Workers);
+        }
+        written.map(|()| Some(outcome.again_after.unwrap_or(self.context.settings.full_interval)))
+    }
+}
+
+fn version(resource: &WorkerResource) -> (Option<String>, Option<i64>) {
+    (resource.metadata.uid.clone(), resource.metadata.generation)
+}

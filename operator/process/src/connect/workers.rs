@@ -1,0 +1,157 @@
+//! The pass over the Kubernetes objects and the status of a cluster of workers: observe, plan, apply, report.
+//!
+//! It never calls a worker. The status includes what the passes over the REST API have last seen.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_connect_plan::{Inputs, WorkersPlan, plan_workers};
+use ottla_crds::{Kind, WorkerResource};
+use ottla_plan::World;
+use ottla_plan::question::ROUNDS_MAX;
+use serde_json::Value;
+
+use super::link::Link;
+use super::queue::Part;
+use super::{Connect, mirror};
+use crate::apply::apply;
+use crate::compact::CompactAny;
+use crate::context::now;
+use crate::error::Error;
+use crate::owner::{Owner, Reference};
+use crate::watched::Watched;
+use crate::{kafka, observe, report};
+
+/// A plan with its inputs.
+struct Planned {
+    compact: Arc<CompactAny>,
+    resource: WorkerResource,
+    world: World,
+    plan: WorkersPlan,
+}
+
+impl Connect<'_> {
+    /// Reconciles the objects and the status of a resource. Returns the time until the next pass, or `None` if the
+    /// resource is gone.
+    pub(super) async fn reconcile_workers(&self, id: &Reference) -> Result<Option<Duration>, Error> {
+        let Some(Planned { compact, resource, world, mut plan }) = self.plan(id).await? else {
+            self.forget(id);
+            return Ok(None);
+        };
+        // Connectors are served even if actions fail.
+        self.learn(id, Link::new(compact, &resource, &plan, self.link(id).as_deref()));
+        let (client, owner) = (&self.context.client, Owner::from(&resource));
+        let applied = apply(self.context, owner, &plan.plan, &world).await;
+        plan.conclude(&resource, &applied.progress, now());
+        report::status(client, owner, &self.status(id, &resource, &plan)).await?;
+        if let Some(error) = applied.error {
+            return Err(error);
+        }
+        report::answered(client, owner, &plan.answered.iter().cloned().collect()).await?;
+        self.watched(id).expect(id, &plan.plan, &world);
+        Ok(Some(kafka::requeue_delay(self.context, &plan.plan)))
+    }
+
+    /// Plans from the caches, and again from fresh reads if that plan would write anything, as [`crate::kafka`] does.
+    /// Returns `None` if the resource is gone or being deleted, or the selector excludes it.
+    async fn plan(&self, id: &Reference) -> Result<Option<Planned>, Error> {
+        let is_alive = |resource: &Arc<CompactAny>| kube::Resource::meta(&**resource).deletion_timestamp.is_none();
+        let Some(compact) = self.resources().get(id).filter(is_alive) else { return Ok(None) };
+        if let Some(mut world) = self.watched(id).world(id) {
+            let resource = compact.workers(id.kind);
+            if let Ok(plan) = self.answered_plan(&resource, &mut world).await
+                && plan.plan.actions.is_empty()
+                && plan.answered.is_empty()
+                && self.status(id, &resource, &plan) == resource.status
+            {
+                return Ok(Some(Planned { compact, resource, world, plan }));
+            }
+        }
+        self.watched(id).read(id);
+        let client = &self.context.client;
+        let Some(compact) = observe::any(client, id).await?.map(Arc::new).filter(is_alive) else { return Ok(None) };
+        let resource = compact.workers(id.kind);
+        let planned = async {
+            let mut world = observe::world(client, Owner::from(&resource)).await?;
+            Ok((self.answered_plan(&resource, &mut world).await?, world))
+        };
+        match planned.await {
+            Ok((plan, world)) => Ok(Some(Planned { compact, resource, world, plan })),
+            Err(error) => {
+                report::denied(client, Owner::from(&resource), &error).await?;
+                Err(error)
+            }
+        }
+    }
+
+    /// Plans and answers questions until none is open.
+    async fn answered_plan(&self, resource: &WorkerResource, world: &mut World) -> Result<WorkersPlan, Error> {
+        let others = self.all_workers();
+        let others: Vec<&WorkerResource> = others.iter().collect();
+        let (context, password) = (self.context, ottla_pki::random_password);
+        for _ in 0..ROUNDS_MAX {
+            let settings = &context.settings.plan;
+            let plan = plan_workers(&Inputs { resource, others: &others, world, settings, now: now(), password });
+            if plan.plan.questions.is_empty() {
+                return Ok(plan);
+            }
+            observe::answer(&context.client, &context.keys, resource.into(), plan.plan.questions, world).await?;
+        }
+        Err(Error::Questions(ROUNDS_MAX))
+    }
+
+    fn all_workers(&self) -> Vec<WorkerResource> {
+        let resources = self.resources();
+        let all = Kind::WORKERS.into_iter().flat_map(|kind| resources.of_kind(kind));
+        all.map(|(id, resource)| resource.workers(id.kind)).collect()
+    }
+
+    /// Returns the planned status, with the plugins of a KafkaConnect or the connectors of a mirror.
+    fn status(&self, id: &Reference, resource: &WorkerResource, plan: &WorkersPlan) -> Value {
+        let clusters = self.clusters.borrow();
+        let (cluster, mut status) = (clusters.get(id), plan.plan.status.clone());
+        if id.kind.is_mirror() {
+            return mirror::status(resource, &status, cluster.and_then(|cluster| cluster.mirrored.as_ref()));
+        }
+        if let Some(plugins) = cluster.and_then(|cluster| cluster.plugins.clone()).filter(|_| status["url"].is_string())
+        {
+            status["connectorPlugins"] = plugins.into();
+        }
+        status
+    }
+
+    /// Records the link of a cluster, and wakes the passes that its changes concern.
+    fn learn(&self, id: &Reference, link: Link) {
+        let link = Rc::new(link);
+        let mut clusters = self.clusters.borrow_mut();
+        let cluster = clusters.entry(id.clone()).or_default();
+        if link.managed().is_none() {
+            // Connectors may be in any state once the workers are back.
+            cluster.mirrored = None;
+        }
+        let earlier = cluster.link.replace(Rc::clone(&link));
+        let is_alike =
+            |old: &Rc<Link>| old.service == link.service && old.resource.0.has_same_desired_state(&link.resource.0);
+        let earlier = earlier.filter(is_alike);
+        if earlier.is_none() {
+            self.wake_connectors(id);
+        }
+        if earlier.is_none_or(|old| old.ready != link.ready || old.wanted != link.wanted) {
+            self.wake(id, Part::Api);
+        }
+    }
+
+    fn forget(&self, id: &Reference) {
+        self.watched(id).forget(id);
+        self.clusters.borrow_mut().remove(id);
+        self.patched.borrow_mut().remove(id);
+        self.unremoved.borrow_mut().remove(id);
+        self.wake_connectors(id);
+    }
+
+    fn watched(&self, id: &Reference) -> &Watched {
+        let cache = self.caches.get(&None).or_else(|| self.caches.get(&Some(id.namespace.clone())));
+        cache.expect("a resource comes from the watch of a namespace that has a cache")
+    }
+}
