@@ -30,9 +30,14 @@ pub(crate) struct Worker {
 
 impl Rig {
     pub(crate) fn start() -> Rig {
+        Rig::with_properties(&[])
+    }
+
+    /// Starts the broker with further properties.
+    pub(crate) fn with_properties(more: &[String]) -> Rig {
         let folder = tempfile::tempdir().unwrap();
         let properties = ["group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"].map(str::to_owned);
-        let broker = OttlaBroker::start_configured(folder.path(), &properties).unwrap();
+        let broker = OttlaBroker::start_configured(folder.path(), &[&properties, more].concat()).unwrap();
         let rig = Rig { broker, runtime: Runtime::new().unwrap(), folder, produced: 0 };
         rig.create_topic(&NewTopic { name: "flights".to_owned(), partitions: Some(PARTITIONS), ..NewTopic::default() });
         rig

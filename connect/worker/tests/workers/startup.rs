@@ -2,6 +2,7 @@
 
 use ottla_client::group::classic::{ClassicMember, Protocol};
 use ottla_client::{GroupSettings, NewTopic};
+use ottla_harness::certificates::Certificates;
 use ottla_harness::ports;
 
 use crate::rig::{PATIENCE, Rig, eventually};
@@ -18,6 +19,33 @@ fn a_worker_tells_what_it_waits_for() {
         worker.await_health(503, text);
         worker.stop();
     }
+}
+
+#[test]
+fn a_worker_logs_in_over_tls_with_secrets_from_files() {
+    const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+    let (folder, [port]) = (tempfile::tempdir().unwrap(), ports::free().unwrap());
+    let certificates = Certificates::create(folder.path()).unwrap();
+    let listener = format!(
+        "listeners+=SECURE://127.0.0.1:{port}\nsasl.enabled.mechanisms=PLAIN\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL\n\
+         listener.name.secure.plain.sasl.jaas.config={MODULE} user_mirror=\"right\";"
+    );
+    let properties: Vec<String> = listener.lines().map(str::to_owned).chain(certificates.broker_properties()).collect();
+    let mut rig = Rig::with_properties(&properties);
+    std::fs::copy(&certificates.authority, rig.folder.path().join("ca")).unwrap();
+    let secrets = rig.folder.path().display();
+    let security = format!(
+        "bootstrap.servers=127.0.0.1:{port}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n\
+         sasl.jaas.config={MODULE} username=\"mirror\" password=\"${{dir:{secrets}:password}}\";\n\
+         ssl.truststore.type=PEM\nssl.truststore.certificates=${{dir:{secrets}:ca}}"
+    );
+    std::fs::write(rig.folder.path().join("password"), "wrong").unwrap();
+    rig.spawn(&security).await_health(503, "cannot log in");
+    std::fs::write(rig.folder.path().join("password"), "right").unwrap();
+    let worker = rig.worker(&security);
+    worker.expect(201, "PUT", "/config", &rig.config(1));
+    rig.check_mirroring();
 }
 
 #[test]
