@@ -78,7 +78,7 @@ fn execute(command: Command) -> Result<()> {
             if stop_with_stdin {
                 stdin::stop_at_end()?;
             }
-            anyhow::bail!("MIRROR {}", file.display())
+            ottla_worker::run(&file)?;
         }
         Command::Plugins(plugins::Command::Fetch(arguments)) => plugins::fetch(&arguments)?,
         Command::Plugins(plugins::Command::Push(arguments)) => {
