@@ -17,8 +17,8 @@ use serde_json::Value;
 
 use crate::{place, program, progress};
 
-/// The packages of the images. Selecting both gives their dependencies one set of features, so that those are compiled once.
-const IN_IMAGES: [&str; 2] = ["ottla-server", "ottla-operator"];
+/// The packages of the images. Selecting all gives their dependencies one set of features, so that those are compiled once.
+const IN_IMAGES: [&str; 3] = ["ottla-server", "ottla-operator", "ottla-connect"];
 
 /// A Linux platform to build for, whose standard library is installed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -113,9 +113,18 @@ impl Target {
 /// # Errors
 /// When the named file does not exist, or the build fails.
 pub fn broker_to_measure() -> Result<PathBuf> {
-    match std::env::var_os("OTTLA_BROKER") {
-        Some(path) => std::fs::canonicalize(&path).with_context(|| format!("find OTTLA_BROKER={}", path.display())),
-        None => release_binary("ottla-server", "ottla-broker"),
+    named_or_built("OTTLA_BROKER", "ottla-server", "ottla-broker")
+}
+
+/// Like [`broker_to_measure`], for `ottla-connect` and `OTTLA_CONNECT`.
+pub fn connect_to_measure() -> Result<PathBuf> {
+    named_or_built("OTTLA_CONNECT", "ottla-connect", "ottla-connect")
+}
+
+fn named_or_built(variable: &str, package: &str, binary: &str) -> Result<PathBuf> {
+    match std::env::var_os(variable) {
+        Some(path) => std::fs::canonicalize(&path).with_context(|| format!("find {variable}={}", path.display())),
+        None => release_binary(package, binary),
     }
 }
 

@@ -1,10 +1,13 @@
-//! `cargo xtask images`: builds the images of the broker and the operator with buildah. Each holds a static binary and
-//! its SBOM on an empty base. Any other builder produces the same from the contexts that `--prepare` writes (see
-//! images/README.md).
+//! `cargo xtask images`: builds our images with buildah. Each holds a static binary and its SBOM on an empty base, and
+//! `connect` also the file system of [`java`]. Any other builder produces the same from the contexts that `--prepare`
+//! writes (see images/README.md).
 //!
 //! An image's tag ends in a digest of its inputs, so a changed binary causes a rollout and an unchanged one is not
 //! built again. In a registry and on the nodes of the local cluster, the image is also tagged with the plain project
 //! version, which is the chart's default.
+
+mod contents;
+mod java;
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -14,9 +17,11 @@ use std::str::FromStr;
 
 use anyhow::{Context, Result, bail};
 use ottla_harness::cache;
+use serde_json::Value;
 
+use self::java::Root;
 use crate::build::{self, Binary, Target};
-use crate::dist::sbom;
+use crate::dist::{notices, sbom};
 use crate::{packages, place, program, progress};
 
 /// The registry name of images that have not been pushed.
@@ -26,13 +31,16 @@ const REPOSITORY: &str = "ottla";
 /// The software bill of materials in each image, under a name that vulnerability scanners look for.
 const SBOM: &str = "sbom.cdx.json";
 
+/// The licenses of the contents of the image `connect`.
+const NOTICES: &str = "THIRD-PARTY-LICENSES";
+
 /// The chart's default tag, which is its appVersion.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The images of broker and operator.
+/// The arguments of `cargo xtask images`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// The images to build. By default, both.
+    /// The images to build. By default, all.
     images: Vec<Name>,
     /// Only write the build contexts, for another builder.
     #[arg(long)]
@@ -78,6 +86,10 @@ enum Name {
     Broker,
     /// The operator.
     Operator,
+    /// Apache's Kafka Connect worker.
+    Connect,
+    /// The native mirror.
+    Mirror,
 }
 
 /// The inputs of an image.
@@ -86,10 +98,18 @@ struct Recipe {
     name: &'static str,
     package: &'static str,
     binary: &'static str,
+    /// The key of the image's settings in the chart's values.
+    values: &'static str,
 }
 
-const BROKER: Recipe = Recipe { name: "broker", package: "ottla-server", binary: "ottla-broker" };
-const OPERATOR: Recipe = Recipe { name: "operator", package: "ottla-operator", binary: "ottla-operator" };
+const BROKER: Recipe =
+    Recipe { name: "broker", package: "ottla-server", binary: "ottla-broker", values: "kafka.image" };
+const OPERATOR: Recipe =
+    Recipe { name: "operator", package: "ottla-operator", binary: "ottla-operator", values: "image" };
+const CONNECT: Recipe =
+    Recipe { name: "connect", package: "ottla-connect", binary: "ottla-connect", values: "kafkaConnect.image" };
+const MIRROR: Recipe =
+    Recipe { name: "mirror", package: "ottla-connect", binary: "ottla-connect", values: "kafkaMirrorMaker2.image" };
 
 /// An image in an archive.
 #[derive(Debug, Clone)]
@@ -102,6 +122,10 @@ pub struct Image {
     pub archive: PathBuf,
     /// The program in it.
     pub binary: Binary,
+    /// Its other contents, as components of an SBOM.
+    pub components: Vec<Value>,
+    /// The key of its settings in the chart's values.
+    pub values: &'static str,
 }
 
 impl Image {
@@ -150,24 +174,25 @@ impl Repository {
 /// Builds the requested images.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let host = Target::host()?;
-    let all = [Name::Broker, Name::Operator];
+    let all = [Name::Broker, Name::Operator, Name::Connect, Name::Mirror];
     let tag = arguments.tag.as_deref().unwrap_or(VERSION);
     for name in if arguments.images.is_empty() { &all[..] } else { &arguments.images } {
         let recipe = match name {
             Name::Broker => &BROKER,
             Name::Operator => &OPERATOR,
+            Name::Connect => &CONNECT,
+            Name::Mirror => &MIRROR,
         };
         if arguments.prepare {
             let binary = build::release(recipe.package, recipe.binary, &host)?;
-            println!("{}", prepare(recipe, &binary, &host)?.display());
+            println!("{}", prepare(recipe, &binary, root(recipe, &binary)?.as_ref(), &host)?.display());
             continue;
         }
         let image = image(recipe, &host)?;
         println!(
-            "{}  {:.1} MiB, unpacked {:.1} MiB  {}",
+            "{}  {:.1} MiB, its program {:.1} MiB  {}",
             image.reference(),
             mebibytes(&image.archive)?,
-            // The SBOM beside it is negligible.
             mebibytes(&image.binary.path)?,
             image.archive.display()
         );
@@ -200,21 +225,35 @@ pub fn operator() -> Result<Image> {
     image(&OPERATOR, &Target::host()?)
 }
 
-/// Returns both images for `target`, and builds them if they changed.
-pub fn both(target: &Target) -> Result<[Image; 2]> {
-    Ok([image(&BROKER, target)?, image(&OPERATOR, target)?])
+/// Returns the image of Java workers, and builds it if it changed.
+pub fn connect() -> Result<Image> {
+    image(&CONNECT, &Target::host()?)
+}
+
+/// Returns all images for `target`, and builds them if they changed. `connect` is made of this machine's packages, so
+/// it is left out for other targets.
+pub fn all(target: &Target) -> Result<Vec<Image>> {
+    let mut images = vec![image(&BROKER, target)?, image(&OPERATOR, target)?, image(&MIRROR, target)?];
+    if *target == Target::host()? {
+        images.push(connect()?);
+    } else {
+        eprintln!("warning: the image connect for {} must be built on such a machine", target.triple);
+    }
+    Ok(images)
 }
 
 fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
     let binary = build::release(recipe.package, recipe.binary, target)?;
-    let tag = format!("{VERSION}-{}", digest(recipe, &binary)?);
+    let root = root(recipe, &binary)?;
+    let tag = format!("{VERSION}-{}", digest(recipe, &binary, root.as_ref())?);
     let directory = place::target().join("images");
     let archive = directory.join(format!("{}-{tag}.tar", recipe.name));
-    let image = Image { name: recipe.name.to_owned(), tag, archive, binary };
+    let components = root.iter().flat_map(|root| root.components.clone()).collect();
+    let image = Image { name: recipe.name.to_owned(), tag, archive, binary, components, values: recipe.values };
     if !image.archive.exists() {
         packages::ensure(packages::IMAGES)?;
         let step = progress::step(format!("image {}", recipe.name));
-        let context = prepare(recipe, &image.binary, target)?;
+        let context = prepare(recipe, &image.binary, root.as_ref(), target)?;
         remove_older(&directory, recipe.name)?;
         build_archive(&context, &image.reference(), &image.archive, target)?;
         step.done();
@@ -222,17 +261,32 @@ fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
     Ok(image)
 }
 
-/// Writes the build context of `recipe`: a folder with the static binary, its SBOM and its Dockerfile.
-fn prepare(recipe: &Recipe, binary: &Binary, target: &Target) -> Result<PathBuf> {
+/// Returns the file system below the binary, if the image has one.
+fn root(recipe: &Recipe, binary: &Binary) -> Result<Option<Root>> {
+    (recipe.name == CONNECT.name).then(|| java::root(&binary.path)).transpose()
+}
+
+/// Writes the build context of `recipe`: a folder with the static binary, its SBOM, its Dockerfile and its `root`.
+fn prepare(recipe: &Recipe, binary: &Binary, root: Option<&Root>, target: &Target) -> Result<PathBuf> {
     let context = place::target().join("images").join(recipe.name);
     fs::create_dir_all(&context).with_context(|| format!("make {}", context.display()))?;
     for (from, to) in [(&binary.path, context.join(recipe.binary)), (&dockerfile(recipe), context.join("Dockerfile"))] {
         fs::copy(from, &to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
     }
-    let listed = sbom::render(sbom::metadata()?, &binary.crates, &sbom::system(target)?)?;
+    let mut system = sbom::system(target)?;
+    let mut modes = vec![(recipe.binary, 0o755), (SBOM, 0o644)];
+    if let Some(root) = root {
+        program::run(Command::new("rm").args(["--recursive", "--force"]).arg(context.join("root")))?;
+        program::run(Command::new("cp").arg("--archive").arg(&root.folder).arg(context.join("root")))?;
+        system.extend(root.components.iter().cloned());
+        fs::write(context.join(NOTICES), notices::render(sbom::metadata()?, &binary.crates, &system)?)
+            .with_context(|| format!("write {NOTICES} to {}", context.display()))?;
+        modes.push((NOTICES, 0o644));
+    }
+    let listed = sbom::render(sbom::metadata()?, &binary.crates, &system)?;
     fs::write(context.join(SBOM), listed).with_context(|| format!("write {SBOM} to {}", context.display()))?;
     // The image keeps these permissions, which would otherwise depend on the umask.
-    for (name, mode) in [(recipe.binary, 0o755), (SBOM, 0o644)] {
+    for (name, mode) in modes {
         fs::set_permissions(context.join(name), Permissions::from_mode(mode))
             .with_context(|| format!("set the permissions of {name} in {}", context.display()))?;
     }
@@ -244,13 +298,13 @@ fn dockerfile(recipe: &Recipe) -> PathBuf {
 }
 
 /// Returns a twelve-character digest of the image's inputs.
-fn digest(recipe: &Recipe, binary: &Binary) -> Result<String> {
+fn digest(recipe: &Recipe, binary: &Binary, root: Option<&Root>) -> Result<String> {
     // The SBOM is represented by its sources, because rendering it needs `cargo metadata`, which is slow.
     let sbom = ["Cargo.lock", "xtask/src/dist/sbom.rs"].map(|file| place::checkout().join(file));
     let lines = program::output(Command::new("sha256sum").arg(&binary.path).arg(dockerfile(recipe)).args(sbom))?;
     // Each line also has the file's path, which must not affect the digest.
     let sums: String = lines.lines().filter_map(|line| line.split_whitespace().next()).collect();
-    let sum = program::feed(&mut Command::new("sha256sum"), &sums)?;
+    let sum = program::feed(&mut Command::new("sha256sum"), &(sums + root.map_or("", |root| &root.inputs)))?;
     sum.get(..12).map(str::to_owned).context("sha256sum gives 64 characters")
 }
 
@@ -283,7 +337,8 @@ pub fn build_archive(context: &Path, reference: &str, archive: &Path, target: &T
     let _ = fs::remove_file(&unfinished);
     program::run(
         buildah()?
-            .args(["push", "--quiet", reference])
+            // The archive stays on this machine, so speed matters more than size.
+            .args(["push", "--quiet", "--compression-format", "gzip", "--compression-level", "1", reference])
             .arg(format!("oci-archive:{}:{reference}", unfinished.display())),
     )
     .with_context(|| format!("write {reference} to an archive"))?;

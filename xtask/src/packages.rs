@@ -59,6 +59,9 @@ pub const KERBEROS: &[Package] = &[
     package("libsasl2-modules-gssapi-mit", "/usr/share/doc/libsasl2-modules-gssapi-mit"),
 ];
 
+/// For the database loop of `tests/connect`. The tests start a server of their own.
+pub const POSTGRES: Package = package("postgresql", "/usr/lib/postgresql");
+
 /// For `cargo xtask long keycloak`: Maven fetches the server, and curl asks it for tokens.
 pub const KEYCLOAK: &[Package] = &[package("maven", "mvn"), package("curl", "curl")];
 
@@ -70,6 +73,19 @@ pub const TESTSSL: Package = package("testssl.sh", "testssl");
 
 /// For images, here and in `cargo xtask images`.
 pub const IMAGES: &[Package] = &[package("buildah", "buildah")];
+
+/// The contents of the image `connect`, and the tools that assemble it. jlink strips libraries with objcopy.
+pub const CONNECT_IMAGE: &[Package] = &[
+    package("maven", "mvn"),
+    package("default-jdk-headless", "jlink"),
+    package("binutils", "objcopy"),
+    package("busybox-static", "busybox"),
+    package("ca-certificates", "/usr/share/ca-certificates/mozilla"),
+    package("curl", "/usr/bin/curl"),
+];
+
+/// The registry to which tests push images with plugins.
+pub const REGISTRY: Package = package("docker-registry", "docker-registry");
 
 /// For nodes: the network, the sandbox of each pod, and a shell for the pods that make volumes.
 const NODES: &[Package] = &[

@@ -34,8 +34,11 @@ pub struct Arguments {
 /// Crates whose tests start brokers, other languages or a Kubernetes; left out of the quick ring.
 const SLOW: &[&str] = &[
     "ottla-client",
+    "ottla-connect",
+    "ottla-plugins",
     "ottla-test-clients",
     "ottla-test-cluster",
+    "ottla-test-connect",
     "ottla-test-differential",
     "ottla-test-hostile",
     "ottla-test-local",
@@ -133,7 +136,16 @@ fn full(report: &Report) -> Result<()> {
 /// Runs the checks that need no compiler, and installs the tools of the tests. Returns the last and longest installation,
 /// that of Kubernetes, while it is still running.
 fn check_and_install(report: &Report) -> Result<Running> {
-    packages::ensure(&[packages::CLIENTS, packages::KERBEROS, &[packages::SSLSCAN], &packages::for_nodes()].concat())?;
+    packages::ensure(
+        &[
+            packages::CLIENTS,
+            packages::KERBEROS,
+            &[packages::SSLSCAN, packages::POSTGRES, packages::REGISTRY],
+            packages::CONNECT_IMAGE,
+            &packages::for_nodes(),
+        ]
+        .concat(),
+    )?;
     for job in [Job::cargo(FORMATTING), Job::xtask(&["chart", "--check"]), Job::xtask(&["docs"])] {
         report.run(&job);
     }
@@ -145,6 +157,9 @@ fn check_and_install(report: &Report) -> Result<Running> {
         java::archive_classes(Jars::Tools),
         Jars::OAuth.class_path().map(drop),
         Jars::Streams.class_path().map(drop),
+        Jars::ConnectTestPlugins.class_path().map(drop),
+        Jars::Mirror.class_path().map(drop),
+        Jars::Debezium.class_path().map(drop),
     ];
     for error in installed.into_iter().filter_map(Result::err) {
         report.fail("install the clients", &format!("{error:#}"));

@@ -68,10 +68,11 @@ impl Kubernetes {
             .lines()
             .filter_map(|line| Some((line.split_whitespace().next()?, line.split_whitespace().last()?.into())))
             .collect();
-        let [(broker, broker_archive), (operator, operator_archive)] = &images[..] else {
-            bail!("cargo xtask images names two images, not:\n{built}");
+        // An older checkout has no images for Kafka Connect and MirrorMaker.
+        let [(broker, _), _operator, ..] = &images[..] else {
+            bail!("cargo xtask images names at least two images, not:\n{built}");
         };
-        run(xtask(["kubernetes", "load"]).args([broker_archive, operator_archive]))?;
+        run(xtask(["kubernetes", "load"]).args(images.iter().map(|(_, archive)| archive)))?;
         let chart = checkout.join("charts/ottla");
         run(self
             .command("kubectl")
@@ -83,8 +84,11 @@ impl Kubernetes {
         helm.args(["upgrade", "--install", "ottla"]).arg(&chart);
         helm.args(["--namespace", OPERATOR_NAMESPACE, "--create-namespace", "--skip-crds"]);
         helm.args(["--set", "watchAnyNamespace=true", "--wait", "--timeout", "3m"]);
-        helm.args(["--set-string", &format!("image.tag={}", tag(operator)?)]);
-        helm.args(["--set-string", &format!("kafka.image.tag={}", tag(broker)?)]);
+        // In the order in which the images are listed.
+        let keys = ["kafka.image", "image", "kafkaConnect.image", "kafkaMirrorMaker2.image"];
+        for (key, (image, _)) in keys.iter().zip(&images) {
+            helm.args(["--set-string", &format!("{key}.tag={}", tag(image)?)]);
+        }
         run(&mut helm)?;
         Ok((*broker).to_owned())
     }

@@ -1,11 +1,11 @@
-//! `cargo xtask dist`: builds a release in `target/dist`. For each target there is an archive with `ottla`, both images
+//! `cargo xtask dist`: builds a release in `target/dist`. For each target there is an archive with `ottla`, the images
 //! and an SBOM. The chart follows, and the checksums are written last.
 //!
 //! The archive holds one program: `ottla` contains the broker, and the operator is only useful as an image. Publishing
 //! is manual (docs/releasing.md).
 
 mod archive;
-mod notices;
+pub mod notices;
 pub mod sbom;
 
 use std::fs;
@@ -81,17 +81,19 @@ impl Release {
     /// Builds and packs the platform-specific files.
     fn add_target(&mut self, target: &Target) -> Result<()> {
         let ottla = build::release("ottla-cli", "ottla", target)?;
-        let images = images::both(target)?;
+        let images = images::all(target)?;
         let step = progress::step(format!("pack for {}", target.triple));
-        let (metadata, system) = (sbom::metadata()?, sbom::system(target)?);
+        let (metadata, mut system) = (sbom::metadata()?, sbom::system(target)?);
         let notices = notices::render(metadata, &ottla.crates, &system)?;
         self.add_program(&ottla.path, &notices, target)?;
         let mut crates = ottla.crates;
         for image in images {
             self.add_image(&image, target)?;
             crates.extend(image.binary.crates);
+            system.extend(image.components);
         }
-        let description = format!("the {} crates in them, as CycloneDX", crates.len());
+        let description =
+            format!("the {} crates, jars and packages in them, as CycloneDX", crates.len() + system.len());
         let path = self.add(format!("ottla-{VERSION}-{}.cdx.json", target.triple), description);
         write(&path, &sbom::render(metadata, &crates, &system)?)?;
         step.done();

@@ -17,7 +17,10 @@ pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> 
     let mut rendered = "The program contains these works of others, under these licenses:\n\n".to_owned();
     for library in system {
         let field = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        writeln!(rendered, "{}: {}", field(&library["name"]), field(&library["licenses"][0]["expression"]))?;
+        // Jars and Debian's packages have a license name instead of an SPDX expression.
+        let license = &library["licenses"][0];
+        let license = license.get("expression").unwrap_or(&license["license"]["name"]);
+        writeln!(rendered, "{}: {}", field(&library["name"]), field(license))?;
     }
     let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for package in metadata["packages"].as_array().into_iter().flatten() {

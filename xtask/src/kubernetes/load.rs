@@ -9,6 +9,7 @@ use super::access::Access;
 use super::layout::{Layout, Shape};
 use super::node;
 use super::state::State;
+use crate::build::Target;
 use crate::{images, program, progress};
 
 /// Loads `archive` into every node of the cluster behind `access`.
@@ -25,8 +26,8 @@ pub fn load(access: &Access, archive: &Path) -> Result<()> {
 /// Loads this checkout's images. On the local cluster they are also tagged with the chart's default names. Other
 /// clusters' nodes cannot tag images, so the tags to pass to helm are printed.
 pub fn load_own(access: &Access) -> Result<()> {
-    let (broker, operator) = (images::broker()?, images::operator()?);
-    for image in [&broker, &operator] {
+    let images = images::all(&Target::host()?)?;
+    for image in &images {
         let step = progress::step(format!("load {}", image.reference()));
         load(access, &image.archive)?;
         if access.named_context().is_none() {
@@ -35,7 +36,7 @@ pub fn load_own(access: &Access) -> Result<()> {
         step.done();
     }
     let tags = match access.named_context() {
-        Some(_) => format!(" \\\n    --set image.tag={},kafka.image.tag={}", operator.tag, broker.tag),
+        Some(_) => images.iter().map(|image| format!(" \\\n    --set {}.tag={}", image.values, image.tag)).collect(),
         None => String::new(),
     };
     println!("Install them with\n  helm install ottla charts/ottla --namespace kafka --create-namespace{tags}");

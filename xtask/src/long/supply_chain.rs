@@ -13,8 +13,12 @@ use crate::{packages, place, program};
 const CARGO_DENY_VERSION: &str = "0.19.0";
 
 /// The packages and binaries of a release.
-const BINARIES: [(&str, &str); 3] =
-    [("ottla-server", "ottla-broker"), ("ottla-operator", "ottla-operator"), ("ottla-cli", "ottla")];
+const BINARIES: [(&str, &str); 4] = [
+    ("ottla-server", "ottla-broker"),
+    ("ottla-operator", "ottla-operator"),
+    ("ottla-connect", "ottla-connect"),
+    ("ottla-cli", "ottla"),
+];
 
 /// Checks all dependencies against deny.toml.
 pub(super) fn dependencies(advisories: bool) -> Result<Finding> {

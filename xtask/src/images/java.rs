@@ -1,0 +1,215 @@
+//! The root file system of the image `connect`: a JRE, Apache's worker and a few of Debian's programs.
+//!
+//! It is assembled from this machine's JDK and packages, so it needs no base image. It does not contain our binary, and is
+//! kept in the cache until its recipe or one of those packages changes.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use ottla_harness::process::Process;
+use ottla_harness::{cache, ports};
+use serde_json::Value;
+
+use super::contents;
+use crate::{build, packages, place, program, progress};
+
+/// The files of the checkout that determine the result.
+const RECIPE: [&str; 6] = [
+    "connect/program/java/pom.xml",
+    "connect/program/src/distribution.rs",
+    "connect/program/src/training.rs",
+    "images/connect/TrustStore.java",
+    "xtask/src/images/contents.rs",
+    "xtask/src/images/java.rs",
+];
+
+/// All modules except the development tools, because any plugin may need any of them. jcmd stays for thread dumps.
+/// Newer JDKs have merged some of these into `java.base`.
+const MODULES: &str = "java.se,java.smartcardio,jdk.charsets,jdk.crypto.cryptoki,jdk.crypto.ec,jdk.dynalink,jdk.httpserver,\
+    jdk.jcmd,jdk.jdwp.agent,jdk.jfr,jdk.localedata,jdk.management,jdk.management.agent,jdk.management.jfr,jdk.naming.dns,\
+    jdk.naming.rmi,jdk.net,jdk.nio.mapmode,jdk.random,jdk.security.auth,jdk.security.jgss,jdk.unsupported,jdk.xml.dom,jdk.zipfs";
+
+/// The programs for Maven's script and for users' Dockerfiles. BusyBox provides sh, tar, unzip and the other small tools.
+const PROGRAMS: [&str; 3] = ["/usr/bin/busybox", "/usr/bin/bash", "/usr/bin/curl"];
+/// The libraries that the native code in plugins expects, whether or not the JVM links them.
+const LIBRARIES: [&str; 8] = [
+    "libdl.so.2",
+    "libm.so.6",
+    "libpthread.so.0",
+    "libresolv.so.2",
+    "librt.so.1",
+    "libutil.so.1",
+    "libstdc++.so.6",
+    "libz.so.1",
+];
+/// Parts of the names of the JRE's libraries for screens and sound, whose large dependencies no worker needs.
+const DESKTOP: [&str; 5] = ["font", "jawt", "jsound", "splash", "xawt"];
+/// Debian's own CAs. The machine's bundle in /etc may also have private ones, which must not be shipped.
+const AUTHORITIES: &str = "/usr/share/ca-certificates/mozilla";
+const LOCALE: &str = "/usr/lib/locale/C.utf8";
+
+const TEXTS: [(&str, &str); 3] = [
+    ("etc/passwd", "root:x:0:0:root:/root:/bin/bash\nkafka:x:1001:0:kafka:/var/lib/kafka:/bin/bash\n"),
+    ("etc/group", "root:x:0:\n"),
+    ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
+];
+
+/// The assembled file system.
+pub(super) struct Root {
+    pub(super) folder: PathBuf,
+    /// The checksums of the recipe and the versions of the packages.
+    pub(super) inputs: String,
+    /// The JRE, the packages and the jars, as components of an SBOM.
+    pub(super) components: Vec<Value>,
+}
+
+/// Returns the root file system, and assembles it if it changed. `connect` is the binary `ottla-connect`.
+pub(super) fn root(connect: &Path) -> Result<Root> {
+    packages::ensure(packages::CONNECT_IMAGE)?;
+    let cached = cache::folder("connect-image")?;
+    let _lock = cache::fill(&cached)?;
+    let (folder, stamp, listed) = (cached.join("root"), cached.join("inputs"), cached.join("components.json"));
+    let jdk = jdk()?;
+    if inputs(&folder, &jdk).ok().is_none_or(|inputs| fs::read_to_string(&stamp).ok() != Some(inputs)) {
+        let step = progress::step("assemble Java and Kafka Connect");
+        fs::remove_dir_all(&cached).with_context(|| format!("clear {}", cached.display()))?;
+        assemble(&folder, &jdk, connect).with_context(|| format!("assemble {}", folder.display()))?;
+        fs::write(&listed, serde_json::to_vec(&contents::components(&folder)?)?)?;
+        fs::write(&stamp, inputs(&folder, &jdk)?)?;
+        step.done();
+    }
+    Ok(Root { folder, inputs: fs::read_to_string(stamp)?, components: serde_json::from_slice(&fs::read(listed)?)? })
+}
+
+/// Returns the JDK in `JAVA_HOME`, or else the one on the path.
+fn jdk() -> Result<PathBuf> {
+    if let Some(home) = std::env::var_os("JAVA_HOME") {
+        return Ok(home.into());
+    }
+    let jlink = fs::canonicalize(program::find("jlink").context("find jlink; install a JDK, or set JAVA_HOME")?)?;
+    Ok(jlink.ancestors().nth(2).context("jlink is in the folder bin of a JDK")?.to_owned())
+}
+
+fn inputs(root: &Path, jdk: &Path) -> Result<String> {
+    let recipe = program::output(Command::new("sha256sum").args(RECIPE).current_dir(place::checkout()))?;
+    let versions = program::output(Command::new("dpkg-query").arg("--show").args(contents::package_names(root)?))?;
+    Ok([recipe, versions, fs::read_to_string(jdk.join("release"))?].concat())
+}
+
+fn assemble(root: &Path, jdk: &Path, connect: &Path) -> Result<()> {
+    for folder in
+        ["etc/ssl/certs", "var/lib/kafka", "opt", "root", "tmp", "usr/bin", "usr/lib/locale", "usr/lib64", "var/tmp"]
+    {
+        fs::create_dir_all(root.join(folder))?;
+    }
+    for name in ["bin", "lib", "lib64"] {
+        symlink(format!("usr/{name}"), root.join(name))?;
+    }
+    for (file, text) in TEXTS {
+        fs::write(root.join(file), text)?;
+    }
+    let (jre, home) = (root.join("opt/java"), root.join("opt/kafka"));
+    let available = program::output(Command::new(jdk.join("bin/java")).arg("--list-modules"))?;
+    let is_available = |module: &&str| available.lines().any(|line| line.split('@').next() == Some(module));
+    let modules: Vec<&str> = MODULES.split(',').filter(is_available).collect();
+    program::run(
+        Command::new(jdk.join("bin/jlink"))
+            .args(["--add-modules", &modules.join(","), "--no-header-files", "--no-man-pages"])
+            .args(["--strip-native-debug-symbols", "exclude-debuginfo-files", "--output"])
+            .arg(&jre),
+    )?;
+    add_authorities(root, jdk)?;
+    let mut copied = add_programs(root, &jre)?;
+    copied.extend([AUTHORITIES.into(), LOCALE.into(), jdk.join("bin/java")]);
+    contents::record_packages(root, &copied)?;
+
+    program::run(Command::new(connect).arg("install").arg(&home))?;
+    symlink("/ottla-connect", home.join("kafka_connect_run.sh"))?;
+    // The class archive is valid only while the jars keep their times, which builders reset to zero.
+    program::run(Command::new("find").arg(home.join("libs")).args(["-exec", "touch", "--date=@0", "{}", "+"]))?;
+    archive_classes(&home, &jre, connect)?;
+
+    let chmod = |mode: &str, paths: &[&str]| {
+        program::run(Command::new("chmod").args(["-R", mode]).args(paths).current_dir(root))
+    };
+    chmod("u+w,go-w,a+rX", &["."])?;
+    chmod("g+w", &["var/lib/kafka"])?;
+    chmod("1777", &["tmp", "var/tmp"])
+}
+
+fn add_authorities(root: &Path, jdk: &Path) -> Result<()> {
+    let mut bundle = String::new();
+    for file in list(Path::new(AUTHORITIES))? {
+        bundle += fs::read_to_string(file)?.trim_end();
+        bundle.push('\n');
+    }
+    let (bundle_file, store) =
+        (root.join("etc/ssl/certs/ca-certificates.crt"), root.join("opt/java/lib/security/cacerts"));
+    fs::write(&bundle_file, bundle)?;
+    // In Debian's JDK this may be a link to the machine's own store.
+    let _ = fs::remove_file(&store);
+    let source = place::checkout().join("images/connect/TrustStore.java");
+    program::run(Command::new(jdk.join("bin/java")).args([source, bundle_file, store]))
+}
+
+/// Copies the programs, and the shared libraries that they and the JRE need. Returns their paths on this machine.
+fn add_programs(root: &Path, jre: &Path) -> Result<BTreeSet<PathBuf>> {
+    let is_needed = |file: &PathBuf| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        name.ends_with(".so") && !DESKTOP.iter().any(|part| name.contains(part))
+    };
+    let native = [list(&jre.join("lib"))?, list(&jre.join("lib/server"))?].concat().into_iter().filter(is_needed);
+    let mut files: BTreeSet<PathBuf> = PROGRAMS.iter().map(PathBuf::from).collect();
+    for file in native.chain(PROGRAMS.map(PathBuf::from)) {
+        // ldd fails for a static program, which needs nothing.
+        let linked = program::output(Command::new("ldd").arg(file)).unwrap_or_default();
+        let paths = linked.lines().filter(|line| line.starts_with('\t')).flat_map(str::split_whitespace).map(Path::new);
+        files.extend(paths.filter(|path| path.is_absolute() && !path.starts_with(root)).map(Path::to_owned));
+    }
+    let libc =
+        files.iter().find(|file| file.ends_with("libc.so.6")).context("ldd does not report the C library")?.clone();
+    files.extend(LIBRARIES.map(|name| libc.with_file_name(name)));
+    files.insert("/etc/os-release".into());
+    for file in &files {
+        let copy = root.join(file.strip_prefix("/")?);
+        fs::create_dir_all(copy.parent().context("a file is in a folder")?)?;
+        fs::copy(file, copy).with_context(|| format!("copy {}", file.display()))?;
+    }
+    program::run(Command::new("cp").args(["--recursive", "--dereference", LOCALE]).arg(root.join("usr/lib/locale")))?;
+    let tools = program::output(Command::new(PROGRAMS[0]).arg("--list"))?;
+    ensure!(tools.lines().any(|tool| tool == "sh"), "this BusyBox has no shell");
+    for tool in tools.lines().map(|tool| root.join("usr/bin").join(tool)).filter(|tool| !tool.exists()) {
+        symlink("busybox", tool)?;
+    }
+    Ok(files)
+}
+
+/// Lets a worker run against a temporary broker, to archive the classes that it loads.
+fn archive_classes(home: &Path, jre: &Path, connect: &Path) -> Result<()> {
+    let data = place::target().join("tmp/connect-image-broker");
+    let _ = fs::remove_dir_all(&data);
+    fs::create_dir_all(&data)?;
+    let ports = ports::free()?;
+    let [bootstrap, controller, http] = ports.map(|port| format!("127.0.0.1:{port}"));
+    let mut command = Command::new(build::release_binary("ottla-server", "ottla-broker")?);
+    command.args(["--dev", "--listen", &bootstrap, "--controller-listen", &controller, "--metrics", &http]);
+    let mut broker =
+        Process::start("ottla-broker", command.arg("--data-dir").arg(data.join("data")), &data.join("log"))?;
+    broker.wait_for_port(ports[0], Duration::from_secs(120))?;
+    let mut archive = Command::new(connect);
+    archive.args(["archive-classes", "--home", ".", "--bootstrap", &bootstrap]).env("JAVA_HOME", jre).current_dir(home);
+    program::run(&mut archive)
+}
+
+/// Returns the entries of `folder`, sorted by name.
+pub(super) fn list(folder: &Path) -> Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(folder).with_context(|| format!("list {}", folder.display()))?;
+    let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    paths.sort();
+    Ok(paths)
+}
