@@ -34,9 +34,9 @@ fn text(view: &View, is_running: bool) -> String {
     if is_running && !view.nodes.is_empty() {
         let nodes = view.nodes.iter().map(|node| {
             let word = match (&node.trouble, node.is_ready) {
+                _ if node.activity.is_some() => "Downloading",
                 (Some(_), _) => "Failing",
                 (None, true) => "Ready",
-                (None, false) if node.activity.is_some() => "Downloading",
                 (None, false) => "Starting",
             };
             [node.name.clone(), node.roles.join(","), word.to_owned(), age(node.since)]

@@ -17,11 +17,13 @@ const STEP: u16 = 100;
 /// Above the ports that people usually choose, and below the ephemeral range.
 const INTERNAL: std::ops::Range<u16> = 20_000..32_000;
 
-/// Assigns a port to each socket. Omits sockets for which no port is free.
+/// Assigns a port to each socket. Omits sockets for which no port is free. Those that `is_internal` selects get internal
+/// ports.
 pub(crate) fn assign(
     sockets: &BTreeSet<Socket>,
     taken: &BTreeSet<u16>,
     folder: &Path,
+    is_internal: fn(&Socket) -> bool,
     is_free: impl Fn(u16) -> bool,
 ) -> BTreeMap<Socket, u16> {
     let (mut taken, mut assigned) = (taken.clone(), BTreeMap::new());
@@ -29,7 +31,7 @@ pub(crate) fn assign(
     let named: BTreeSet<u16> = sockets.iter().map(|socket| socket.port).collect();
     for socket in sockets {
         let is_open = |port: &u16| !taken.contains(port) && is_free(*port);
-        let port = if socket.is_internal() {
+        let port = if is_internal(socket) {
             internal(folder).find(is_open)
         } else {
             let further = (1..).map_while(|step| socket.port.checked_add(STEP.checked_mul(step)?));
@@ -73,7 +75,8 @@ mod tests {
         let sockets =
             pods.iter().flat_map(|pod| ports.iter().map(|port| Socket { pod: (*pod).to_owned(), port: *port }));
         let taken = taken.iter().copied().collect();
-        let assigned = assign(&sockets.collect(), &taken, Path::new("/a"), |port| !busy.contains(&port));
+        let assigned =
+            assign(&sockets.collect(), &taken, Path::new("/a"), Socket::is_internal, |port| !busy.contains(&port));
         assigned.into_iter().map(|(socket, port)| (socket.pod, socket.port, port)).collect()
     }
 

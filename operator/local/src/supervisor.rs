@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use ottla_crds::Kafka;
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
-use ottla_plan::platform::{LOOPBACK, Machine, Platform};
+use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::{Action, Answer, ObjectKind, Plan, Progress, Question, Settings, World, names, plan_kafka, world};
 use serde_json::Value;
@@ -352,13 +352,7 @@ impl Supervisor {
             return Ok(answer);
         }
         Ok(match question {
-            Question::Ports(sockets) => {
-                let host = self.options.host;
-                let taken = self.state.namespaces.values().flat_map(|namespace| namespace.ports().into_values());
-                let ports = ports::assign(sockets, &taken.collect(), self.folder.path(), |port| is_free(host, port));
-                self.state.namespaces.entry(home.to_owned()).or_default().record_ports(&ports);
-                Answer::Ports(ports)
-            }
+            Question::Ports(sockets) => self.assign_ports(home, sockets, Socket::is_internal),
             Question::PrivateKey { size: KeySize::Authority | KeySize::Node, .. } if needs_rsa => {
                 let making = tokio::task::spawn_blocking(|| PrivateKey::generate(KeySize::Node));
                 Answer::PrivateKey(making.await.expect("making a key does not panic")?)
@@ -370,6 +364,15 @@ impl Supervisor {
             }
             asked => unreachable!("the world has all objects, and brokers answer the rest: {asked}"),
         })
+    }
+
+    fn assign_ports(&mut self, home: &str, sockets: &BTreeSet<Socket>, is_internal: fn(&Socket) -> bool) -> Answer {
+        let host = self.options.host;
+        let taken = self.state.namespaces.values().flat_map(|namespace| namespace.ports().into_values());
+        let ports =
+            ports::assign(sockets, &taken.collect(), self.folder.path(), is_internal, |port| is_free(host, port));
+        self.state.namespaces.entry(home.to_owned()).or_default().record_ports(&ports);
+        Answer::Ports(ports)
     }
 
     /// Carries out the actions of a plan, except those that depend on a failed one.

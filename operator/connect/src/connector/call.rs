@@ -102,12 +102,6 @@ impl RestError {
     pub fn is_transient(&self) -> bool {
         matches!(self, RestError::Refused { status: 409 | 503, .. }) && !self.is_duplicate()
     }
-
-    /// Returns whether no installed plugin has the connector's class.
-    pub(super) fn is_unknown_class(&self) -> bool {
-        const WORDS: &str = "Failed to find any class that implements Connector";
-        matches!(self, RestError::Refused { message, .. } if message.contains(WORDS))
-    }
 }
 
 impl fmt::Display for RestError {

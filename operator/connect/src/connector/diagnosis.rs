@@ -76,6 +76,18 @@ pub(super) fn failed_call(call: &Call, error: &RestError) -> String {
     format!("could not {call}: {}", quote(&lines.collect::<Vec<_>>().join(" ")))
 }
 
+/// Returns whether an error says that no installed plugin has the connector's class and version.
+pub(super) fn is_unknown_class(wanted: &Connector, error: &RestError) -> bool {
+    let RestError::Refused { message, .. } = error else { return false };
+    // From the second attempt on, Kafka 4.3 fails with a NullPointerException while it describes a missing version.
+    let is_of_version = message.contains("VersionedPluginLoadingException")
+        || [format!("{} not found", wanted.class()), format!("{}Connector not found", wanted.class())]
+            .iter()
+            .any(|words| message.contains(&format!("{words} that matches the version range")));
+    message.contains("Failed to find any class that implements Connector")
+        || (is_of_version && setting(wanted, "connector.plugin.version").is_some())
+}
+
 /// Explains an unknown connector class. `plugins` is the reply to [`Call::Plugins`].
 pub(super) fn unknown_class(wanted: &Connector, plugins: Option<&Value>) -> Problem {
     let class = wanted.class();

@@ -299,7 +299,7 @@ impl Pass {
             Stage::Config | Stage::Status | Stage::StatusAgain if error.is_not_found() => return,
             // An earlier call has created it, although its response was lost.
             Stage::Configure if error.is_duplicate() => report.problem = Some(Problem::configured(true)),
-            Stage::Configure if error.is_unknown_class() => {
+            Stage::Configure if diagnosis::is_unknown_class(&self.wanted, error) => {
                 self.is_class_unknown = true;
                 report.problem = Some(diagnosis::unknown_class(&self.wanted, None));
             }

@@ -34,7 +34,7 @@ impl Worker {
         self.writes.extend(call.is_write().then(|| call.to_string()));
         self.is_task_failed |= self.is_database_down;
         match call {
-            Call::Plugins => return Ok(json!([{"class": "b.Sink"}, {"class": "a.Source"}])),
+            Call::Plugins => return Ok(json!([{"class": "b.Sink"}, {"class": "a.Source", "version": "1"}])),
             Call::Create(body) => {
                 self.config = Some(body["config"].clone());
                 body["initial_state"].as_str().unwrap().clone_into(&mut self.state);
@@ -235,6 +235,19 @@ fn an_unknown_class_is_reported_with_the_installed_ones() {
         &bench.conditions(),
         "installed connector classes (a.Source, b.Sink); got \"c.Typo\". Correct the name, or add",
     );
+}
+
+#[test]
+fn an_unknown_version_is_reported_with_the_installed_ones() {
+    for error in [
+        refused(400, "Plugin a.Source not found that matches the version range [2,2], available versions: [1]"),
+        refused(500, "the return value of \"VersionedPluginLoadingException.availableVersions()\" is null"),
+    ] {
+        let mut bench = Bench::new(&json!({"version": "2"}));
+        bench.worker.errors.insert("create the connector", error);
+        bench.pass();
+        assert_has(&bench.conditions(), "(a.Source 1, b.Sink); got \"a.Source\" in version 2");
+    }
 }
 
 #[test]

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_connect_plan::names::Names;
+use ottla_connect_plan::names::{Names, REST_PORT};
 use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::status::{dated, unready};
-use ottla_plan::{ObjectKind, world};
+use ottla_plan::{ObjectKind, Question, world};
 use serde_json::json;
 
 use super::nodes::{refused, terminate};
@@ -88,7 +88,12 @@ impl Supervisor {
                 return Ok(plan);
             }
             for question in std::mem::take(&mut plan.plan.questions) {
-                let answer = self.answer(home, &question, false).await?;
+                let answer = match &question {
+                    // A JVM opens its port seconds after its start. If the worker of another state folder took 8083
+                    // meanwhile, it would pass for ours, and get our connectors in place of its own.
+                    Question::Ports(sockets) => self.assign_ports(home, sockets, |socket| socket.port == REST_PORT),
+                    _ => self.answer(home, &question, false).await?,
+                };
                 world.learn(question, answer);
             }
         }
