@@ -1,13 +1,13 @@
 //! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
-//! Apache Kafka and the operator against an API server. It writes docs/performance.md. `OTTLA_BROKER` names a binary to
-//! measure instead of building one.
+//! Apache Kafka and the operator against an API server. It writes docs/performance.md. `OTTLA_BROKER` and `OTTLA_CONNECT` name
+//! binaries to measure instead of building them.
 
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::{build, images, kubernetes, place};
+use crate::{build, images, kubernetes, packages, place};
 
 /// The arguments of `cargo xtask bench`.
 #[derive(clap::Args)]
@@ -20,7 +20,7 @@ pub struct Arguments {
     brief: bool,
     /// Run only this scenario (load, idle, waiting, coordinators, stalled, replicated, tls, acls, acl-changes), and
     /// write no page. May be given several times. These slow ones run only when named: partitions, recovery, kills,
-    /// restarts, compaction.
+    /// restarts, compaction, connect. One round of connect takes about four minutes.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
     /// How many leaders the scenario `kills` kills. Each takes a few seconds.
@@ -57,6 +57,10 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     bench.args(["--compacted-mib", &arguments.compacted_mib.to_string()]);
     bench.args(arguments.only.iter().flat_map(|server| ["--only", server]));
     bench.args(arguments.scenarios.iter().flat_map(|scenario| ["--scenario", scenario]));
+    if arguments.scenarios.iter().any(|scenario| scenario == "connect") {
+        packages::ensure(packages::CLIENTS)?;
+        bench.env("OTTLA_CONNECT", build::connect_to_measure()?);
+    }
     let is_whole = !arguments.brief && arguments.scenarios.is_empty();
     if is_whole {
         for (name, image) in [("broker", images::broker()?), ("operator", images::operator()?)] {

@@ -12,6 +12,7 @@
 mod acls;
 mod batch;
 mod compaction;
+mod connect;
 mod connection;
 mod coordinators;
 mod crowd;

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 use crate::acls;
 use crate::batch;
 use crate::compaction;
+use crate::connect;
 use crate::connection::Connection;
 use crate::coordinators;
 use crate::crowd;
@@ -93,6 +94,8 @@ pub enum Scenario {
     Restarts,
     /// Compaction of a large log.
     Compaction,
+    /// A Connect worker, and the native mirror beside MirrorMaker.
+    Connect,
 }
 
 impl Scenario {
@@ -132,6 +135,7 @@ impl Scenario {
             Scenario::Recovery => large::recovery(whose, extent, report),
             Scenario::Kills => large::kills(whose, extent, report),
             Scenario::Restarts => large::restarts(whose, extent, report),
+            Scenario::Connect => connect::measure(whose, extent, report),
             Scenario::Compaction => compaction::measure(whose, folder, extent, report),
         }
     }
