@@ -23,7 +23,7 @@ const SENSITIVE: &[&str] = &[
 ];
 
 /// The slowest suites of the general lane. They start first, so that the run does not end with one busy core.
-const SLOWEST: &[&str] = &["ottla-test-clients", "ottla-test-differential", "ottla-test-local"];
+const SLOWEST: &[&str] = &["ottla-test-clients", "ottla-test-connect", "ottla-test-differential", "ottla-test-local"];
 
 /// All lanes.
 #[derive(Default)]
