@@ -21,7 +21,7 @@ const DEPENDENCY_PLUGIN: &str = "org.apache.maven.plugins:maven-dependency-plugi
 /// The longest run of Maven. Plugins with hundreds of dependencies take a few minutes.
 const RUN_MAX: Duration = Duration::from_secs(30 * 60);
 /// The longest quote of Maven's error. A termination message has at most 4096 bytes.
-const ERROR_CHARACTERS_MAX: usize = 1200;
+const ERROR_CHARACTERS_MAX: usize = 2000;
 /// Maven runs briefly and mostly waits for the network.
 const JVM_OPTIONS: &str = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData";
 
@@ -63,9 +63,7 @@ pub fn run_maven(maven: &mut Command, scratch: &Path) -> Result<()> {
     }
     let mut output = Vec::new();
     log.rewind().and_then(|()| log.read_to_end(&mut output))?;
-    let output = String::from_utf8_lossy(&output);
-    let error = output.lines().find_map(|line| Some(line.split_once("[ERROR] ")?.1)).unwrap_or(output.trim());
-    let error: String = error.trim_end_matches(" -> [Help 1]").chars().take(ERROR_CHARACTERS_MAX).collect();
+    let error = summarize(&String::from_utf8_lossy(&output));
     bail!("Maven failed ({status}): {error}. Check the coordinates, and that the repositories can be reached")
 }
 
@@ -106,8 +104,53 @@ pub(crate) fn resolve(
         command
     };
     run_maven(&mut maven("copy"), scratch)?;
+    if matches!(artifact.include_scope.as_deref(), Some("compile" | "runtime")) {
+        let pom = scratch.join("project/pom.xml");
+        // A POM in another encoding stays as it is.
+        if let Ok(text) = fs::read_to_string(&pom) {
+            fs::write(pom, without_test_dependencies(&text))?;
+        }
+    }
     let scope = artifact.include_scope.iter().map(|scope| format!("-DincludeScope={scope}"));
     run_maven(maven("copy-dependencies").args(["--file", "project/pom.xml"]).args(scope), scratch)
+}
+
+/// Removes the comments of a POM, and the dependencies that it declares for its tests. Maven would download those even if
+/// it does not copy them. They are often far larger than the plugin, and some are in no public repository.
+fn without_test_dependencies(pom: &str) -> String {
+    let pom = replace_between(pom, "<!--", "-->", |_| "");
+    let strip =
+        |xml: &str| {
+            replace_between(xml, "<dependency>", "</dependency>", |it| {
+                if it.contains("<scope>test</scope>") { "" } else { it }
+            })
+        };
+    // Managed dependencies are not resolved, and others may take their versions from them.
+    match (pom.find("<dependencyManagement>"), pom.rfind("</dependencyManagement>")) {
+        (Some(start), Some(end)) if start < end => strip(&pom[..start]) + &pom[start..end] + &strip(&pom[end..]),
+        _ => strip(&pom),
+    }
+}
+
+/// Replaces each part of `text` that starts with `open` and ends with the next `close`.
+fn replace_between(mut text: &str, open: &str, close: &str, replace: impl Fn(&str) -> &str) -> String {
+    let mut replaced = String::new();
+    while let Some(start) = text.find(open)
+        && let Some(length) = text[start..].find(close)
+    {
+        let end = start + length + close.len();
+        replaced.extend([&text[..start], replace(&text[start..end])]);
+        text = &text[end..];
+    }
+    replaced + text
+}
+
+/// Returns Maven's errors on one line, without the general advice that follows them.
+fn summarize(output: &str) -> String {
+    let errors = output.split_once("-> [Help").map_or(output, |(errors, _)| errors);
+    let errors = errors.split_once("[ERROR]").map_or(errors, |(_, errors)| errors);
+    let words: Vec<&str> = errors.split_whitespace().filter(|word| *word != "[ERROR]").collect();
+    words.join(" ").chars().take(ERROR_CHARACTERS_MAX).collect()
 }
 
 /// Renders a project that copies the artifact's jar to the output directory, and its POM to `project/pom.xml`.
@@ -200,4 +243,24 @@ fn render_trust_store(certificates: &[CertificateDer<'_>]) -> Vec<u8> {
         store.extend_from_slice(certificate);
     }
     store
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_declared_test_dependencies_are_removed() {
+        let test = "<dependency>t<scope>test</scope></dependency>";
+        let managed = format!("<dependencyManagement>{test}</dependencyManagement>");
+        let pom = format!("<p>{test}{managed}<dependency>c<!-- <scope>test</scope> --></dependency>{test}</p>");
+        assert_eq!(without_test_dependencies(&pom), format!("<p>{managed}<dependency>c</dependency></p>"));
+    }
+
+    #[test]
+    fn an_error_keeps_the_cause_on_its_next_line() {
+        let output = "[WARN] a\n[ERROR] unresolved:\n[ERROR] \tnot trusted\n[ERROR] -> [Help 1]\n[ERROR] Re-run Maven";
+        assert_eq!(summarize(output), "unresolved: not trusted");
+        assert_eq!(summarize("JAVA_HOME is not set\n"), "JAVA_HOME is not set");
+    }
 }

@@ -56,6 +56,7 @@ fn a_jar_comes_with_its_dependencies_from_a_private_repository() {
     let folder = plugins[0].artifacts[0].folder();
     let expected = ["codec", "connector", "driver"].map(|name| format!("p/{folder}/{name}-1.jar={name}"));
     assert_eq!(files(&options.directory), expected);
+    assert!(server.requests().iter().all(|request| !request.target.contains("mock")));
 }
 
 #[test]
