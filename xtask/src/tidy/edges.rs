@@ -166,15 +166,23 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ),
     ("external", &["vocabulary", "config", "authorization"]),
     ("client", &["vocabulary", "wire", "records", "authorization", "sasl"]),
+    ("plugins", &[]),
+    ("connect", &["plugins", "worker"]),
+    ("mirroring", &["vocabulary", "records", "authorization"]),
+    ("mirror", &["mirroring", "client", "vocabulary", "records", "config", "authorization"]),
     ("crds", &[]),
     ("pki", &["vocabulary"]),
     ("plan", &["crds", "config", "vocabulary", "authorization", "pki"]),
-    ("administration", &["plan", "crds", "client", "vocabulary", "authorization", "wire"]),
-    ("local", &["administration", "plan", "crds", "client", "vocabulary", "pki"]),
+    ("connect-plan", &["plan", "crds", "mirroring", "vocabulary", "config", "pki"]),
+    ("coordination", &["config"]),
+    ("worker", &["client", "config", "coordination", "mirror", "mirroring"]),
+    ("administration", &["plan", "connect-plan", "crds", "client", "vocabulary", "authorization", "wire"]),
+    ("local", &["administration", "plan", "connect-plan", "crds", "client", "vocabulary", "pki"]),
     (
         "cli",
         &[
             "local",
+            "connect",
             "plan",
             "crds",
             "client",
@@ -187,7 +195,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "metadata",
         ],
     ),
-    ("operator", &["administration", "plan", "crds", "client", "vocabulary", "config", "pki"]),
+    ("operator", &["administration", "plan", "connect-plan", "crds", "client", "vocabulary", "config", "pki"]),
 ];
 
 /// Crates that no core may depend on, even indirectly. They belong to the shell.
