@@ -11,6 +11,7 @@ use hyper::StatusCode;
 use ottla_coordination::Job;
 use ottla_coordination::settings::Listener;
 use ottla_coordination::statuses::State;
+use ottla_mirror::Sample;
 use tokio::task::JoinSet;
 
 use crate::properties::WorkerProperties;
@@ -112,7 +113,7 @@ fn render(worker: &Worker, is_reporter: bool) -> String {
         }
     }
     for sample in local.activities.values().flat_map(|activity| activity.report.samples()) {
-        page.add_sample(&sample.name, sample.labels.iter().map(|(name, value)| (*name, value.as_str())), sample.value);
+        page.add_mirror_sample(&sample);
     }
     let kind = |name: &str| if name.ends_with("_total") { "counter" } else { "gauge" };
     page.lines.iter().map(|(name, lines)| format!("# TYPE {name} {}\n{lines}", kind(name))).collect()
@@ -128,6 +129,21 @@ impl Page {
     fn add_text(&mut self, family: Family, name: &str, labels: &[(&str, &str)], text: &str) {
         let suffix = if self.is_reporter { "_info" } else { "" };
         self.add(family, &format!("{name}{suffix}"), &[labels, &[(name, text)]].concat(), 1.0);
+    }
+
+    /// Adds a metric of the mirror. It has the JMX exporter's name, which differs from the reporter's only for consumers.
+    fn add_mirror_sample(&mut self, sample: &Sample) {
+        let labels = sample.labels.iter().map(|(label, text)| (*label, text.as_str()));
+        match sample.name.strip_prefix("kafka_consumer_fetch_manager_").filter(|_| self.is_reporter) {
+            Some(name) => {
+                let labels = labels.map(|(label, text)| match label {
+                    "clientid" => ("client_id", text.trim_matches('"')),
+                    _ => (label, text),
+                });
+                self.add_sample(&format!("kafka_consumer_consumer_fetch_manager_metrics_{name}"), labels, sample.value);
+            }
+            None => self.add_sample(&sample.name, labels, sample.value),
+        }
     }
 
     fn add_sample<'a>(&mut self, name: &str, labels: impl Iterator<Item = (&'a str, &'a str)>, value: f64) {

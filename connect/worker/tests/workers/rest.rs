@@ -63,11 +63,17 @@ fn a_connector_is_paused_stopped_rewound_and_deleted() {
     worker.await_states(&["PAUSED"; 2]);
     rig.produce();
     worker.stop();
-    let worker = rig.worker("");
+    let worker = rig.worker("metric.reporters=io.strimzi.kafka.metrics.prometheus.ClientMetricsReporter");
     eventually(|| worker.await_states(&["PAUSED"; 2]), |status| status["tasks"][0]["worker_id"] == *worker.address);
     assert_eq!(rig.values("a.flights").len(), 40);
     worker.expect(202, "PUT", "/resume", NONE);
     rig.check_mirroring();
+    for metric in [
+        r#"kafka_connect_connect_worker_metrics_connector_running_task_count{connector="a->b"} 1"#,
+        r#"kafka_consumer_consumer_fetch_manager_metrics_records_lag{client_id="a->b"#,
+    ] {
+        eventually(|| http::get(&worker.metrics, "/metrics").unwrap(), |page| page.contains(metric));
+    }
 
     worker.expect(204, "PUT", "/stop", NONE);
     let listed = worker.expect(200, "GET", "/offsets", NONE);
