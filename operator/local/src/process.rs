@@ -284,9 +284,12 @@ impl NodeRunner {
                 Ok(End::Stopped)
             }
             ended = child.wait() => {
-                let what = format!("it exited with {}", ended?);
+                let ended = ended?;
+                let what = format!("it exited with {ended}");
                 Ok(End::Trouble(match &recipe {
                     Recipe::Node { .. } => self.describe(&what, &log),
+                    // After a signal, the end of the log would pass for the cause.
+                    Recipe::Worker(_) if ended.code().is_none() => what,
                     Recipe::Worker(_) => self.describe_worker(&what, &log),
                 }))
             }

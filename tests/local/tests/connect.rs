@@ -162,6 +162,28 @@ fn connectors_follow_their_resources() {
     files.await_file(&first, "one\ntwo\n");
     assert_eq!(files.await_condition(sink, "Ready", "")["metadata"]["annotations"], json!({}));
 
+    rewind_one_line(&mut files, source);
+    files.await_file(&first, "one\ntwo\ntwo\n");
+
+    // Only a restart of the task makes the sink open another file.
+    files.edit("secret/paths", |secret| secret["stringData"]["output"] = json!(second));
+    files.await_file(&second, "");
+    files.produce("a", "lines", "three\n");
+    files.await_file(&second, "three\n");
+
+    let url = files.await_condition("kafkaconnect/my", "Ready", "")["status"]["url"].as_str().unwrap().to_owned();
+    files.documents.remove(sink);
+    files.save();
+    let names = || ottla_harness::http::get(url.trim_start_matches("http://"), "/connectors").unwrap();
+    files.until("the sink is deleted", || names().contains(r#"["source"]"#));
+    let status = files.local.said(&["status"]).unwrap();
+    assert!(status.contains("source     RUNNING  1/1") && status.contains("my-connect-0"), "{status}");
+    files.local.down(&["--delete"]).unwrap();
+    assert!(!files.local.state().exists());
+}
+
+/// Stops a file source, lists its offsets, moves them back by one line, and resumes it.
+fn rewind_one_line(files: &mut Files, source: &str) {
     files.edit(source, |source| source["spec"]["state"] = json!("stopped"));
     files.until("the source stops", || files.get(source)["status"]["connectorStatus"]["tasks"] == json!([]));
     files.edit(source, |source| {
@@ -181,23 +203,6 @@ fn connectors_follow_their_resources() {
     });
     files.until("the offsets are altered", || files.get(source)["metadata"]["annotations"] == json!({"step": "alter"}));
     files.edit(source, |source| source["spec"]["state"] = json!("running"));
-    files.await_file(&first, "one\ntwo\ntwo\n");
-
-    // Only a restart of the task makes the sink open another file.
-    files.edit("secret/paths", |secret| secret["stringData"]["output"] = json!(second));
-    files.await_file(&second, "");
-    files.produce("a", "lines", "three\n");
-    files.await_file(&second, "three\n");
-
-    let url = files.await_condition("kafkaconnect/my", "Ready", "")["status"]["url"].as_str().unwrap().to_owned();
-    files.documents.remove(sink);
-    files.save();
-    let names = || ottla_harness::http::get(url.trim_start_matches("http://"), "/connectors").unwrap();
-    files.until("the sink is deleted", || names().contains(r#"["source"]"#));
-    let status = files.local.said(&["status"]).unwrap();
-    assert!(status.contains("source     RUNNING  1/1") && status.contains("my-connect-0"), "{status}");
-    files.local.down(&["--delete"]).unwrap();
-    assert!(!files.local.state().exists());
 }
 
 #[test]
