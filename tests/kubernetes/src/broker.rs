@@ -4,15 +4,14 @@
 //! the operator always connects to port 9091.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU8, Ordering};
 
 use ottla_harness::ottla_broker::OttlaBroker;
 use ottla_harness::process::Process;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::Kubectl;
 use crate::operator::eventually;
+use crate::{Kubectl, own_address};
 
 /// The brokers of a test. Dropping this stops them.
 #[derive(Debug)]
@@ -46,10 +45,7 @@ impl Brokers {
     /// When temporary files cannot be written.
     #[must_use]
     pub fn new(namespace: &str, clusters: &[String]) -> Brokers {
-        static NEXT: AtomicU8 = AtomicU8::new(1);
-        let [.., high, low] = std::process::id().to_be_bytes();
-        let address = || format!("127.{}.{low}.{}", high | 0x80, NEXT.fetch_add(1, Ordering::Relaxed));
-        let clusters: Vec<_> = clusters.iter().map(|name| (name.clone(), address())).collect();
+        let clusters: Vec<_> = clusters.iter().map(|name| (name.clone(), own_address())).collect();
         let lines: Vec<_> = clusters
             .iter()
             .map(|(name, address)| format!("{address} {name}-kafka-bootstrap.{namespace}.svc\n"))

@@ -6,11 +6,13 @@
 pub mod broker;
 pub mod controllers;
 pub mod operator;
+pub mod worker;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU8, Ordering};
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -27,10 +29,27 @@ pub fn checkout() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate lies two folders below the root")
 }
 
-/// Returns the test manifests of all API versions.
+/// Returns the test manifests of clusters, topics and users, in all API versions.
 #[must_use]
 pub fn manifests() -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(checkout().join("tests/manifests")).expect("the manifests are there").flatten();
+    yaml_files("tests/manifests")
+}
+
+/// Returns the test manifests of Connect and MirrorMaker, in all API versions.
+#[must_use]
+pub fn connect_manifests() -> Vec<PathBuf> {
+    yaml_files("tests/manifests/connect")
+}
+
+/// Returns a loopback address that no other test uses, for a server whose port is fixed.
+fn own_address() -> String {
+    static NEXT: AtomicU8 = AtomicU8::new(1);
+    let [.., high, low] = std::process::id().to_be_bytes();
+    format!("127.{}.{low}.{}", high | 0x80, NEXT.fetch_add(1, Ordering::Relaxed))
+}
+
+fn yaml_files(folder: &str) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(checkout().join(folder)).expect("the manifests are there").flatten();
     let files = entries.map(|entry| entry.path());
     let mut files: Vec<PathBuf> =
         files.filter(|file| file.extension().is_some_and(|extension| extension == "yaml")).collect();

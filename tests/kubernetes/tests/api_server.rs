@@ -3,7 +3,7 @@
 use ottla_crds::{Kafka, KafkaNodePool, Kind};
 use ottla_pki::PrivateKey;
 use ottla_plan::{Action, Answer, Object, Plan, Settings, World, plan_kafka};
-use ottla_test_kubernetes::{Kubectl, api_server, checkout, documents, json_stream, manifests};
+use ottla_test_kubernetes::{Kubectl, api_server, checkout, connect_manifests, documents, json_stream, manifests};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -22,20 +22,17 @@ fn without_nulls(value: &Value) -> Value {
     }
 }
 
-fn kind_of(document: &Value) -> Kind {
-    Kind::from_name(document["kind"].as_str().unwrap_or_default()).expect("the manifests hold our kinds only")
-}
-
 #[test]
 fn every_manifest_is_accepted_strictly_and_comes_back_whole_in_every_version() {
     let server = api_server();
     let mut read = 0;
-    for file in manifests() {
+    for file in manifests().into_iter().chain(connect_manifests()) {
         let namespace = server.namespace(&format!("age-{}", file.file_stem().unwrap_or_default().to_string_lossy()));
         let path = file.to_string_lossy();
         server.run(&["--namespace", &namespace, "apply", "--validate=strict", "-f", &path]);
         for document in documents(&file) {
-            let kind = kind_of(&document);
+            // The others are the Secrets and ConfigMaps that resources refer to.
+            let Some(kind) = document["kind"].as_str().and_then(Kind::from_name) else { continue };
             let name = document["metadata"]["name"].as_str().expect("it has a name");
             for version in kind.versions() {
                 let resource = format!("{}.{version}.kafka.strimzi.io", kind.plural());

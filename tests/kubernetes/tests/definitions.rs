@@ -2,6 +2,7 @@
 //!
 //! This is a separate test binary, because CRDs are cluster-wide. Every test binary starts by installing ours.
 
+use ottla_crds::Kind;
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
 use ottla_test_kubernetes::{api_server, checkout, documents};
 use serde_json::{Value, json};
@@ -50,22 +51,32 @@ fn a_definition_that_lacks_fields_of_a_status_costs_only_those() {
 }
 
 #[test]
-fn the_operator_works_without_the_definition_of_kafka_access_and_notices_when_it_arrives() {
+fn the_operator_works_without_optional_definitions_and_notices_when_they_arrive() {
     let server = api_server();
     let namespace = server.namespace("optional");
-    server.run(&["delete", "crd/kafkaaccesses.access.strimzi.io"]);
-    let is_served = || server.try_run(&["get", "--raw", "/apis/access.strimzi.io/v1alpha1/kafkaaccesses"], "").is_ok();
-    eventually("the kind is gone", || !is_served());
+    let missing = [Kind::KafkaAccess, Kind::KafkaConnectS2I, Kind::KafkaMirrorMaker];
+    for kind in missing {
+        server.run(&["delete", &format!("crd/{}.{}", kind.plural(), kind.group())]);
+        let path = format!("/apis/{}/{}", kind.api_version(), kind.plural());
+        eventually("the kind is gone", || server.try_run(&["get", "--raw", &path], "").is_err());
+    }
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
     let operator = Operator::start(&kubeconfig, &namespace, &[("STRIMZI_LEADER_ELECTION_ENABLED", "false")]);
     let gets_status = |version: &str, kind: &str, spec: Value| {
         server.apply(&json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a", "namespace": namespace}, "spec": spec}));
         eventually("the resource has a status", || server.get(&namespace, kind, "a")["status"].is_object());
     };
-    eventually("the missing kind is logged", || operator.log().contains("KafkaAccess resources are not served"));
+    for kind in missing {
+        let line = format!("{} resources are not served", kind.name());
+        eventually("the missing kind is logged", || operator.log().contains(&line));
+    }
     gets_status("kafka.strimzi.io/v1", "KafkaUser", json!({}));
+    gets_status("kafka.strimzi.io/v1beta2", "KafkaConnect", json!({"bootstrapServers": "a:9092"}));
 
-    server.apply(&documents(&checkout().join("crds/yaml/kafkaaccesses.yaml"))[0]);
+    for kind in missing {
+        server.apply(&documents(&checkout().join(format!("crds/yaml/{}.yaml", kind.plural())))[0]);
+    }
     server.await_definitions();
     gets_status("access.strimzi.io/v1alpha1", "KafkaAccess", json!({"kafka": {"name": "absent"}}));
+    gets_status("kafka.strimzi.io/v1beta2", "KafkaConnectS2I", json!({"bootstrapServers": "b:9092"}));
 }

@@ -199,7 +199,8 @@ fn a_stateful_set_that_is_mutated_at_creation_is_recreated_with_backoff() {
         let condition = status(server, &namespace)["conditions"][0].clone();
         condition["message"].as_str().unwrap_or_default().contains("metadata.annotations.ottla.io/fixed")
     });
-    let times = operator.log().matches("replace  StatefulSet").count();
+    // The log also has the replacements that the backoff has prevented, so count the creations.
+    let times = operator.log().matches("apply    StatefulSet").count();
     assert!(times <= 5, "{times} times:\n{}", operator.log());
     stop_mutating(server, &namespace);
 }

@@ -13,6 +13,9 @@ use serde_json::{Value, json};
 const NOT_PROVOKED: &[(&str, &str)] = &[
     ("get namespaces", "checked before a running broker deletes a topic"),
     ("delete persistentvolumeclaims", "after running brokers have emptied a volume"),
+    ("patch kafkaconnectors", "after running workers have carried out a request; see tests/connect"),
+    ("patch kafkamirrormaker2s", "after running workers have carried out a request; see tests/connect"),
+    ("patch kafkamirrormakers", "after running workers have carried out a request"),
     ("patch events", "counts an event that repeats"),
     ("create routes/custom-host", "checked by OpenShift, never requested"),
     ("update routes/custom-host", "checked by OpenShift, never requested"),
@@ -115,6 +118,11 @@ fn the_operator_uses_the_permissions_that_it_is_granted_and_no_others() {
     create_node(server, &namespace);
     eventually("the rack is looked up", || used(&operator).contains("get nodes"));
     create_leftovers(server, &namespace);
+    for build in ["kafkaconnect/b", "kafkaconnects2i/s"] {
+        let job = format!("job/{}-connect-build", &build[build.len() - 1..]);
+        eventually("the build has begun", || server.try_run(&["--namespace", &namespace, "get", &job], "").is_ok());
+        patch(&[build], json!({"metadata": {"annotations": {"strimzi.io/force-rebuild": "true"}}}));
+    }
     patch(
         &["kafkaaccess/app"],
         json!({"spec": {"user": {"apiGroup": "kafka.strimzi.io", "kind": "KafkaUser", "name": "absent"}}}),

@@ -31,3 +31,39 @@ apiVersion: access.strimzi.io/v1alpha1
 kind: KafkaAccess
 metadata: {name: app}
 spec: {kafka: {name: c}}
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaConnect
+metadata: {name: b}
+spec:
+  bootstrapServers: "b:9092"
+  build:
+    output: {type: docker, image: registry.test/connect:1}
+    plugins: [{name: jar, artifacts: [{type: jar, url: "https://plugins.test/p.jar"}]}]
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaConnectS2I
+metadata: {name: s}
+spec:
+  bootstrapServers: "s:9092"
+  build:
+    output: {type: docker, image: registry.test/connect:2}
+    plugins: [{name: jar, artifacts: [{type: jar, url: "https://plugins.test/p.jar"}]}]
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaConnector
+metadata: {name: x, labels: {strimzi.io/cluster: b}}
+spec: {class: Sink}
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaMirrorMaker2
+metadata: {name: m}
+spec:
+  connectCluster: b
+  clusters: [{alias: a, bootstrapServers: "a:9092"}, {alias: b, bootstrapServers: "m:9092"}]
+  mirrors: [{sourceCluster: a, targetCluster: b, sourceConnector: {}}]
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaMirrorMaker
+metadata: {name: o}
+spec: {replicas: 1, include: t, consumer: {bootstrapServers: "a:9092", groupId: g}, producer: {bootstrapServers: "o:9092"}}
