@@ -102,6 +102,20 @@ impl Connection {
         Ok(Answer { socket: self.socket.as_mut().expect("it is connected"), asked })
     }
 
+    /// Pipelines requests; see [`Socket::call_all`]. The socket is closed if the exchange fails or is cancelled.
+    pub(crate) async fn call_all<'a, Request: Message<'a>>(
+        &mut self,
+        version_max: i16,
+        requests: &[Request],
+        read: impl FnMut(&Socket, Asked) -> Result<(), ClientError>,
+    ) -> Result<(), ClientError> {
+        self.socket().await?;
+        let mut socket = self.socket.take().expect("it is connected");
+        socket.call_all(Bounds { version_max, timeout: self.settings.timeout }, requests, read).await?;
+        self.socket = Some(socket);
+        Ok(())
+    }
+
     async fn exchange<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,

@@ -5,8 +5,8 @@
 //!
 //! Memory is bounded by one fetch response per broker, plus the records of two batches.
 
-mod batches;
-mod fetch;
+pub(crate) mod batches;
+pub(crate) mod fetch;
 pub(crate) mod offsets;
 mod reader;
 

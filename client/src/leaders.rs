@@ -188,6 +188,11 @@ impl Leaders {
         found.map(|(name, _)| name.as_str())
     }
 
+    /// Returns the id of a cached topic.
+    pub(crate) fn topic_id(&self, name: &str) -> Option<TopicId> {
+        Some(self.topics.get(name)?.1.as_ref().ok()?.id)
+    }
+
     fn known(&self, topic: &str) -> Option<&Partitions> {
         let (_, found) = self.topics.get(topic)?;
         Some(&found.as_ref().ok()?.partitions)

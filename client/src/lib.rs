@@ -2,6 +2,7 @@
 //!
 //! [`admin`] administers a cluster, [`producer`] sends records, [`consumer`] reads explicitly assigned partitions,
 //! [`group`] shares partitions with other consumers, and [`transaction`] writes records and offsets atomically.
+//! [`relay`] reads and writes whole batches without decoding them.
 //!
 //! Responses are untrusted input: frames are bounded and arrays are decoded lazily.
 //!
@@ -35,7 +36,7 @@
 
 pub mod admin;
 mod any_broker;
-mod backoff;
+pub mod backoff;
 pub mod batch;
 mod connection;
 pub mod consumer;
@@ -46,6 +47,7 @@ mod leaders;
 mod metadata;
 pub mod producer;
 pub mod record;
+pub mod relay;
 pub mod socket;
 pub mod tls;
 pub mod transaction;

@@ -145,7 +145,7 @@ pub(crate) async fn choose_partitions(
 }
 
 /// Asks any broker for a producer id. Retries, because a broker that has just started may have none yet.
-async fn new_identity(leaders: &mut Leaders, timeout: Duration) -> Result<Identity, ClientError> {
+pub(crate) async fn new_identity(leaders: &mut Leaders, timeout: Duration) -> Result<Identity, ClientError> {
     let deadline = Instant::now() + timeout;
     let mut backoff = Backoff::new();
     let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };

@@ -127,9 +127,54 @@ impl Socket {
         bounds: Bounds,
         request: &Request,
     ) -> Result<Asked, ClientError> {
+        self.renew_login().await?;
+        let (frame, asked) = self.frame(bounds, request)?;
+        self.round(Request::NAME, &frame, bounds.timeout).await?;
+        asked.body(&self.answer).map_err(|error| self.garbled(Request::NAME, error))?;
+        Ok(asked)
+    }
+
+    /// Sends several requests without waiting in between, and passes each response to `read`, in order. The responses
+    /// must be small: the broker cannot send more than the socket buffers hold until all requests are written.
+    pub(crate) async fn call_all<'a, Request: Message<'a>>(
+        &mut self,
+        bounds: Bounds,
+        requests: &[Request],
+        mut read: impl FnMut(&Socket, Asked) -> Result<(), ClientError>,
+    ) -> Result<(), ClientError> {
+        self.renew_login().await?;
+        let address = self.address.clone();
+        let broken = |error| ClientError::Broken { address: address.clone(), error };
+        let exchanging = async {
+            let mut all_asked = Vec::new();
+            for request in requests {
+                let (frame, asked) = self.frame(bounds, request)?;
+                self.write(&frame).await.map_err(broken)?;
+                all_asked.push(asked);
+            }
+            for asked in all_asked {
+                self.read().await.map_err(broken)?;
+                read(self, asked)?;
+            }
+            Ok(())
+        };
+        let exchanged = tokio::time::timeout(bounds.timeout, exchanging).await;
+        let millis = bounds.timeout.as_millis();
+        exchanged.unwrap_or_else(|_| Err(ClientError::Timeout { address, request: Request::NAME, millis }))
+    }
+
+    async fn renew_login(&mut self) -> Result<(), ClientError> {
         if self.renew_at.is_some_and(|renew_at| renew_at <= Instant::now()) {
             self.log_in().await?;
         }
+        Ok(())
+    }
+
+    fn frame<'a, Request: Message<'a>>(
+        &mut self,
+        bounds: Bounds,
+        request: &Request,
+    ) -> Result<(Vec<u8>, Asked), ClientError> {
         let version =
             self.exchange.version::<Request>(bounds.version_max).ok_or_else(|| ClientError::NoCommonVersion {
                 address: self.address.clone(),
@@ -137,11 +182,7 @@ impl Socket {
                 theirs: self.exchange.served(Request::KEY),
                 ours: (Request::VERSION_MIN, Request::VERSION_MAX),
             })?;
-        let framed = self.exchange.frame(request, version);
-        let (frame, asked) = framed.map_err(|error| self.too_old(Request::NAME, error))?;
-        self.round(Request::NAME, &frame, bounds.timeout).await?;
-        asked.body(&self.answer).map_err(|error| self.garbled(Request::NAME, error))?;
-        Ok(asked)
+        self.exchange.frame(request, version).map_err(|error| self.too_old(Request::NAME, error))
     }
 
     /// Decodes the response to the last request.
@@ -166,9 +207,17 @@ impl Socket {
     }
 
     async fn write_and_read(&mut self, frame: &[u8]) -> std::io::Result<()> {
+        self.write(frame).await?;
+        self.read().await
+    }
+
+    async fn write(&mut self, frame: &[u8]) -> std::io::Result<()> {
         self.stream.write_all(frame).await?;
         // The TLS layer may buffer writes.
-        self.stream.flush().await?;
+        self.stream.flush().await
+    }
+
+    async fn read(&mut self) -> std::io::Result<()> {
         let length = self.stream.read_u32().await? as usize;
         let most = self.answer_bytes_max;
         if most < length {

@@ -48,6 +48,23 @@ impl Tls {
         for certificate in certificates(authorities, "authorities")? {
             roots.add(certificate)?;
         }
+        Tls::trusting(roots, identity)
+    }
+
+    /// Like [`Tls::new`] for a system's list of public authorities, of which unusable ones are skipped.
+    ///
+    /// # Errors
+    /// If no authority is usable, or the identity is not.
+    pub fn with_public_authorities(
+        authorities: Vec<CertificateDer<'_>>,
+        identity: Option<&[u8]>,
+    ) -> Result<Tls, TlsError> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(authorities);
+        Tls::trusting(roots, identity)
+    }
+
+    fn trusting(roots: RootCertStore, identity: Option<&[u8]>) -> Result<Tls, TlsError> {
         if roots.is_empty() {
             return Err(TlsError::NoAuthority);
         }

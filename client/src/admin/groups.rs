@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_vocabulary::Offset;
 use ottla_wire::offset_delete_request::{OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use ottla_wire::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, DeleteGroupsRequest, DeleteGroupsResponse,
@@ -16,6 +17,9 @@ use crate::consumer::{Offsets, numbers_by_topic};
 use crate::coordinators::Key;
 use crate::error::ClientError;
 use crate::group::{Membership, offsets, range};
+
+/// Committed offsets, each with the metadata that its consumer has attached.
+pub type Commits = BTreeMap<PartitionName, (Offset, String)>;
 
 /// A group in the list of all groups.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,6 +111,23 @@ impl Admin {
     pub async fn set_group_offsets(&mut self, id: &str, new: &Offsets) -> Result<(), ClientError> {
         let outsider = Membership::outside(id);
         self.call_group(id, offsets::COMMIT_VERSION, &offsets::commit(&outsider, new), offsets::read_committed).await
+    }
+
+    /// Like [`Admin::group_offsets`], with each offset's metadata.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn group_commits(&mut self, id: &str) -> Result<Commits, ClientError> {
+        self.call_group(id, offsets::FETCH_VERSION, &offsets::fetch_all(id), offsets::read_commits).await
+    }
+
+    /// Like [`Admin::set_group_offsets`], with each offset's metadata.
+    ///
+    /// # Errors
+    /// See [`Admin::set_group_offsets`].
+    pub async fn set_group_commits(&mut self, id: &str, new: &Commits) -> Result<(), ClientError> {
+        let request = offsets::commit_each(&Membership::outside(id), new, |commit| commit);
+        self.call_group(id, offsets::COMMIT_VERSION, &request, offsets::read_committed).await
     }
 
     /// Deletes a group's offsets for these partitions.

@@ -6,18 +6,88 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_records::control::ControlRecordType;
-use ottla_records::{BatchError, BatchView, Decompressor};
+use ottla_records::{BatchError, BatchView, Decompressor, batches};
 use ottla_vocabulary::{Offset, ProducerId};
 
+use super::fetch::Position;
 use crate::record::{Header, Record};
 
 /// The bytes of one partition, and which of its transactions were aborted.
 #[derive(Debug, Default)]
-pub(super) struct Fetched {
+pub struct Fetched {
     /// The batches. The last one may be truncated.
     pub(super) bytes: Vec<u8>,
     /// The producer and first offset of each aborted transaction. Empty under `read_uncommitted`.
     pub(super) aborted: Vec<(ProducerId, Offset)>,
+    /// The end of the partition at the fetch's isolation level, if the broker has said.
+    pub end: Option<Offset>,
+}
+
+/// The batches of a fetch that applications see.
+#[derive(Debug)]
+pub struct Visible<'a> {
+    /// The batches, with verified checksums. The first may begin before the offset that was fetched.
+    pub batches: Vec<BatchView<'a>>,
+    /// The position after the last batch, visible or not; `None` if the fetch has no batch.
+    pub next: Option<Position>,
+}
+
+impl Fetched {
+    /// Returns the batches that applications see, without decoding their records.
+    ///
+    /// # Errors
+    /// If the first batch cannot be read. A later one ends the result, and is the first of the next fetch.
+    pub fn visible(&self, decompressor: &mut Decompressor) -> Result<Visible<'_>, BatchError> {
+        let mut transactions = Transactions::new(self.aborted.clone());
+        let mut visible = Visible { batches: Vec::new(), next: None };
+        for batch in batches(&self.bytes) {
+            match batch.and_then(|batch| Ok((batch, transactions.shows(&batch, decompressor)?))) {
+                Ok((batch, is_visible)) => {
+                    let header = batch.header();
+                    visible.next =
+                        Some(Position { offset: header.next_offset(), last_epoch: header.partition_leader_epoch });
+                    visible.batches.extend(is_visible.then_some(batch));
+                }
+                Err(error) if visible.next.is_none() => return Err(error),
+                Err(_) => break,
+            }
+        }
+        Ok(visible)
+    }
+}
+
+/// The aborted transactions of one fetch.
+#[derive(Debug)]
+struct Transactions {
+    /// Aborted transactions that start after the batches read so far.
+    to_come: Vec<(ProducerId, Offset)>,
+    /// The producers whose current transaction is aborted.
+    aborting: BTreeSet<ProducerId>,
+}
+
+impl Transactions {
+    fn new(aborted: Vec<(ProducerId, Offset)>) -> Transactions {
+        Transactions { to_come: aborted, aborting: BTreeSet::new() }
+    }
+
+    /// Verifies the next batch, and returns whether applications see its records.
+    fn shows(&mut self, batch: &BatchView<'_>, decompressor: &mut Decompressor) -> Result<bool, BatchError> {
+        /// Far more than a marker needs.
+        const CONTROL_BYTES_MAX: usize = 1024 * 1024;
+        batch.check_crc()?;
+        let header = batch.header();
+        let begun = self.to_come.extract_if(.., |(_, first)| *first <= header.last_offset());
+        self.aborting.extend(begun.map(|(producer, _)| producer));
+        if header.attributes.is_control() {
+            let mut records = batch.records(decompressor, CONTROL_BYTES_MAX)?;
+            let marker = records.next().transpose()?.and_then(|record| ControlRecordType::of(&record));
+            if marker == Some(ControlRecordType::Abort) {
+                self.aborting.remove(&header.producer_id);
+            }
+            return Ok(false);
+        }
+        Ok(!(header.attributes.is_transactional() && self.aborting.contains(&header.producer_id)))
+    }
 }
 
 /// Reads the batches of one fetch in order.
@@ -27,10 +97,7 @@ pub(super) struct BatchReader {
     partition: i32,
     /// The maximum decompressed size of a batch.
     batch_bytes_max: usize,
-    /// Aborted transactions that start after the batches read so far.
-    to_come: Vec<(ProducerId, Offset)>,
-    /// The producers whose current transaction is aborted.
-    aborting: BTreeSet<ProducerId>,
+    transactions: Transactions,
 }
 
 impl BatchReader {
@@ -40,7 +107,7 @@ impl BatchReader {
         batch_bytes_max: usize,
         aborted: Vec<(ProducerId, Offset)>,
     ) -> BatchReader {
-        BatchReader { topic, partition, batch_bytes_max, to_come: aborted, aborting: BTreeSet::new() }
+        BatchReader { topic, partition, batch_bytes_max, transactions: Transactions::new(aborted) }
     }
 
     /// Returns the records of a batch from offset `from` on.
@@ -50,19 +117,7 @@ impl BatchReader {
         from: Offset,
         decompressor: &mut Decompressor,
     ) -> Result<Vec<Record>, BatchError> {
-        batch.check_crc()?;
-        let header = batch.header();
-        let begun = self.to_come.extract_if(.., |(_, first)| *first <= header.last_offset());
-        self.aborting.extend(begun.map(|(producer, _)| producer));
-        if header.attributes.is_control() {
-            let mut records = batch.records(decompressor, self.batch_bytes_max)?;
-            let marker = records.next().transpose()?.and_then(|record| ControlRecordType::of(&record));
-            if marker == Some(ControlRecordType::Abort) {
-                self.aborting.remove(&header.producer_id);
-            }
-            return Ok(Vec::new());
-        }
-        if header.attributes.is_transactional() && self.aborting.contains(&header.producer_id) {
+        if !self.transactions.shows(batch, decompressor)? {
             return Ok(Vec::new());
         }
         let mut records = Vec::new();
@@ -95,7 +150,7 @@ impl BatchReader {
 mod tests {
     use super::*;
     use ottla_records::control::control_batch;
-    use ottla_records::{BatchBuilder, BatchOptions, batches};
+    use ottla_records::{BatchBuilder, BatchOptions};
     use ottla_vocabulary::{ProducerEpoch, Timestamp};
 
     /// Builds a transactional batch of two records.

@@ -25,15 +25,16 @@ const VERSION_WITH_NAMES: i16 = 12;
 
 /// Where to continue in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Position {
-    pub(super) offset: Offset,
+pub struct Position {
+    /// The next offset.
+    pub offset: Offset,
     /// The epoch of the preceding batch, if it was read. The leader uses it to detect log truncation (KIP-320).
-    pub(super) last_epoch: LeaderEpoch,
+    pub last_epoch: LeaderEpoch,
 }
 
 /// The result for one partition.
 #[derive(Debug)]
-pub(super) enum Found {
+pub enum Found {
     /// Its batches.
     Batches(Fetched),
     /// The log was truncated, and matches the records read so far only up to this position at most.
@@ -75,7 +76,7 @@ fn answers<'a>(
     check("Fetch", response.error_code, None)?;
     // A consumer over its quota gets only a throttle time.
     if 0 < response.throttle_time_ms && response.responses.is_empty() {
-        let nothing = || Found::Batches(Fetched { bytes: Vec::new(), aborted: Vec::new() });
+        let nothing = || Found::Batches(Fetched::default());
         return Ok(asked.map(|name| (name.clone(), Ok(nothing()))).collect());
     }
     let mut answers = Answers::new();
@@ -110,7 +111,7 @@ fn topics(positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>, turn: us
     topics.collect()
 }
 
-fn found(partition: &PartitionData<'_>) -> Found {
+pub(crate) fn found(partition: &PartitionData<'_>) -> Found {
     let cut = &partition.diverging_epoch;
     if 0 <= cut.end_offset {
         return Found::Truncated(Position { offset: Offset(cut.end_offset), last_epoch: LeaderEpoch(cut.epoch) });
@@ -121,7 +122,10 @@ fn found(partition: &PartitionData<'_>) -> Found {
     };
     let aborted = partition.aborted_transactions.iter().flatten();
     let aborted = aborted.map(|one| (ProducerId(one.producer_id), Offset(one.first_offset)));
-    Found::Batches(Fetched { bytes, aborted: aborted.collect() })
+    // Only a response for `read_committed` has a list of aborted transactions.
+    let end =
+        if partition.aborted_transactions.is_some() { partition.last_stable_offset } else { partition.high_watermark };
+    Found::Batches(Fetched { bytes, aborted: aborted.collect(), end: (0 <= end).then_some(Offset(end)) })
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use crate::leaders::Leaders;
 use crate::metadata::Missing;
 
 /// The result for each partition.
-pub(super) type Answers = BTreeMap<PartitionName, Result<Offset, ClientError>>;
+pub(crate) type Answers = BTreeMap<PartitionName, Result<Offset, ClientError>>;
 
 /// Queries one broker about partitions that it leads.
 pub(super) async fn call(
@@ -91,7 +91,7 @@ pub(crate) async fn find(
 }
 
 /// Queries each leader once.
-async fn find_once(
+pub(crate) async fn find_once(
     leaders: &mut Leaders,
     wanted: &BTreeMap<PartitionName, OffsetQuery>,
     isolation: Isolation,

@@ -1,6 +1,6 @@
 //! The requests that commit and fetch a group's offsets, as members and administrators send them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::Offset;
 use ottla_wire::offset_commit_request::{OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -9,6 +9,7 @@ use ottla_wire::{ErrorCode, OffsetCommitResponse, OffsetFetchResponse};
 
 use super::Membership;
 use crate::admin::check;
+use crate::admin::groups::Commits;
 use crate::admin::members::PartitionName;
 use crate::connection::Answer;
 use crate::consumer::{Offsets, by_topic, numbers_by_topic};
@@ -21,11 +22,24 @@ pub(crate) const FETCH_VERSION: i16 = 7;
 
 /// Returns the request that commits offsets.
 pub(crate) fn commit<'a>(membership: &Membership, offsets: &'a Offsets) -> OffsetCommitRequest<'a> {
-    let topics = by_topic(offsets).into_iter().map(|(topic, partitions)| {
-        let partitions = partitions.into_iter().map(|(partition_index, offset)| OffsetCommitRequestPartition {
-            partition_index,
-            committed_offset: offset.0,
-            ..OffsetCommitRequestPartition::default()
+    commit_each(membership, offsets, |offset| (offset, String::new()))
+}
+
+/// Returns the request that commits an offset and its metadata for each entry.
+pub(crate) fn commit_each<'a, T: Clone>(
+    membership: &Membership,
+    entries: &'a BTreeMap<PartitionName, T>,
+    offset_and_metadata: impl Fn(T) -> (Offset, String),
+) -> OffsetCommitRequest<'a> {
+    let topics = by_topic(entries).into_iter().map(|(topic, partitions)| {
+        let partitions = partitions.into_iter().map(|(partition_index, entry)| {
+            let (offset, metadata) = offset_and_metadata(entry);
+            OffsetCommitRequestPartition {
+                partition_index,
+                committed_offset: offset.0,
+                committed_metadata: Some(metadata.into()),
+                ..OffsetCommitRequestPartition::default()
+            }
         });
         OffsetCommitRequestTopic { name: topic.into(), partitions: partitions.collect(), ..Default::default() }
     });
@@ -65,14 +79,20 @@ pub(crate) fn fetch_all<'a>(group: &str) -> OffsetFetchRequest<'a> {
 
 /// Parses an OffsetFetch response, omitting partitions without a committed offset.
 pub(crate) fn read_fetched(answer: &Answer<'_>) -> Result<Offsets, ClientError> {
+    Ok(read_commits(answer)?.into_iter().map(|(name, (offset, _))| (name, offset)).collect())
+}
+
+/// Like [`read_fetched`], with each offset's metadata.
+pub(crate) fn read_commits(answer: &Answer<'_>) -> Result<Commits, ClientError> {
     let response: OffsetFetchResponse<'_> = answer.read()?;
     check("OffsetFetch", response.error_code, None)?;
-    let mut offsets = Offsets::new();
+    let mut offsets = Commits::new();
     for topic in &response.topics {
         for partition in &topic.partitions {
             check("OffsetFetch", partition.error_code, None)?;
             if 0 <= partition.committed_offset {
-                offsets.insert((topic.name.to_string(), partition.partition_index), Offset(partition.committed_offset));
+                let commit = (Offset(partition.committed_offset), partition.metadata.unwrap_or_default().into_owned());
+                offsets.insert((topic.name.to_string(), partition.partition_index), commit);
             }
         }
     }

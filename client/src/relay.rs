@@ -1,0 +1,286 @@
+//! Fetches and produces whole batches, for a program that relays them between clusters.
+//!
+//! The caller drives everything: it looks up leaders, borrows a [`Link`] to a leader for each request, and decides what
+//! to retry. Topics are addressed by id where brokers allow it, so that a recreated topic is never mistaken for the old.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, ProducerId, TopicId, Uuid};
+use ottla_wire::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
+use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use ottla_wire::{FetchResponse, ProduceResponse, Records};
+use tokio::time::Instant;
+
+use crate::admin::members::PartitionName;
+use crate::admin::{Settings, check, millis, unanswered};
+use crate::connection::Connection;
+pub use crate::consumer::batches::{Fetched, Visible};
+pub use crate::consumer::fetch::{Found, Position};
+use crate::consumer::{Edge, Isolation, OffsetQuery, fetch, offsets};
+use crate::error::ClientError;
+use crate::leaders::Leaders;
+use crate::metadata::Missing;
+use crate::producer::new_identity;
+
+/// The last version of Fetch and of Produce that names topics. The next has ids.
+const VERSION_WITH_NAMES: i16 = 12;
+/// The longest wait for a quota's throttle time, as in Java's brokers with default windows.
+const THROTTLE_MAX: Duration = Duration::from_secs(30);
+
+/// The leaders of a cluster's partitions, with one connection to each.
+#[derive(Debug)]
+pub struct Relay {
+    leaders: Leaders,
+    created: Instant,
+}
+
+/// Where requests for a partition go.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Route {
+    /// The partition.
+    pub partition: PartitionName,
+    /// The id of its topic; zero before Kafka 2.8.
+    pub topic_id: TopicId,
+    /// Its leader.
+    pub leader: NodeId,
+    /// The leader's epoch.
+    pub epoch: LeaderEpoch,
+}
+
+/// The limits of a fetch.
+#[derive(Clone, Copy, Debug)]
+pub struct FetchLimits {
+    /// The isolation level.
+    pub isolation: Isolation,
+    /// How long the broker waits if there are no records.
+    pub wait: Duration,
+    /// The maximum size of the response. Only a single larger batch may exceed it.
+    pub bytes_max: usize,
+    /// The maximum size for one partition.
+    pub partition_bytes_max: usize,
+}
+
+/// Encoded batches of one partition, in order.
+pub type Burst = Vec<Arc<Vec<u8>>>;
+
+/// The borrowed connection to one broker.
+#[derive(Debug)]
+pub struct Link {
+    broker: NodeId,
+    connection: Connection,
+}
+
+impl Relay {
+    /// Creates a relay that knows no leaders yet.
+    pub fn new(bootstrap: &[String], settings: Settings) -> Relay {
+        Relay { leaders: Leaders::new(bootstrap, settings), created: Instant::now() }
+    }
+
+    /// Looks up the leaders of these topics.
+    ///
+    /// # Errors
+    /// If no broker responds.
+    pub async fn refresh(&mut self, topics: &[&str]) -> Result<(), ClientError> {
+        self.leaders.refresh(topics, Missing::StaysMissing).await
+    }
+
+    /// Waits until the next lookup of these topics has finished. One is due every ten seconds, while a broker is slow to
+    /// respond, and after a short pause if a request `has_failed`. This method is cancel-safe.
+    pub async fn look_up(&mut self, topics: &[&str], has_failed: bool) {
+        self.leaders.look_up(topics, has_failed, Some(self.created)).await;
+    }
+
+    /// Returns the route to a partition as of the last lookup.
+    ///
+    /// # Errors
+    /// If the partition does not exist or has no leader.
+    pub fn route(&self, partition: &PartitionName) -> Result<Route, ClientError> {
+        let leader = self.leaders.leader(partition)?;
+        let topic_id = self.leaders.topic_id(&partition.0).unwrap_or_default();
+        Ok(Route { partition: partition.clone(), topic_id, leader: leader.node, epoch: leader.epoch })
+    }
+
+    /// Asks each leader once for one end of these partitions. A partition is missing from the result if its leader has
+    /// failed and the error is listed under another of its partitions.
+    pub async fn edges(
+        &mut self,
+        partitions: impl IntoIterator<Item = &PartitionName>,
+        edge: Edge,
+        isolation: Isolation,
+    ) -> BTreeMap<PartitionName, Result<Offset, ClientError>> {
+        let wanted = partitions.into_iter().map(|name| (name.clone(), OffsetQuery::Edge(edge))).collect();
+        offsets::find_once(&mut self.leaders, &wanted, isolation).await
+    }
+
+    /// Returns an unused producer id, whose epoch is 0.
+    ///
+    /// # Errors
+    /// If no broker issues one within the connection's timeout.
+    pub async fn new_producer_id(&mut self) -> Result<ProducerId, ClientError> {
+        let timeout = self.leaders.settings().timeout;
+        Ok(new_identity(&mut self.leaders, timeout).await?.id)
+    }
+
+    /// Returns whether the connection to a broker is borrowed.
+    pub fn is_lent(&self, broker: NodeId) -> bool {
+        self.leaders.is_lent(broker)
+    }
+
+    /// Lends out the connection to the leader of a [`Route`].
+    pub fn lend(&mut self, broker: NodeId) -> Link {
+        Link { broker, connection: self.leaders.lend(broker) }
+    }
+
+    /// Keeps a connection for the next request.
+    pub fn take_back(&mut self, link: Link) {
+        self.leaders.take_back(link.broker, link.connection);
+    }
+}
+
+impl Link {
+    /// Returns the broker.
+    pub fn broker(&self) -> NodeId {
+        self.broker
+    }
+
+    /// Fetches from these positions, and returns a result for each. The broker fills its response in this order.
+    ///
+    /// # Errors
+    /// If the whole request fails.
+    pub async fn fetch(
+        &mut self,
+        wanted: &[(Route, Position)],
+        limits: FetchLimits,
+    ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
+        self.connection.wait_until_unmuted(THROTTLE_MAX).await;
+        let topics = wanted.chunk_by(|(one, _), (other, _)| one.partition.0 == other.partition.0).map(|chunk| {
+            let partitions = chunk.iter().map(|(route, position)| FetchPartition {
+                partition: route.partition.1,
+                current_leader_epoch: route.epoch.0,
+                fetch_offset: position.offset.0,
+                // Brokers without topic ids may not know this field.
+                last_fetched_epoch: if route.topic_id.0.is_zero() { -1 } else { position.last_epoch.0 },
+                partition_max_bytes: i32::try_from(limits.partition_bytes_max).unwrap_or(i32::MAX),
+                ..FetchPartition::default()
+            });
+            let route = &chunk[0].0;
+            FetchTopic {
+                topic: (&route.partition.0).into(),
+                topic_id: route.topic_id.0,
+                partitions: partitions.collect(),
+            }
+        });
+        let request = FetchRequest {
+            replica_id: NodeId::NONE.0,
+            max_wait_ms: millis(limits.wait),
+            min_bytes: 1,
+            max_bytes: i32::try_from(limits.bytes_max).unwrap_or(i32::MAX),
+            isolation_level: limits.isolation as i8,
+            topics: topics.collect(),
+            ..FetchRequest::default()
+        };
+        let index = Index::new(wanted.iter().map(|(route, _)| route));
+        let answer = self.connection.call_up_to_version(index.version_max, &request).await?;
+        let response: FetchResponse<'_> = answer.read()?;
+        check("Fetch", response.error_code, None)?;
+        // A consumer over its quota gets only a throttle time.
+        let throttle_time_ms = response.throttle_time_ms;
+        let absent =
+            || if 0 < throttle_time_ms { Ok(Found::Batches(Fetched::default())) } else { Err(unanswered("Fetch")) };
+        let mut results: Vec<_> = wanted.iter().map(|_| None).collect();
+        for topic in &response.responses {
+            for partition in &topic.partitions {
+                if let Some(place) = index.find(&topic.topic, topic.topic_id, partition.partition_index) {
+                    results[place] =
+                        Some(check("Fetch", partition.error_code, None).map(|()| fetch::found(&partition)));
+                }
+            }
+        }
+        drop(response);
+        drop(answer);
+        self.connection.on_throttle(throttle_time_ms);
+        Ok(results.into_iter().map(|result| result.unwrap_or_else(absent)).collect())
+    }
+
+    /// Produces batches with acks=all, and returns the first offset of each. A request carries one batch per partition,
+    /// so as many requests are pipelined as the longest burst has batches.
+    ///
+    /// # Errors
+    /// If the connection fails. Any of the batches may have been written then.
+    pub async fn produce(
+        &mut self,
+        bursts: &[(Route, Burst)],
+    ) -> Result<Vec<Vec<Result<Offset, ClientError>>>, ClientError> {
+        self.connection.wait_until_unmuted(THROTTLE_MAX).await;
+        let depth = bursts.iter().map(|(_, burst)| burst.len()).max().unwrap_or(0);
+        let timeout_ms = self.connection.server_timeout();
+        let requests: Vec<_> = (0..depth).map(|round| produce_request(bursts, round, timeout_ms)).collect();
+        let index = Index::new(bursts.iter().map(|(route, _)| route));
+        let mut results: Vec<Vec<_>> = bursts.iter().map(|(_, burst)| burst.iter().map(|_| None).collect()).collect();
+        let (mut round, mut throttle_time_ms) = (0, 0);
+        let exchange = self.connection.call_all(index.version_max, &requests, |socket, asked| {
+            let response: ProduceResponse<'_> = socket.answer(asked)?;
+            for topic in &response.responses {
+                for partition in &topic.partition_responses {
+                    let place = index.find(&topic.name, topic.topic_id, partition.index);
+                    if let Some(result) = place.and_then(|place| results[place].get_mut(round)) {
+                        let checked = check("Produce", partition.error_code, partition.error_message.as_deref());
+                        *result = Some(checked.map(|()| Offset(partition.base_offset)));
+                    }
+                }
+            }
+            (round, throttle_time_ms) = (round + 1, response.throttle_time_ms);
+            Ok(())
+        });
+        exchange.await?;
+        self.connection.on_throttle(throttle_time_ms);
+        let complete = |result: Option<_>| result.unwrap_or_else(|| Err(unanswered("Produce")));
+        Ok(results.into_iter().map(|burst| burst.into_iter().map(complete).collect()).collect())
+    }
+}
+
+/// Builds the request that carries the batch with index `round` of every burst.
+fn produce_request(bursts: &[(Route, Burst)], round: usize, timeout_ms: i32) -> ProduceRequest<'_> {
+    /// Every in-sync replica has a batch before it is acknowledged.
+    const ALL: i16 = -1;
+    let mut topics: BTreeMap<(&str, TopicId), Vec<PartitionProduceData<'_>>> = BTreeMap::new();
+    for (route, burst) in bursts {
+        if let Some(batch) = burst.get(round) {
+            let data = PartitionProduceData { index: route.partition.1, records: Some(Records::Bytes(batch)) };
+            topics.entry((route.partition.0.as_str(), route.topic_id)).or_default().push(data);
+        }
+    }
+    let topics = topics.into_iter().map(|((name, id), partitions)| TopicProduceData {
+        name: name.into(),
+        topic_id: id.0,
+        partition_data: partitions.into(),
+    });
+    ProduceRequest { transactional_id: None, acks: ALL, timeout_ms, topic_data: topics.collect() }
+}
+
+/// The place of each partition in a request. Depending on its version, a response has the topics' names or their ids.
+struct Index<'a> {
+    by_name: BTreeMap<(&'a str, i32), usize>,
+    names: BTreeMap<TopicId, &'a str>,
+    /// The newest version that can address all topics.
+    version_max: i16,
+}
+
+impl<'a> Index<'a> {
+    fn new(routes: impl Iterator<Item = &'a Route>) -> Index<'a> {
+        let (mut by_name, mut names) = (BTreeMap::new(), BTreeMap::new());
+        for (place, route) in routes.enumerate() {
+            by_name.insert((route.partition.0.as_str(), route.partition.1), place);
+            names.insert(route.topic_id, route.partition.0.as_str());
+        }
+        let version_max = VERSION_WITH_NAMES + i16::from(!names.contains_key(&TopicId(Uuid::ZERO)));
+        Index { by_name, names, version_max }
+    }
+
+    fn find(&self, name: &str, id: Uuid, partition: i32) -> Option<usize> {
+        let name = if name.is_empty() { *self.names.get(&TopicId(id))? } else { name };
+        self.by_name.get(&(name, partition)).copied()
+    }
+}
