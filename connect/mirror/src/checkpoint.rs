@@ -1,0 +1,280 @@
+//! The checkpoint task: translates the committed offsets of its groups, writes them as checkpoints, and commits them for
+//! groups that have no members on the target.
+//!
+//! Reading the source is separate from the rest. After the source has failed, the offsets that were read last are
+//! therefore still translated with the last runs that the source tasks save.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::time::Duration;
+
+use ottla_client::admin::groups::Commits;
+use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_mirroring::PartitionName;
+use ottla_mirroring::client::Role;
+use ottla_mirroring::formats::Checkpoint;
+use ottla_mirroring::kind::assigned_groups;
+use ottla_mirroring::runs::TopicIds;
+use ottla_mirroring::translation::{Pages, Syncs, Translation, supersedes, translate};
+use ottla_vocabulary::TopicId;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::endpoint::LazyAdmin;
+use crate::internal::{Follower, InternalTopic, Writer};
+use crate::report::{Failure, MeterId, Unit, is_denied};
+use crate::{Context, SettingError};
+
+/// How often unchanged offsets are compared with the target again, where their group may have been deleted.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The latest checkpoint of each group and target partition.
+type Checkpoints = BTreeMap<(String, PartitionName), Checkpoint>;
+
+/// The last successful reading of the source.
+#[derive(Debug, Default)]
+struct Observed {
+    /// The ids of the topics, read before the offsets: offsets of a deleted topic must not meet the id of a new one.
+    ids: BTreeMap<String, TopicId>,
+    groups: BTreeMap<String, Commits>,
+}
+
+/// The internal topics that the task reads.
+struct Followers {
+    pages: Follower<Pages>,
+    syncs: Follower<Syncs>,
+    checkpoints: Follower<Checkpoints>,
+}
+
+/// The half of the task that writes to the target.
+struct Translator<'a> {
+    context: &'a Context,
+    followers: &'a Followers,
+    target: LazyAdmin,
+    writer: Writer,
+    latencies: BTreeMap<(String, PartitionName), MeterId>,
+    /// The translated offsets of each group that the target has already reached, and since when they are remembered.
+    synced: (BTreeMap<String, Commits>, Instant),
+}
+
+/// Runs the task until the future is dropped.
+pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
+    let Some(interval) = context.settings.emit_checkpoints else { return std::future::pending().await };
+    let (settings, report) = (&context.settings, &context.report);
+    let target = context.endpoint(Role::TargetConsumer)?;
+    let syncs = context.syncs_endpoint(Role::SourceConsumer, Role::TargetConsumer)?;
+    let followers = Followers {
+        pages: Follower::new(settings.policy.runs_topic(), target.clone(), Pages::replay),
+        syncs: Follower::new(settings.syncs_topic(), syncs, Syncs::replay),
+        checkpoints: Follower::new(settings.policy.checkpoints_topic(), target, |all: &mut Checkpoints, key, value| {
+            all.extend(Checkpoint::decode(key, value).map(|one| (identity(&one), one)));
+        }),
+    };
+    let translator = Translator {
+        context,
+        followers: &followers,
+        target: LazyAdmin::new(context.endpoint(Role::TargetAdmin)?),
+        writer: Writer::new(InternalTopic::checkpoints(context)?, context.endpoint(Role::Writer)?),
+        latencies: BTreeMap::new(),
+        synced: (BTreeMap::new(), Instant::now()),
+    };
+    let source = LazyAdmin::new(context.endpoint(Role::SourceAdmin)?);
+    let (sender, observed) = watch::channel(Observed::default());
+    tokio::join!(
+        followers.pages.run(report),
+        followers.syncs.run(report),
+        followers.checkpoints.run(report),
+        observe(context, source, &sender, interval),
+        translator.run(observed, interval),
+    );
+    Ok(())
+}
+
+/// Reads the offsets of the task's groups at every interval.
+async fn observe(
+    context: &Context,
+    mut source: LazyAdmin,
+    latest: &watch::Sender<Observed>,
+    interval: Duration,
+) -> Infallible {
+    let groups = assigned_groups(&context.config);
+    let mut topics = BTreeSet::new();
+    loop {
+        let read = async {
+            let source = source.get().await?;
+            let known = topics.clone();
+            let observed = read_groups(context, source, &groups, &mut topics).await?;
+            if topics.is_subset(&known) {
+                Ok(observed)
+            } else {
+                read_groups(context, source, &groups, &mut topics).await
+            }
+        };
+        let failure = |error| Failure::of(format_args!("read the offsets of groups in {}", context.source()), &error);
+        if let Some(observed) = context.report.outcome("group offsets", read.await.map_err(failure)) {
+            latest.send_replace(observed);
+        }
+        tokio::time::sleep(interval).await;
+    }
+}
+
+/// Reads the ids of `topics` and the offsets of the groups, and replaces `topics` with those that the groups read.
+async fn read_groups(
+    context: &Context,
+    source: &mut Admin,
+    groups: &[String],
+    topics: &mut BTreeSet<String>,
+) -> Result<Observed, ClientError> {
+    let mut observed = Observed { ids: topic_ids(source, topics.iter()).await?, groups: BTreeMap::new() };
+    for group in groups {
+        let attempt = format!("read the offsets of group {group} in {}", context.source());
+        let commits = match source.group_commits(group).await {
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(Commits::new()),
+            // The other groups are translated regardless.
+            Err(error) if is_denied(&error) => Err(Failure::of(&attempt, &error)),
+            commits => Ok(commits?),
+        };
+        let Some(mut commits) = context.report.outcome(&attempt, commits) else { continue };
+        commits.retain(|(topic, _), _| context.settings.topics.selects(topic));
+        observed.groups.insert(group.clone(), commits);
+    }
+    *topics = observed.groups.values().flat_map(Commits::keys).map(|(topic, _)| topic.clone()).collect();
+    Ok(observed)
+}
+
+/// Returns the ids of those topics that exist.
+async fn topic_ids(
+    admin: &mut Admin,
+    names: impl Iterator<Item = &String>,
+) -> Result<BTreeMap<String, TopicId>, ClientError> {
+    let topics = admin.topics_named(&names.map(String::as_str).collect::<Vec<_>>()).await?;
+    Ok(topics.into_iter().filter_map(|(name, topic)| Some((name, topic.ok()?.id))).collect())
+}
+
+fn identity(checkpoint: &Checkpoint) -> (String, PartitionName) {
+    (checkpoint.group.clone(), checkpoint.partition.clone())
+}
+
+impl Translator<'_> {
+    async fn run(mut self, mut observed: watch::Receiver<Observed>, interval: Duration) -> Infallible {
+        let context = self.context;
+        let mut next_sync = Instant::now();
+        loop {
+            // Without new offsets there may still be new runs.
+            let _ = tokio::time::timeout(interval, observed.changed()).await;
+            let translated = self.emit(&observed).await;
+            let failure = |error| Failure::of(format_args!("write checkpoints to {}", context.target()), &error);
+            let translated = context.report.outcome("checkpoints", translated.map_err(failure));
+            if let (Some(translated), Some(sync_interval)) = (translated, context.settings.sync_groups)
+                && (sync_interval <= interval || next_sync <= Instant::now())
+            {
+                next_sync = Instant::now() + sync_interval;
+                self.sync_groups(translated).await;
+            }
+        }
+    }
+
+    /// Translates all offsets, and writes the checkpoints that have changed. Returns all translations.
+    async fn emit(&mut self, observed: &watch::Receiver<Observed>) -> Result<Vec<Checkpoint>, ClientError> {
+        let started = Instant::now();
+        let policy = &self.context.settings.policy;
+        let names: Vec<String> = observed.borrow().ids.keys().map(|topic| policy.remote_topic(topic)).collect();
+        let target_ids = topic_ids(self.target.get().await?, names.iter()).await?;
+        let translated = self.translate_all(&observed.borrow(), &target_ids);
+        let changed: Vec<&Checkpoint> = {
+            let latest = self.followers.checkpoints.contents.lock();
+            let Some(latest) = latest.as_ref() else { return Ok(Vec::new()) };
+            let is_new =
+                |one: &Checkpoint, found| latest.get(&identity(one)).is_none_or(|old| supersedes(one, found, old));
+            translated.iter().filter(|(one, found)| is_new(one, *found)).map(|(one, _)| one).collect()
+        };
+        let records: Vec<_> = changed.iter().map(|one| one.encode()).collect();
+        self.writer.write(records).await?;
+        for checkpoint in changed {
+            self.on_written(checkpoint, started.elapsed());
+        }
+        Ok(translated.into_iter().map(|(checkpoint, _)| checkpoint).collect())
+    }
+
+    fn translate_all(
+        &self,
+        observed: &Observed,
+        target_ids: &BTreeMap<String, TopicId>,
+    ) -> Vec<(Checkpoint, Translation)> {
+        let (pages, syncs) = (self.followers.pages.contents.lock(), self.followers.syncs.contents.lock());
+        let Some(pages) = pages.as_ref() else { return Vec::new() };
+        let no_syncs = Syncs::default();
+        let history = (pages, syncs.as_ref().unwrap_or(&no_syncs));
+        let commits = observed.groups.iter().flat_map(|(group, commits)| commits.iter().map(move |one| (group, one)));
+        let translated = commits.filter_map(|(group, (partition, (offset, metadata)))| {
+            let topic = self.context.settings.policy.remote_topic(&partition.0);
+            let ids = TopicIds { source: *observed.ids.get(&partition.0)?, target: *target_ids.get(&topic)? };
+            let found = translate(history, partition, (&topic, ids), *offset)?;
+            let (group, partition, metadata) = (group.clone(), (topic, partition.1), metadata.clone());
+            Some((Checkpoint { group, partition, source: *offset, target: found.target, metadata }, found))
+        });
+        translated.collect()
+    }
+
+    fn on_written(&mut self, checkpoint: &Checkpoint, latency: Duration) {
+        let (report, policy) = (&self.context.report, &self.context.settings.policy);
+        self.followers
+            .checkpoints
+            .contents
+            .lock()
+            .get_or_insert_default()
+            .insert(identity(checkpoint), checkpoint.clone());
+        let meter = self.latencies.entry(identity(checkpoint)).or_insert_with(|| {
+            let labels = vec![
+                ("source", policy.source.clone()),
+                ("target", policy.target.clone()),
+                ("group", checkpoint.group.clone()),
+                ("topic", checkpoint.partition.0.clone()),
+                ("partition", checkpoint.partition.1.to_string()),
+            ];
+            report.meter("kafka_connect_mirror_mirrorcheckpointconnector_checkpoint_latency", Unit::Millis, labels)
+        });
+        report.measure(*meter, latency.as_secs_f64() * 1000.0);
+        report.wrote(&self.writer.topic.name, 1);
+    }
+
+    /// Commits translated offsets on the target.
+    async fn sync_groups(&mut self, translated: Vec<Checkpoint>) {
+        let mut groups: BTreeMap<String, Commits> = BTreeMap::new();
+        for Checkpoint { group, partition, target, metadata, .. } in translated {
+            groups.entry(group).or_default().insert(partition, (target, metadata));
+        }
+        if RECHECK_INTERVAL < self.synced.1.elapsed() {
+            self.synced = (BTreeMap::new(), Instant::now());
+        }
+        for (group, commits) in groups {
+            if self.synced.0.get(&group) == Some(&commits) {
+                continue;
+            }
+            let subject = format!("group {group}");
+            match async { advance_group(self.target.get().await?, &group, &commits).await }.await {
+                Ok(()) => {
+                    self.context.report.resolve(&subject);
+                    self.synced.0.insert(group, commits);
+                }
+                // The coordinator rejects the commit while the group has members.
+                Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => self.context.report.resolve(&subject),
+                Err(error) => {
+                    let attempt = format!("commit the offsets of group {group} in {}", self.context.target());
+                    self.context.report.fail(&subject, Failure::of(attempt, &error));
+                }
+            }
+        }
+    }
+}
+
+/// Commits those offsets that are ahead of the group's. Its consumers may have read on since they switched clusters.
+async fn advance_group(target: &mut Admin, group: &str, translated: &Commits) -> Result<(), ClientError> {
+    let current = match target.group_offsets(group).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => BTreeMap::new(),
+        current => current?,
+    };
+    let mut ahead = translated.clone();
+    ahead.retain(|partition, (offset, _)| current.get(partition).is_none_or(|current| *current < *offset));
+    if ahead.is_empty() { Ok(()) } else { target.set_group_commits(group, &ahead).await }
+}

@@ -1,0 +1,237 @@
+//! The source connector's work: creates mirrored topics and partitions, and syncs their configurations and ACLs.
+//!
+//! The three activities run side by side, so a slow comparison of configurations does not delay a new topic.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ottla_authorization::{Filter, PatternType, ResourceType};
+use ottla_client::admin::{acls, configs};
+use ottla_client::{Admin, ClientError, ConfigChange, ConfigSource, ErrorCode, NewTopic};
+use ottla_mirroring::client::Role;
+use ottla_mirroring::kind::source_tasks;
+use ottla_mirroring::topics::{Origin, mirrored_rule, plan_config};
+use tokio::sync::watch;
+
+use super::{Tasks, impatient, publish, within_timeout};
+use crate::endpoint::LazyAdmin;
+use crate::internal::RETRY_PAUSE;
+use crate::report::Failure;
+use crate::{Context, SettingError};
+
+/// The number of topics in one round of requests. A round that times out loses no more work than this.
+const ROUND_TOPICS_MAX: usize = 50;
+/// The number of ACLs in one request, well below a controller's limit of 10,000 records.
+const ROUND_RULES_MAX: usize = 1000;
+
+/// A source topic that is mirrored.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Mirrored {
+    source: String,
+    target: String,
+    partitions: i32,
+}
+
+/// The admin clients of one activity.
+struct Clusters<'a> {
+    context: &'a Context,
+    source: LazyAdmin,
+    target: LazyAdmin,
+}
+
+/// Runs the three activities until the future is dropped, or all of them are disabled.
+pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingError> {
+    let (source, target) = (context.endpoint(Role::SourceAdmin)?, context.endpoint(Role::TargetAdmin)?);
+    let clusters =
+        || Clusters { context, source: LazyAdmin::new(source.clone()), target: LazyAdmin::new(target.clone()) };
+    let (known, topics) = watch::channel(Vec::new());
+    tokio::join!(clusters().refresh(tasks, &known), clusters().sync_configs(topics), clusters().sync_acls());
+    Ok(())
+}
+
+impl Clusters<'_> {
+    async fn refresh(mut self, tasks: &Tasks, known: &watch::Sender<Vec<Mirrored>>) {
+        let context = self.context;
+        loop {
+            let refreshed = self.refresh_once(tasks, known).await.map_err(|failure| impatient(tasks, failure));
+            match (context.report.outcome("mirrored topics", refreshed), context.settings.refresh_topics) {
+                (Some(()), Some(interval)) => tokio::time::sleep(interval).await,
+                (Some(()), None) => return,
+                (None, _) => tokio::time::sleep(RETRY_PAUSE).await,
+            }
+        }
+    }
+
+    /// Lists the source's topics, creates what the target lacks, and assigns the partitions. A topic that cannot be
+    /// created does not hold up the others.
+    async fn refresh_once(&mut self, tasks: &Tasks, known: &watch::Sender<Vec<Mirrored>>) -> Result<(), Failure> {
+        let context = self.context;
+        let topics = within_timeout(context, self.list()).await?;
+        let mut rejections = Vec::new();
+        for chunk in topics.chunks(ROUND_TOPICS_MAX) {
+            rejections.extend(within_timeout(context, self.create_missing(chunk)).await?);
+        }
+        let partitions =
+            topics.iter().flat_map(|topic| (0..topic.partitions).map(|number| (topic.source.clone(), number)));
+        publish(tasks, source_tasks(&partitions.collect::<Vec<_>>(), context.settings.tasks_max));
+        known.send_replace(topics);
+        rejections.into_iter().next().map_or(Ok(()), Err)
+    }
+
+    async fn list(&mut self) -> Result<Vec<Mirrored>, Failure> {
+        let context = self.context;
+        let topics = async { self.source.get().await?.topics().await }.await;
+        let topics =
+            topics.map_err(|error| Failure::of(format_args!("list the topics of {}", context.source()), &error))?;
+        let mirrored = topics.into_iter().filter_map(|topic| {
+            let target = context.settings.mirrored_name(&topic.name)?;
+            Some(Mirrored { source: topic.name, target, partitions: topic.partitions.len() as i32 })
+        });
+        Ok(mirrored.collect())
+    }
+
+    /// Creates missing topics and partitions. Returns the failures of single topics.
+    async fn create_missing(&mut self, topics: &[Mirrored]) -> Result<Vec<Failure>, Failure> {
+        let context = self.context;
+        let on_target = |error| Failure::of(format_args!("create topics in {}", context.target()), &error);
+        let of_topic =
+            |name: &str, error| Failure::of(format_args!("create topic {name} in {}", context.target()), &error);
+        let target = self.target.get().await.map_err(on_target)?;
+        let names: Vec<&str> = topics.iter().map(|topic| topic.target.as_str()).collect();
+        let mut existing = target.topics_named(&names).await.map_err(on_target)?;
+        let (mut new, mut grown, mut failures) = (Vec::new(), Vec::new(), Vec::new());
+        for topic in topics {
+            match existing.remove(&topic.target) {
+                Some(Ok(found)) if topic.partitions as usize <= found.partitions.len() => {}
+                Some(Ok(_)) => grown.push((topic.target.as_str(), topic.partitions)),
+                Some(Err(error)) if !error.is_unknown_topic() => failures.push(of_topic(&topic.target, error)),
+                _ => match new_topic(context, &mut self.source, topic).await {
+                    Ok(topic) => new.push(topic),
+                    Err(failure) => failures.push(failure),
+                },
+            }
+        }
+        let mut results = BTreeMap::new();
+        if !new.is_empty() {
+            results.extend(target.create_topics(&new).await.map_err(on_target)?);
+        }
+        if !grown.is_empty() {
+            results.extend(target.create_partitions_of(&grown).await.map_err(on_target)?);
+        }
+        for (topic, result) in results {
+            match result {
+                Ok(()) => tracing::info!(topic, "created the partitions of a mirrored topic"),
+                // The broker that described the topic was behind.
+                Err(error)
+                    if matches!(error.code(), Some(ErrorCode::TopicAlreadyExists | ErrorCode::InvalidPartitions)) => {}
+                Err(error) => failures.push(of_topic(&topic, error)),
+            }
+        }
+        Ok(failures)
+    }
+
+    async fn sync_configs(mut self, mut known: watch::Receiver<Vec<Mirrored>>) {
+        let context = self.context;
+        let Some(interval) = context.settings.sync_configs else { return };
+        if known.changed().await.is_err() {
+            return;
+        }
+        loop {
+            let topics = known.borrow().clone();
+            let mut result = Ok(());
+            for chunk in topics.chunks(ROUND_TOPICS_MAX) {
+                let failure = |error| Failure::of("sync the configurations of topics", &error);
+                let synced = within_timeout(context, async { self.sync_configs_of(chunk).await.map_err(failure) });
+                result = result.and(synced.await);
+            }
+            self.pause("configurations", result, interval).await;
+        }
+    }
+
+    async fn sync_configs_of(&mut self, topics: &[Mirrored]) -> Result<(), ClientError> {
+        let (source, target) = (self.source.get().await?, self.target.get().await?);
+        let names: Vec<&str> = topics.iter().map(|topic| topic.target.as_str()).collect();
+        let mut current = target.topic_configs(&names).await?;
+        let mut result = Ok(());
+        for topic in topics {
+            let synced = async {
+                let Some(current) = current.remove(&topic.target).transpose()? else { return Ok(()) };
+                let overrides = current.into_iter().filter(|(_, entry)| entry.source == ConfigSource::Topic);
+                let overrides = overrides.filter_map(|(key, entry)| Some((key, entry.value?))).collect();
+                let changes = plan_config(&self.context.settings, &source_config(source, topic).await?, &overrides);
+                if changes.is_empty() {
+                    return Ok(());
+                }
+                tracing::info!(topic = topic.target, ?changes, "changing the configuration of a mirrored topic");
+                let change = |(key, value): (String, Option<String>)| {
+                    (key, value.map_or(ConfigChange::Delete, ConfigChange::Set))
+                };
+                target.alter_topic_config(&topic.target, &changes.into_iter().map(change).collect()).await
+            };
+            result = result.and(synced.await);
+        }
+        result
+    }
+
+    async fn sync_acls(mut self) {
+        let context = self.context;
+        let Some(interval) = context.settings.sync_acls else { return };
+        loop {
+            let synced = async {
+                match self.sync_acls_once().await {
+                    Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Ok(()),
+                    synced => synced.map_err(|error| Failure::of("sync ACLs (sync.topic.acls.enabled)", &error)),
+                }
+            };
+            let result = within_timeout(context, synced).await;
+            self.pause("ACLs", result, interval).await;
+        }
+    }
+
+    /// Creates the ACLs of mirrored topics. As in Java, none is ever deleted.
+    async fn sync_acls_once(&mut self) -> Result<(), ClientError> {
+        let filter = Filter { resource_type: ResourceType::Topic, pattern_type: PatternType::Literal, ..acls::ALL };
+        let rules = self.source.get().await?.acls(&filter).await?;
+        let rules: Vec<_> = rules.iter().filter_map(|rule| mirrored_rule(&self.context.settings, rule)).collect();
+        for chunk in rules.chunks(ROUND_RULES_MAX) {
+            self.target.get().await?.create_acls(chunk).await?.into_iter().collect::<Result<(), _>>()?;
+        }
+        Ok(())
+    }
+
+    /// Logs the failure of an activity that records do not depend on, and waits for its next round.
+    async fn pause(&mut self, subject: &str, result: Result<(), Failure>, interval: Duration) {
+        self.context.report.outcome(subject, result.map_err(Failure::logged));
+        tokio::time::sleep(interval).await;
+    }
+}
+
+async fn new_topic(context: &Context, source: &mut LazyAdmin, topic: &Mirrored) -> Result<NewTopic, Failure> {
+    let config = async { source_config(source.get().await?, topic).await }.await.map_err(|error| {
+        Failure::of(format_args!("read the configuration of topic {} in {}", topic.source, context.source()), &error)
+    })?;
+    let changes = plan_config(&context.settings, &config, &BTreeMap::new());
+    Ok(NewTopic {
+        name: topic.target.clone(),
+        partitions: Some(topic.partitions),
+        replication_factor: context.settings.replication_factor,
+        config: changes.into_iter().filter_map(|(key, value)| Some((key, value?))).collect(),
+    })
+}
+
+/// Returns the keys of a source topic that can be set on another.
+async fn source_config(
+    source: &mut Admin,
+    topic: &Mirrored,
+) -> Result<BTreeMap<String, (String, Origin)>, ClientError> {
+    let entries = source.config(configs::ResourceType::Topic, &topic.source).await?.into_iter();
+    let entries = entries.filter(|(_, entry)| !entry.is_read_only && !entry.is_sensitive).filter_map(|(key, entry)| {
+        let origin = match entry.origin {
+            configs::Origin::Static => Origin::Static,
+            configs::Origin::Default => Origin::Default,
+            _ => Origin::Dynamic,
+        };
+        Some((key, (entry.value?, origin)))
+    });
+    Ok(entries.collect())
+}

@@ -1,0 +1,334 @@
+//! The source task: one loop that moves the batches of all its partitions.
+//!
+//! The loop never waits for one broker. It starts requests, at most one to each leader on either side, and handles
+//! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first. `save`
+//! stores the progress, and `partition` holds the reactions to a single partition's results.
+
+mod partition;
+mod recover;
+mod save;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ottla_client::relay::{FetchLimits, Found, Link, Position, Relay, Route};
+use ottla_client::{ClientError, Isolation};
+use ottla_mirroring::client::{self, Role};
+use ottla_mirroring::kind::assigned_partitions;
+use ottla_mirroring::offsets::{self, Stored};
+use ottla_mirroring::settings::codec;
+use ottla_records::{Codec, Decompressor};
+use ottla_vocabulary::{NodeId, Offset};
+use serde_json::Value;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use crate::{Commit, Context, SettingError};
+use partition::Partition;
+use recover::{Recovered, Recoverer};
+use save::{Saver, SyncWriter, Unsaved};
+
+/// The bytes of queued batches that the tasks of a connector share. Responses and requests in flight add to them.
+const QUEUED_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// The least that a task may queue, however many tasks there are.
+const TASK_QUEUED_BYTES_MIN: usize = 2 * 1024 * 1024;
+/// How long a broker waits for new records, as for Java's consumer.
+const FETCH_WAIT: Duration = Duration::from_millis(500);
+/// The same while some of its partitions are left out of the fetch, and will soon want to be in the next.
+const BUSY_FETCH_WAIT: Duration = Duration::from_millis(10);
+/// How often progress is saved. Offsets are translated only up to saved progress.
+const SAVE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a stopping task waits for acknowledgements, and for its last save. A worker waits five seconds by default.
+const DRAIN_MAX: Duration = Duration::from_secs(2);
+const STOP_MAX: Duration = Duration::from_secs(4);
+
+/// The result of a request, with the connection that was lent to it and the indexes of its partitions.
+type Done<T> = (Link, Vec<usize>, Result<Vec<T>, ClientError>);
+
+/// The state of the task.
+struct Mirror<'a> {
+    context: &'a Context,
+    partitions: Vec<Partition>,
+    source: Relay,
+    target: Relay,
+    codec: Option<Codec>,
+    queued_bytes_max: usize,
+    decompressor: Decompressor,
+    /// The number of requests so far. It rotates the partitions, so that none is always last.
+    turn: usize,
+    fetches: JoinSet<Done<Result<Found, ClientError>>>,
+    produces: JoinSet<Done<Vec<Result<Offset, ClientError>>>>,
+    /// `None` while a recovery runs.
+    recoverer: Option<Recoverer>,
+    recoveries: JoinSet<(Recoverer, Recovered)>,
+    /// `None` while a save runs.
+    saver: Option<Saver>,
+    saves: JoinSet<(Saver, Vec<Unsaved>)>,
+    next_save: Instant,
+    syncs: Option<SyncWriter>,
+}
+
+/// Mirrors the task's partitions until `stopped` completes.
+pub(crate) async fn run(
+    context: &Context,
+    stored: &[(Value, Value)],
+    commits: mpsc::Sender<Commit>,
+    stopped: impl Future<Output = ()>,
+) -> Result<(), SettingError> {
+    let mut mirror = Mirror::new(context, stored, commits)?;
+    tokio::select! {
+        () = mirror.mirror() => {}
+        () = stopped => {}
+    }
+    if tokio::time::timeout(STOP_MAX, mirror.finish()).await.is_err() {
+        tracing::warn!("stopped without saving all progress; the next task will recover it");
+    }
+    Ok(())
+}
+
+impl<'a> Mirror<'a> {
+    fn new(
+        context: &'a Context,
+        stored: &[(Value, Value)],
+        commits: mpsc::Sender<Commit>,
+    ) -> Result<Self, SettingError> {
+        let alias = &context.settings.policy.source;
+        let stored: BTreeMap<_, _> = stored
+            .iter()
+            .filter_map(|(partition, offset)| {
+                Some((offsets::partition_name(alias, partition)?, offsets::stored(offset)))
+            })
+            .collect();
+        let partitions = assigned_partitions(&context.config)?.into_iter().map(|name| {
+            let stored = stored.get(&name).copied().unwrap_or(Stored::Nothing);
+            Partition::new(context, name, stored)
+        });
+        let (source, target) = (context.endpoint(Role::SourceConsumer)?, context.endpoint(Role::Writer)?);
+        Ok(Mirror {
+            context,
+            partitions: partitions.collect(),
+            source: Relay::new(&source.bootstrap, source.settings.clone()),
+            target: Relay::new(&target.bootstrap, target.settings.clone()),
+            codec: codec(&client::config(Role::Writer, &context.config, &context.worker))?,
+            queued_bytes_max: (QUEUED_BYTES_MAX / context.settings.tasks_max).max(TASK_QUEUED_BYTES_MIN),
+            decompressor: Decompressor::new(),
+            turn: 0,
+            fetches: JoinSet::new(),
+            produces: JoinSet::new(),
+            recoverer: Some(Recoverer::new(context, &source, &target)?),
+            recoveries: JoinSet::new(),
+            saver: Some(Saver::new(context, commits)?),
+            saves: JoinSet::new(),
+            next_save: Instant::now(),
+            syncs: context.settings.emits_syncs.then(|| SyncWriter::start(context)).transpose()?,
+        })
+    }
+
+    /// Runs the loop. It is cancel-safe, and never returns.
+    async fn mirror(&mut self) {
+        let source_topics: BTreeSet<String> = self.partitions.iter().map(|one| one.source.name.0.clone()).collect();
+        let target_topics: BTreeSet<String> = self.partitions.iter().map(|one| one.target.name.0.clone()).collect();
+        let source_topics: Vec<&str> = source_topics.iter().map(String::as_str).collect();
+        let target_topics: Vec<&str> = target_topics.iter().map(String::as_str).collect();
+        loop {
+            self.start_produces();
+            self.start_fetches();
+            self.start_recovery();
+            if self.next_save <= Instant::now() || self.partitions.iter().any(Partition::needs_save) {
+                self.start_save();
+            }
+            let recovery = self.partitions.iter().filter_map(Partition::recovery_time).min();
+            let times = [recovery.filter(|_| self.recoverer.is_some()), self.saver.as_ref().map(|_| self.next_save)];
+            let wake = times.into_iter().flatten().min().unwrap_or_else(|| Instant::now() + SAVE_INTERVAL);
+            let has_source_failed = self.partitions.iter().any(|partition| partition.source.has_failed());
+            let has_target_failed = self.partitions.iter().any(|partition| partition.target.has_failed());
+            tokio::select! {
+                Some(done) = self.fetches.join_next() => self.on_fetched(joined(done)),
+                Some(done) = self.produces.join_next() => self.on_produced(joined(done)),
+                Some(done) = self.recoveries.join_next() => self.on_recovered(joined(done)),
+                Some(done) = self.saves.join_next() => self.on_saved(joined(done)),
+                () = self.source.look_up(&source_topics, has_source_failed) => {
+                    self.partitions.iter_mut().for_each(|partition| partition.follow_source(self.context, &self.source));
+                }
+                () = self.target.look_up(&target_topics, has_target_failed) => {
+                    self.partitions.iter_mut().for_each(|partition| partition.follow_target(self.context, &self.target));
+                }
+                () = tokio::time::sleep_until(wake) => {}
+            }
+        }
+    }
+
+    /// Waits for the batches in flight and saves the progress, so that even Java continues without repeating a record.
+    async fn finish(&mut self) {
+        let deadline = Instant::now() + DRAIN_MAX;
+        while let Ok(Some(done)) = tokio::time::timeout_at(deadline, self.produces.join_next()).await {
+            self.on_produced(joined(done));
+        }
+        if let Some(done) = self.saves.join_next().await {
+            self.on_saved(joined(done));
+        }
+        self.start_save();
+        self.saves.join_next().await;
+        if let Some(syncs) = self.syncs.take() {
+            syncs.finish().await;
+        }
+    }
+
+    /// Returns the indexes of all partitions, starting at another one each time.
+    fn rotation(&self) -> impl Iterator<Item = usize> + use<> {
+        // A large odd step, so that the start is not tied to the number of requests that one round makes.
+        let (count, start) = (self.partitions.len(), self.turn.wrapping_mul(2_654_435_761) >> 7);
+        (0..count).map(move |index| (index + start % count) % count)
+    }
+
+    fn start_fetches(&mut self) {
+        let bytes_max = self.queued_bytes_max / 4;
+        if self.queued_bytes_max <= self.partitions.iter().map(Partition::queued_bytes).sum() {
+            self.partitions.iter_mut().for_each(Partition::release_if_stuck);
+            return;
+        }
+        let mut requests: BTreeMap<NodeId, (Vec<usize>, bool)> = BTreeMap::new();
+        for index in self.rotation() {
+            let partition = &self.partitions[index];
+            let Some(leader) = partition.source.leader().filter(|leader| !self.source.is_lent(*leader)) else {
+                continue;
+            };
+            let (ready, is_busy) = requests.entry(leader).or_default();
+            if partition.wants_records(bytes_max) {
+                ready.push(index);
+            } else {
+                *is_busy |= partition.will_want_records();
+            }
+        }
+        let requests = Vec::from_iter(requests.into_iter().filter(|(_, (ready, _))| !ready.is_empty()));
+        // A fetch in flight may return its limit at any time. With many leaders, each gets a smaller part.
+        let leaders = requests.len() + self.fetches.len();
+        for (leader, (indexes, is_busy)) in requests {
+            let bytes_max = bytes_max.min(self.queued_bytes_max / leaders);
+            let limits = FetchLimits {
+                isolation: isolation(self.context),
+                wait: if is_busy { BUSY_FETCH_WAIT } else { FETCH_WAIT },
+                bytes_max,
+                partition_bytes_max: bytes_max / indexes.len().clamp(2, 8),
+            };
+            let wanted: Vec<(Route, Position)> =
+                indexes.iter().map(|index| self.partitions[*index].begin_fetch()).collect();
+            let mut link = self.source.lend(leader);
+            self.turn += 1;
+            self.fetches.spawn(async move {
+                let result = link.fetch(&wanted, limits).await;
+                (link, indexes, result)
+            });
+        }
+    }
+
+    fn on_fetched(&mut self, (link, indexes, result): Done<Result<Found, ClientError>>) {
+        let leader = link.broker();
+        self.source.take_back(link);
+        let mut results = result.map(Vec::into_iter);
+        for index in indexes {
+            let found = results.as_mut().map(|results| results.next().expect("each partition has a result"));
+            let partition = &mut self.partitions[index];
+            if partition.source.end_request(leader) {
+                match found {
+                    Ok(Ok(found)) => {
+                        partition.on_found(self.context, found, self.queued_bytes_max / 2, &mut self.decompressor);
+                    }
+                    Ok(Err(error)) => partition.on_fetch_error(self.context, &error),
+                    Err(error) => partition.on_fetch_error(self.context, error),
+                }
+            }
+        }
+    }
+
+    fn start_produces(&mut self) {
+        let mut requests: BTreeMap<NodeId, (Vec<usize>, Vec<_>)> = BTreeMap::new();
+        for (index, partition) in self.partitions.iter_mut().enumerate() {
+            let Some(leader) = partition.target.leader().filter(|leader| !self.target.is_lent(*leader)) else {
+                continue;
+            };
+            if let Some(burst) = partition.begin_produce() {
+                let (indexes, bursts) = requests.entry(leader).or_default();
+                indexes.push(index);
+                bursts.push(burst);
+            }
+        }
+        for (leader, (indexes, bursts)) in requests {
+            let mut link = self.target.lend(leader);
+            self.produces.spawn(async move {
+                let result = link.produce(&bursts).await;
+                (link, indexes, result)
+            });
+        }
+    }
+
+    fn on_produced(&mut self, (link, indexes, result): Done<Vec<Result<Offset, ClientError>>>) {
+        let leader = link.broker();
+        self.target.take_back(link);
+        for (place, index) in indexes.into_iter().enumerate() {
+            let partition = &mut self.partitions[index];
+            if partition.target.end_request(leader) {
+                match &result {
+                    Ok(results) => partition.on_produced(self.context, &results[place], &mut self.decompressor),
+                    Err(error) => partition.on_produce_error(self.context, error),
+                }
+            }
+        }
+    }
+
+    fn start_recovery(&mut self) {
+        let now = Instant::now();
+        let is_due = |partition: &Partition| partition.recovery_time().is_some_and(|time| time <= now);
+        if !self.partitions.iter().any(is_due) {
+            return;
+        }
+        let Some(mut recoverer) = self.recoverer.take() else { return };
+        let due = self.partitions.iter_mut().enumerate().filter(|(_, partition)| is_due(partition));
+        let requests: Vec<_> = due.map(|(index, partition)| (index, partition.begin_recovery())).collect();
+        self.recoveries.spawn(async move {
+            let recovered = recoverer.recover(requests).await;
+            (recoverer, recovered)
+        });
+    }
+
+    fn on_recovered(&mut self, (recoverer, recovered): (Recoverer, Recovered)) {
+        self.recoverer = Some(recoverer);
+        for (index, result) in recovered {
+            self.partitions[index].on_recovered(self.context, result, self.codec);
+        }
+    }
+
+    fn start_save(&mut self) {
+        let Some(mut saver) = self.saver.take() else { return };
+        self.next_save = Instant::now() + SAVE_INTERVAL;
+        if let Some(syncs) = &self.syncs {
+            syncs.update(self.partitions.iter_mut().flat_map(Partition::take_syncs));
+        }
+        let partitions = self.partitions.iter_mut().enumerate();
+        let unsaved: Vec<Unsaved> = partitions.flat_map(|(index, partition)| partition.take_unsaved(index)).collect();
+        if unsaved.is_empty() && !saver.has_pages_due() {
+            self.saver = Some(saver);
+            return;
+        }
+        self.saves.spawn(async move {
+            saver.save(&unsaved).await;
+            (saver, unsaved)
+        });
+    }
+
+    fn on_saved(&mut self, (saver, saved): (Saver, Vec<Unsaved>)) {
+        self.saver = Some(saver);
+        for one in &saved {
+            self.partitions[one.index].on_saved(one);
+        }
+    }
+}
+
+fn isolation(context: &Context) -> Isolation {
+    if context.settings.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
+}
+
+fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
+    result.expect("a request neither panics nor is cancelled")
+}

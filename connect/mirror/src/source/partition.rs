@@ -1,0 +1,469 @@
+//! One partition of a source task: its requests on both clusters, and how it reacts to their results.
+//!
+//! A retriable error repeats the request after the leaders have been looked up. Anything else discards the queue and
+//! sends the partition through recovery, so that a problem in one partition holds no memory that the others need.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_client::relay::{Burst, Found, Position, Relay, Route};
+use ottla_client::{ClientError, ErrorCode};
+use ottla_mirroring::PartitionName;
+use ottla_mirroring::batches::CopyError;
+use ottla_mirroring::copier::{Copier, Snapshot};
+use ottla_mirroring::formats::OffsetSync;
+use ottla_mirroring::offsets::Stored;
+use ottla_mirroring::progress::{Cursor, Progress};
+use ottla_mirroring::runs::TopicIds;
+use ottla_records::{BatchError, Codec, Decompressor};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
+use tokio::time::Instant;
+
+use super::recover::{Reason, Request};
+use super::save::Unsaved;
+use crate::Context;
+use crate::report::{Failure, MeterId, Unit, now};
+
+/// The pause before a partition with a lasting problem tries again.
+const PROBLEM_PAUSE: Duration = Duration::from_secs(5);
+/// The pause before a recovery grows by this much with each one that has not led to a write, up to [`PROBLEM_PAUSE`].
+const RECOVERY_PAUSE_STEP: Duration = Duration::from_millis(100);
+/// The number of rejected sequence numbers in a row after which the producer id is given up. Until then, the cause is
+/// assumed to be a batch of an earlier task that is not yet visible; the pauses add up to 45 seconds.
+const CONFLICTS_MAX: u32 = 30;
+
+/// One partition and its copy.
+pub(super) struct Partition {
+    pub(super) source: Side,
+    pub(super) target: Side,
+    state: State,
+    /// The number of copiers so far.
+    session: u64,
+    /// The cursor in Connect's offset topic.
+    saved: Option<Cursor>,
+    /// Snapshots of earlier copiers, with their sessions.
+    unsaved: Vec<(u64, Snapshot)>,
+    /// The leader epoch of the last batch that was fetched.
+    last_epoch: LeaderEpoch,
+    /// The number of recoveries since the last write or empty fetch.
+    recoveries: u32,
+    /// The number of rejected sequence numbers since the last write.
+    conflicts: u32,
+    /// The first and the last record that were written since offset syncs were last taken.
+    syncs: [Option<(Offset, Offset)>; 2],
+    has_written: bool,
+    meters: Meters,
+}
+
+/// A partition on one of the clusters.
+pub(super) struct Side {
+    pub(super) name: PartitionName,
+    /// The attempt that failures on this side are reported as.
+    attempt: String,
+    route: Option<Route>,
+    /// The broker that has a request for the partition.
+    asked: Option<NodeId>,
+    /// Whether the partition waits for a lookup of leaders.
+    has_failed: bool,
+    /// When the current series of failures began.
+    failing_since: Option<Instant>,
+}
+
+enum State {
+    /// Recovery begins at this time.
+    Waiting(Stored, Reason, Instant),
+    Recovering(Stored, Reason),
+    Copying(Box<Copier>),
+}
+
+struct Meters {
+    records: MeterId,
+    bytes: MeterId,
+    age: MeterId,
+    latency: MeterId,
+    lag: MeterId,
+}
+
+impl Meters {
+    fn new(context: &Context, source: &PartitionName, target_topic: &str) -> Meters {
+        let (policy, partition) = (&context.settings.policy, ("partition", source.1.to_string()));
+        let labels = [("source", &*policy.source), ("target", &*policy.target), ("topic", target_topic)];
+        let mut labels = Vec::from(labels.map(|(label, value)| (label, value.to_owned())));
+        labels.push(partition.clone());
+        let meter = |name, unit| context.report.meter(name, unit, labels.clone());
+        // Strimzi's dashboard selects the lag by the client id of Java's consumer, which JMX puts in quotes.
+        let connector = context.config.get("name").map_or("", String::as_str);
+        let client_id = format!("\"{}->{}|{connector}|replication-consumer\"", policy.source, policy.target);
+        let consumer = vec![("clientid", client_id), ("topic", source.0.clone()), partition];
+        Meters {
+            records: meter("kafka_connect_mirror_mirrorsourceconnector_record", Unit::Count),
+            bytes: meter("kafka_connect_mirror_mirrorsourceconnector_byte", Unit::Count),
+            age: meter("kafka_connect_mirror_mirrorsourceconnector_record_age", Unit::Millis),
+            latency: meter("kafka_connect_mirror_mirrorsourceconnector_replication_latency", Unit::Millis),
+            lag: context.report.meter("kafka_consumer_fetch_manager_records_lag", Unit::Gauge, consumer),
+        }
+    }
+}
+
+impl Side {
+    fn new(name: PartitionName, verb: &str, cluster: &str) -> Side {
+        let attempt = format!("{verb} partition {} of topic {} in {cluster}", name.1, name.0);
+        Side { name, attempt, route: None, asked: None, has_failed: true, failing_since: None }
+    }
+
+    pub(super) fn leader(&self) -> Option<NodeId> {
+        self.route.as_ref().map(|route| route.leader)
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
+    /// Ends a request. Returns `false` if the partition no longer waits for this broker.
+    pub(super) fn end_request(&mut self, broker: NodeId) -> bool {
+        self.asked.take_if(|asked| *asked == broker).is_some()
+    }
+
+    fn is_ready(&self) -> bool {
+        !self.has_failed && self.asked.is_none() && self.route.is_some()
+    }
+
+    fn begin_request(&mut self) -> Route {
+        self.asked = self.leader();
+        self.route.clone().expect("a partition that is ready has a route")
+    }
+
+    /// Takes the result of a lookup. A request to a broker that has lost the partition is no longer waited for.
+    fn follow(&mut self, relay: &Relay) -> Result<(), ClientError> {
+        let route = relay.route(&self.name);
+        self.has_failed = route.is_err();
+        self.route = None;
+        let route = self.route.insert(route?);
+        self.asked.take_if(|asked| *asked != route.leader);
+        Ok(())
+    }
+
+    fn report(&mut self, context: &Context, failure: Failure) {
+        self.failing_since.get_or_insert_with(Instant::now);
+        context.report.fail(&self.attempt, failure);
+    }
+
+    fn report_error(&mut self, context: &Context, error: &ClientError) {
+        self.has_failed = true;
+        self.report(context, Failure::of(&self.attempt, error));
+    }
+
+    fn resolve(&mut self, context: &Context) {
+        if self.failing_since.take().is_some() {
+            context.report.resolve(&self.attempt);
+        }
+    }
+}
+
+impl Partition {
+    pub(super) fn new(context: &Context, name: PartitionName, stored: Stored) -> Partition {
+        let target = (context.settings.policy.remote_topic(&name.0), name.1);
+        let meters = Meters::new(context, &name, &target.0);
+        Partition {
+            source: Side::new(name, "read", &context.source()),
+            target: Side::new(target, "write to", &context.target()),
+            state: State::Waiting(stored, Reason::Uncertain, Instant::now()),
+            session: 0,
+            saved: if let Stored::Cursor(cursor) = stored { Some(cursor) } else { None },
+            unsaved: Vec::new(),
+            last_epoch: LeaderEpoch::NONE,
+            recoveries: 0,
+            conflicts: 0,
+            syncs: [None; 2],
+            has_written: false,
+            meters,
+        }
+    }
+
+    fn copier(&self) -> Option<&Copier> {
+        if let State::Copying(copier) = &self.state { Some(copier) } else { None }
+    }
+
+    pub(super) fn queued_bytes(&self) -> usize {
+        self.copier().map_or(0, Copier::queued_bytes)
+    }
+
+    /// Discards the queue if the target has not taken it for a while, because other partitions need the memory.
+    pub(super) fn release_if_stuck(&mut self) {
+        if 0 < self.queued_bytes()
+            && self.target.failing_since.is_some_and(|since| PROBLEM_PAUSE < since.elapsed())
+            && self.target.has_failed
+        {
+            self.recover(Reason::Uncertain, PROBLEM_PAUSE);
+        }
+    }
+
+    pub(super) fn follow_source(&mut self, context: &Context, relay: &Relay) {
+        let followed = self.source.follow(relay);
+        if let (Err(error), State::Copying(_)) = (followed, &self.state) {
+            self.source.report_error(context, &error);
+        }
+        self.check_ids();
+    }
+
+    pub(super) fn follow_target(&mut self, context: &Context, relay: &Relay) {
+        match (self.target.follow(relay), self.copier().map(Copier::queued_bytes)) {
+            (Err(error), Some(_)) => self.target.report_error(context, &error),
+            // With nothing to write, no acknowledgement would end the failure.
+            (Ok(()), Some(0)) if self.recoveries == 0 => self.target.resolve(context),
+            _ => {}
+        }
+        self.check_ids();
+    }
+
+    /// Recovers if a topic is not the one that the copier works on. Either may be out of date.
+    fn check_ids(&mut self) {
+        let id = |side: &Side| side.route.as_ref().map(|route| route.topic_id).unwrap_or_default();
+        let ids = TopicIds { source: id(&self.source), target: id(&self.target) };
+        if self.copier().is_some_and(|copier| !copier.cursor().ids.agree(ids)) {
+            (self.source.has_failed, self.target.has_failed) = (true, true);
+            self.recover(Reason::Uncertain, Duration::ZERO);
+        }
+    }
+
+    /// Returns whether the partition should be in the next fetch.
+    pub(super) fn wants_records(&self, queued_bytes_max: usize) -> bool {
+        self.source.is_ready()
+            && !self.target.has_failed
+            && self.copier().is_some_and(|one| one.has_room(queued_bytes_max))
+    }
+
+    /// Returns whether the partition is expected to want records within moments.
+    pub(super) fn will_want_records(&self) -> bool {
+        let is_healthy = self.source.failing_since.is_none() && self.target.failing_since.is_none();
+        is_healthy && !matches!(self.state, State::Waiting(..))
+    }
+
+    pub(super) fn begin_fetch(&mut self) -> (Route, Position) {
+        let offset = self.copier().expect("only a partition that is copied wants records").fetch_offset();
+        (self.source.begin_request(), Position { offset, last_epoch: self.last_epoch })
+    }
+
+    pub(super) fn on_found(
+        &mut self,
+        context: &Context,
+        found: Found,
+        bytes_max: usize,
+        decompressor: &mut Decompressor,
+    ) {
+        let State::Copying(copier) = &mut self.state else { return };
+        let fetched = match found {
+            Found::Batches(fetched) => fetched,
+            Found::Truncated(end) => return self.recover(Reason::Truncated(end.offset), Duration::ZERO),
+        };
+        let accepted = fetched.visible(decompressor).map_err(Into::into).and_then(|visible| {
+            let Some(next) = visible.next else { return Ok(false) };
+            copier.accept((&visible.batches, next.offset), bytes_max, decompressor)?;
+            // The epoch belongs to the end of the fetch, which the copier may not have reached.
+            self.last_epoch = if copier.fetch_offset() == next.offset { next.last_epoch } else { LeaderEpoch::NONE };
+            if let Some(batch) = visible.batches.first() {
+                context.report.measure(self.meters.age, now().0.saturating_sub(batch.header().max_timestamp.0) as f64);
+            }
+            Ok(true)
+        });
+        if let Some(end) = fetched.end {
+            context.report.measure(self.meters.lag, (end.0 - copier.fetch_offset().0).max(0) as f64);
+        }
+        match accepted {
+            // A batch that exceeds the limit is sent whole when this partition is the first of a fetch.
+            Ok(true) | Err(CopyError::Read(BatchError::Partial { .. })) => self.source.resolve(context),
+            Ok(false) => {
+                if copier.first().is_none() {
+                    self.recoveries = 0;
+                }
+                self.source.resolve(context);
+            }
+            Err(error) => {
+                let (attempt, offset) = (&self.source.attempt, copier.fetch_offset());
+                let remedy = match error {
+                    CopyError::Read(BatchError::Legacy { .. }) => "use the Java runtime for such old records",
+                    _ => "to skip the batch, stop the connector and alter its offsets",
+                };
+                self.source.report(
+                    context,
+                    Failure::lasting(format!("cannot {attempt} at offset {offset}: {error}; {remedy}")),
+                );
+                self.source.has_failed = true;
+            }
+        }
+    }
+
+    pub(super) fn on_fetch_error(&mut self, context: &Context, error: &ClientError) {
+        // The queue may hold the only remaining copy of records that the source has just deleted.
+        if error.code() != Some(ErrorCode::OffsetOutOfRange) {
+            self.source.report_error(context, error);
+        } else if self.queued_bytes() == 0 {
+            self.recover(Reason::OutOfRange, Duration::ZERO);
+        } else {
+            self.source.has_failed = true;
+        }
+    }
+
+    /// Returns the batches to send, if there are any and none are in flight.
+    pub(super) fn begin_produce(&mut self) -> Option<(Route, Burst)> {
+        let copier = self.copier().filter(|_| self.target.is_ready())?;
+        let burst: Burst = copier.sendable().map(|batch| Arc::clone(&batch.bytes)).collect();
+        (!burst.is_empty()).then(|| (self.target.begin_request(), burst))
+    }
+
+    /// Handles the results of a burst. Those after the first error say nothing, because they were out of sequence.
+    pub(super) fn on_produced(
+        &mut self,
+        context: &Context,
+        results: &[Result<Offset, ClientError>],
+        decompressor: &mut Decompressor,
+    ) {
+        for result in results {
+            let State::Copying(copier) = &mut self.state else { return };
+            match result {
+                // The target has lost records, or an old broker does not remember the offset of a duplicate.
+                Ok(offset) if *offset < copier.cursor().target_end => return self.on_conflict(context),
+                Ok(offset) => self.acknowledge(context, *offset),
+                Err(error)
+                    if matches!(error.code(), Some(ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge)) =>
+                {
+                    if copier.split_first(decompressor) != Ok(true) {
+                        self.on_too_large(context);
+                    }
+                    return;
+                }
+                Err(error) => return self.on_produce_error(context, error),
+            }
+        }
+    }
+
+    fn acknowledge(&mut self, context: &Context, offset: Offset) {
+        let State::Copying(copier) = &mut self.state else { return };
+        let batch = copier.acknowledge(offset);
+        let run = copier.cursor().run;
+        if !std::mem::replace(&mut self.has_written, true) {
+            self.syncs[0] = Some((batch.sources[0].0, offset));
+        }
+        self.syncs[1] = Some((Offset(run.source_end().0 - 1), Offset(run.target_end().0 - 1)));
+        (self.recoveries, self.conflicts) = (0, 0);
+        self.target.resolve(context);
+        let report = &context.report;
+        report.wrote(&self.target.name.0, batch.count as u64);
+        report.measure(self.meters.records, batch.count.into());
+        report.measure(self.meters.bytes, batch.bytes.len() as f64);
+        report.measure(self.meters.latency, now().0.saturating_sub(batch.max_timestamp.0) as f64);
+    }
+
+    pub(super) fn on_produce_error(&mut self, context: &Context, error: &ClientError) {
+        use ErrorCode::{DuplicateSequenceNumber, InvalidProducerEpoch, OutOfOrderSequenceNumber, UnknownProducerId};
+        match error.code() {
+            Some(OutOfOrderSequenceNumber | DuplicateSequenceNumber) => self.on_conflict(context),
+            Some(UnknownProducerId) => self.recover(Reason::ProducerRejected, Duration::ZERO),
+            // A successor has fenced this task, whose worker should notice and drop it during the pause.
+            Some(InvalidProducerEpoch) => self.recover(Reason::ProducerRejected, PROBLEM_PAUSE),
+            _ => {
+                self.target.report_error(context, error);
+                if !error.is_retriable() {
+                    self.recover(Reason::Uncertain, PROBLEM_PAUSE);
+                } else if let State::Copying(copier) = &mut self.state {
+                    copier.on_failed();
+                }
+            }
+        }
+    }
+
+    /// Handles a sign that the target's records of this producer are not those that the copier knows.
+    fn on_conflict(&mut self, context: &Context) {
+        let text =
+            format!("cannot {}: it rejects the sequence number; stop any other task for it", self.target.attempt);
+        self.target.report(context, Failure::transient(text));
+        self.conflicts += 1;
+        let reason = if self.conflicts < CONFLICTS_MAX { Reason::Uncertain } else { Reason::ProducerRejected };
+        self.recover(reason, Duration::ZERO);
+    }
+
+    fn on_too_large(&mut self, context: &Context) {
+        let Some(batch) = self.copier().and_then(Copier::first) else { return };
+        let (attempt, offset, bytes) = (&self.target.attempt, batch.sources[0].0, batch.bytes.len());
+        let text = format!(
+            "cannot {attempt}: the record at source offset {offset} is too large; raise max.message.bytes to at least \
+             {bytes} on source topic {}, whose configuration is mirrored, or in the target's brokers",
+            self.source.name.0
+        );
+        self.target.report(context, Failure::lasting(text));
+        self.recover(Reason::Uncertain, PROBLEM_PAUSE);
+    }
+
+    /// Discards the copier and its requests, and schedules a recovery from its cursor.
+    fn recover(&mut self, reason: Reason, pause_min: Duration) {
+        let State::Copying(copier) = &mut self.state else { return };
+        let stored = Stored::Cursor(copier.cursor());
+        self.unsaved.extend(copier.snapshot().map(|snapshot| (self.session, snapshot)));
+        (self.source.asked, self.target.asked, self.last_epoch) = (None, None, LeaderEpoch::NONE);
+        self.wait(stored, reason, pause_min);
+    }
+
+    fn wait(&mut self, stored: Stored, reason: Reason, pause_min: Duration) {
+        let pause = RECOVERY_PAUSE_STEP.saturating_mul(self.recoveries).clamp(pause_min, PROBLEM_PAUSE);
+        self.recoveries = self.recoveries.saturating_add(1);
+        self.state = State::Waiting(stored, reason, Instant::now() + pause);
+    }
+
+    /// Returns when the partition's recovery should begin, if it needs one.
+    pub(super) fn recovery_time(&self) -> Option<Instant> {
+        if let State::Waiting(_, _, time) = self.state { Some(time) } else { None }
+    }
+
+    pub(super) fn begin_recovery(&mut self) -> Request {
+        let State::Waiting(stored, reason, _) = self.state else { unreachable!("the partition has a recovery time") };
+        self.state = State::Recovering(stored, reason);
+        Request { source: self.source.name.clone(), target: self.target.name.clone(), stored, reason }
+    }
+
+    pub(super) fn on_recovered(&mut self, context: &Context, result: Result<Progress, Failure>, codec: Option<Codec>) {
+        let State::Recovering(stored, reason) = self.state else { unreachable!("the partition is being recovered") };
+        match result {
+            Ok(progress) => {
+                self.source.resolve(context);
+                self.session += 1;
+                self.state = State::Copying(Box::new(Copier::new(progress, self.saved, codec)));
+                self.check_ids();
+            }
+            Err(failure) => {
+                self.source.report(context, failure);
+                self.wait(stored, reason, RECOVERY_PAUSE_STEP);
+            }
+        }
+    }
+
+    pub(super) fn needs_save(&self) -> bool {
+        self.copier().is_some_and(Copier::needs_save)
+    }
+
+    /// Returns the snapshots to save, in order. `index` identifies the partition in its task.
+    pub(super) fn take_unsaved(&mut self, index: usize) -> Vec<Unsaved> {
+        if let State::Copying(copier) = &mut self.state {
+            self.unsaved.extend(copier.snapshot().map(|snapshot| (self.session, snapshot)));
+        }
+        let (source, target) = (&self.source.name, &self.target.name);
+        let unsaved =
+            |(session, snapshot)| Unsaved { index, session, source: source.clone(), target: target.clone(), snapshot };
+        self.unsaved.drain(..).map(unsaved).collect()
+    }
+
+    pub(super) fn on_saved(&mut self, saved: &Unsaved) {
+        self.saved = saved.snapshot.cursor.or(self.saved);
+        if let State::Copying(copier) = &mut self.state
+            && saved.session == self.session
+        {
+            copier.on_saved(&saved.snapshot);
+        }
+    }
+
+    /// Returns the offset syncs to write, each with whether it is for the latest record rather than the task's first.
+    pub(super) fn take_syncs(&mut self) -> Vec<(bool, OffsetSync)> {
+        let syncs = [false, true].into_iter().zip(std::mem::take(&mut self.syncs));
+        let sync = |(source, target)| OffsetSync { partition: self.source.name.clone(), source, target };
+        syncs.filter_map(|(is_latest, offsets)| Some((is_latest, sync(offsets?)))).collect()
+    }
+}

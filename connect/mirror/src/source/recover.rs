@@ -1,0 +1,300 @@
+//! Gathers the facts from which `ottla_mirroring::recovery` decides where partitions continue.
+//!
+//! It has connections of its own, so the other partitions of the task keep moving meanwhile.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use ottla_client::relay::{FetchLimits, Found, Position, Relay, Route};
+use ottla_client::{ClientError, Edge, ErrorCode, Isolation, Offsets};
+use ottla_mirroring::PartitionName;
+use ottla_mirroring::client::Role;
+use ottla_mirroring::copier::UNSAVED_RECORDS_MAX;
+use ottla_mirroring::offsets::Stored;
+use ottla_mirroring::progress::{Cursor, Progress};
+use ottla_mirroring::recovery::{Logs, Recovery, Tail, abandon_tail, decide_recovery};
+use ottla_mirroring::runs::TopicIds;
+use ottla_records::{BatchError, BatchView, Decompressor};
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId};
+
+use super::isolation;
+use crate::endpoint::LazyAdmin;
+use crate::report::Failure;
+use crate::{Context, Endpoint, SettingError};
+
+/// The number of records at which a tail is given up. A task pauses far earlier, but finishes its burst first.
+const TAIL_RECORDS_MAX: usize = 4 * UNSAVED_RECORDS_MAX as usize;
+/// How much of the target is searched for the tail. More can only be there if other producers write to the topic.
+const TAIL_SEARCH_BYTES_MAX: usize = 4 << 30;
+/// The number of empty fetches after which a log is assumed to end. A quota empties only every other fetch.
+const EMPTY_FETCHES_MAX: usize = 5;
+
+/// Why a partition is recovered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reason {
+    /// The target may have records after the cursor.
+    Uncertain,
+    /// The target no longer accepts the producer id.
+    ProducerRejected,
+    /// The source does not have the position.
+    OutOfRange,
+    /// The source has lost its records from this offset on.
+    Truncated(Offset),
+}
+
+/// A partition to recover.
+pub(super) struct Request {
+    pub(super) source: PartitionName,
+    pub(super) target: PartitionName,
+    pub(super) stored: Stored,
+    pub(super) reason: Reason,
+}
+
+/// The result for each partition, by its index in the task.
+pub(super) type Recovered = Vec<(usize, Result<Progress, Failure>)>;
+
+/// The connections for recovery.
+pub(super) struct Recoverer {
+    context: Context,
+    source: Relay,
+    target: Relay,
+    /// For cleanup policies, and for the offsets of the group that new partitions start from.
+    admin: LazyAdmin,
+}
+
+/// What the clusters have said about all requested partitions.
+struct Facts {
+    source_starts: Edges,
+    source_ends: Edges,
+    target_ends: Edges,
+    group_offsets: Offsets,
+    /// The source topics from which compaction may remove records.
+    compacted: BTreeSet<String>,
+    producer: ProducerId,
+}
+
+type Edges = BTreeMap<PartitionName, Result<Offset, ClientError>>;
+
+impl Recoverer {
+    pub(super) fn new(context: &Context, source: &Endpoint, target: &Endpoint) -> Result<Recoverer, SettingError> {
+        Ok(Recoverer {
+            context: context.clone(),
+            source: Relay::new(&source.bootstrap, source.settings.clone()),
+            target: Relay::new(&target.bootstrap, target.settings.clone()),
+            admin: LazyAdmin::new(context.endpoint(Role::SourceAdmin)?),
+        })
+    }
+
+    /// Makes one attempt to recover each partition.
+    pub(super) async fn recover(&mut self, requests: Vec<(usize, Request)>) -> Recovered {
+        let facts = self.gather(&requests).await;
+        let mut recovered = Vec::new();
+        for (index, request) in &requests {
+            let result = match &facts {
+                Ok(facts) => self.recover_one(request, facts).await,
+                Err(failure) => Err(failure.clone()),
+            };
+            recovered.push((*index, result));
+        }
+        recovered
+    }
+
+    async fn gather(&mut self, requests: &[(usize, Request)]) -> Result<Facts, Failure> {
+        let context = &self.context;
+        let on_source = |error| Failure::of(format_args!("read from {}", context.source()), &error);
+        let on_target = |error| Failure::of(format_args!("write to {}", context.target()), &error);
+        let sources: Vec<&PartitionName> = requests.iter().map(|(_, request)| &request.source).collect();
+        let targets: Vec<&PartitionName> = requests.iter().map(|(_, request)| &request.target).collect();
+        self.source.refresh(&topics(&sources)).await.map_err(on_source)?;
+        self.target.refresh(&topics(&targets)).await.map_err(on_target)?;
+        let mut group_offsets = Offsets::new();
+        if let Some(group) = &context.settings.start_group
+            && requests.iter().any(|(_, request)| request.stored == Stored::Nothing)
+        {
+            match self.admin.get().await.map_err(on_source)?.group_offsets(group).await {
+                Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
+                offsets => group_offsets = offsets.map_err(on_source)?,
+            }
+        }
+        let names = topics(&sources);
+        let policies = self.admin.get().await.map_err(on_source)?.topic_configs(&names).await.map_err(on_source)?;
+        // A topic that cannot be described may be compacted too.
+        let is_compacted = |topic: &&str| {
+            let policy =
+                policies.get(*topic).and_then(|config| config.as_ref().ok()?.get("cleanup.policy")?.value.as_ref());
+            policy.is_none_or(|policy| policy.contains("compact"))
+        };
+        Ok(Facts {
+            compacted: names.into_iter().filter(is_compacted).map(str::to_owned).collect(),
+            source_starts: self.source.edges(sources.clone(), Edge::Beginning, isolation(context)).await,
+            source_ends: self.source.edges(sources, Edge::End, isolation(context)).await,
+            target_ends: self.target.edges(targets, Edge::End, Isolation::ReadUncommitted).await,
+            group_offsets,
+            producer: self.target.new_producer_id().await.map_err(on_target)?,
+        })
+    }
+
+    async fn recover_one(&mut self, request: &Request, facts: &Facts) -> Result<Progress, Failure> {
+        let (topic, partition) = (request.source.0.as_str(), request.source.1);
+        let reading = format!("read partition {partition} of topic {topic} in {}", self.context.source());
+        let writing =
+            format!("write to partition {partition} of topic {} in {}", request.target.0, self.context.target());
+        let source = self.source.route(&request.source).map_err(|error| Failure::of(&reading, &error))?;
+        let target = self.target.route(&request.target).map_err(|error| Failure::of(&writing, &error))?;
+        let source_start = edge(&facts.source_starts, &request.source, &reading)?;
+        let source_end = edge(&facts.source_ends, &request.source, &reading)?;
+        let target_end = edge(&facts.target_ends, &request.target, &writing)?;
+        let reset = self.context.settings.starts_at_end.then_some(source_end);
+        let committed = facts.group_offsets.get(&request.source).filter(|_| request.stored == Stored::Nothing);
+        let ids = TopicIds { source: source.topic_id, target: target.topic_id };
+        let logs = Logs { ids, source_start, initial: committed.copied().or(reset), target_end };
+        let mut progress = match decide_recovery(request.stored, logs, facts.producer) {
+            Recovery::Ready(progress, None) => progress,
+            Recovery::Ready(progress, Some(warning)) => {
+                tracing::warn!(topic, partition, "{warning}");
+                return Ok(progress);
+            }
+            Recovery::Compare(cursor) => match self.read_tail(&target, cursor, target_end).await {
+                Ok(Some(tail)) => self
+                    .compare(&source, (tail, cursor), source_end, facts.producer)
+                    .await
+                    .map_err(|error| Failure::of(&reading, &error))?,
+                Err(error) if error.is_retriable() => return Err(Failure::of(&writing, &error)),
+                unreadable => {
+                    let cause =
+                        unreadable.err().map_or_else(|| "there are too many".to_owned(), |error| error.to_string());
+                    tracing::warn!(
+                        topic,
+                        partition,
+                        cause,
+                        "cannot read the target's last records, which may be repeated"
+                    );
+                    abandon_tail(cursor, target_end, facts.producer)
+                }
+            },
+        };
+        adjust(&mut progress, request, facts, (source_start..=source_end, reset));
+        Ok(progress)
+    }
+
+    /// Reads the target from the cursor to `end`. Returns `None` if that is too much.
+    async fn read_tail(&mut self, target: &Route, cursor: Cursor, end: Offset) -> Result<Option<Tail>, ClientError> {
+        let (mut tail, mut bytes) = (Tail::new(cursor), 0);
+        let range = (cursor.target_end, end);
+        let is_complete = read(&mut self.target, (target, Isolation::ReadUncommitted), range, |batch, decompressor| {
+            tail.add_target(batch, decompressor)?;
+            bytes += batch.bytes().len();
+            Ok(tail.count() < TAIL_RECORDS_MAX && bytes < TAIL_SEARCH_BYTES_MAX)
+        });
+        Ok(is_complete.await?.then_some(tail))
+    }
+
+    /// Compares a tail with the source's records from the cursor to `end`.
+    async fn compare(
+        &mut self,
+        source: &Route,
+        (mut tail, cursor): (Tail, Cursor),
+        end: Offset,
+        unused: ProducerId,
+    ) -> Result<Progress, ClientError> {
+        if tail.needs_source() {
+            let isolation = isolation(&self.context);
+            let compared =
+                read(&mut self.source, (source, isolation), (cursor.position, end), |batch, decompressor| {
+                    tail.add_source(batch, decompressor)?;
+                    Ok(tail.needs_source())
+                });
+            match compared.await {
+                // The task's own fetch will meet these errors again and handle them.
+                Err(ClientError::Batch(_) | ClientError::Refused { code: ErrorCode::OffsetOutOfRange, .. }) | Ok(_) => {
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        let (topic, partition, count) = (&source.partition.0, source.partition.1, tail.count());
+        let (mut progress, doubtful) = tail.conclude();
+        if 0 < doubtful {
+            progress.fence(unused);
+            tracing::warn!(
+                topic,
+                partition,
+                doubtful,
+                "the source lacks records of the target's tail; some may be repeated"
+            );
+        } else if 0 < count {
+            tracing::info!(topic, partition, count, "found records that were mirrored after the last save");
+        }
+        Ok(progress)
+    }
+}
+
+/// Deals with the reason for a recovery, given the source's offsets and where a position outside them is reset to.
+fn adjust(
+    progress: &mut Progress,
+    request: &Request,
+    facts: &Facts,
+    (offsets, reset): (RangeInclusive<Offset>, Option<Offset>),
+) {
+    let (topic, partition, from) = (&request.source.0, request.source.1, progress.cursor().position);
+    match request.reason {
+        Reason::ProducerRejected => return progress.replace_producer(facts.producer),
+        Reason::OutOfRange if !offsets.contains(&from) => {
+            let to = reset.unwrap_or(*offsets.start());
+            tracing::warn!(topic, partition, %from, %to, "the source no longer has the position; resetting it");
+            progress.seek(to);
+        }
+        Reason::Truncated(to) if to < from => {
+            tracing::warn!(topic, partition, %from, %to, "the source has lost mirrored records");
+            progress.seek(to);
+        }
+        Reason::Uncertain if !facts.compacted.contains(topic) => return,
+        _ => {}
+    }
+    if progress.cursor().producer != facts.producer {
+        progress.fence(facts.producer);
+    }
+}
+
+/// Passes the visible batches of a range to `visit`, until it returns `false`. Returns whether it never did.
+async fn read(
+    relay: &mut Relay,
+    (route, isolation): (&Route, Isolation),
+    (mut offset, end): (Offset, Offset),
+    mut visit: impl FnMut(&BatchView<'_>, &mut Decompressor) -> Result<bool, BatchError>,
+) -> Result<bool, ClientError> {
+    const BYTES_MAX: usize = 1024 * 1024;
+    let limits = FetchLimits { isolation, wait: Duration::ZERO, bytes_max: BYTES_MAX, partition_bytes_max: BYTES_MAX };
+    let mut decompressor = Decompressor::new();
+    let mut empty_fetches = 0;
+    while offset < end && empty_fetches < EMPTY_FETCHES_MAX {
+        let mut link = relay.lend(route.leader);
+        let found = link.fetch(&[(route.clone(), Position { offset, last_epoch: LeaderEpoch::NONE })], limits).await;
+        relay.take_back(link);
+        let Found::Batches(fetched) = found?.remove(0)? else { break };
+        let visible = fetched.visible(&mut decompressor)?;
+        for batch in &visible.batches {
+            if !visit(batch, &mut decompressor)? {
+                return Ok(false);
+            }
+        }
+        match visible.next.filter(|next| offset < next.offset) {
+            Some(next) => (offset, empty_fetches) = (next.offset, 0),
+            None => empty_fetches += 1,
+        }
+    }
+    Ok(true)
+}
+
+fn topics<'a>(partitions: &[&'a PartitionName]) -> Vec<&'a str> {
+    Vec::from_iter(partitions.iter().map(|(topic, _)| topic.as_str()).collect::<BTreeSet<_>>())
+}
+
+/// Returns a partition's entry, or else the error that stands for all partitions of a broker.
+fn edge(edges: &Edges, partition: &PartitionName, attempt: &str) -> Result<Offset, Failure> {
+    match edges.get(partition).or_else(|| edges.values().find(|edge| edge.is_err())) {
+        Some(Ok(offset)) if Offset::ZERO <= *offset => Ok(*offset),
+        Some(Err(error)) => Err(Failure::of(attempt, error)),
+        _ => Err(Failure::transient(format!("cannot {attempt}: its leader reports no offset"))),
+    }
+}

@@ -1,0 +1,163 @@
+//! Saves the progress of a source task: pages to the runs topic, and then cursors to Connect's offset topic.
+//!
+//! MirrorMaker's offset syncs are written on the side. They are usually on the source, and a failed source must not keep
+//! the last runs from being saved.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ottla_mirroring::PartitionName;
+use ottla_mirroring::client::Role;
+use ottla_mirroring::copier::Snapshot;
+use ottla_mirroring::formats::{KeyValue, OffsetSync};
+use ottla_mirroring::offsets::{source_offset, source_partition};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use crate::internal::{InternalTopic, RETRY_PAUSE, Writer};
+use crate::report::{Failure, Report};
+use crate::{Commit, Context, SettingError};
+
+/// How long no runs are written after the target has refused them for a reason that needs a user.
+const REFUSED_PAUSE: Duration = Duration::from_secs(10);
+/// How long a stopping task waits for its last offset syncs.
+const LAST_SYNCS_WAIT: Duration = Duration::from_secs(1);
+
+/// A snapshot of one partition.
+pub(super) struct Unsaved {
+    /// The partition's index in its task.
+    pub(super) index: usize,
+    /// Identifies the copier that the snapshot is from.
+    pub(super) session: u64,
+    pub(super) source: PartitionName,
+    pub(super) target: PartitionName,
+    pub(super) snapshot: Snapshot,
+}
+
+/// Writes snapshots.
+pub(super) struct Saver {
+    context: Context,
+    /// `None` if offsets are not translated.
+    runs: Option<Writer>,
+    refused_until: Instant,
+    /// The last page of each partition since the target has refused runs. An idle partition would not write it again.
+    postponed: BTreeMap<PartitionName, KeyValue>,
+    commits: mpsc::Sender<Commit>,
+}
+
+/// The offset syncs of a task, by partition and by whether they are for the latest record.
+type Syncs = BTreeMap<(PartitionName, bool), OffsetSync>;
+
+/// Writes offset syncs in the background.
+pub(super) struct SyncWriter {
+    wanted: watch::Sender<Syncs>,
+    task: JoinSet<()>,
+}
+
+impl Saver {
+    pub(super) fn new(context: &Context, commits: mpsc::Sender<Commit>) -> Result<Saver, SettingError> {
+        let runs = Writer::new(InternalTopic::runs(context)?, context.endpoint(Role::Writer)?);
+        let runs = context.settings.emits_syncs.then_some(runs);
+        Ok(Saver { context: context.clone(), runs, refused_until: Instant::now(), postponed: BTreeMap::new(), commits })
+    }
+
+    /// Returns whether a save is due even without snapshots.
+    pub(super) fn has_pages_due(&self) -> bool {
+        !self.postponed.is_empty() && self.refused_until <= Instant::now()
+    }
+
+    /// Tries until the snapshots are saved. The task sends only a bounded number of records meanwhile.
+    pub(super) async fn save(&mut self, unsaved: &[Unsaved]) {
+        let report = self.context.report.clone();
+        while report.outcome("save runs", self.write_pages(unsaved).await).is_none() {
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+        while report.outcome("save offsets", self.commit(unsaved).await).is_none() {
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    async fn write_pages(&mut self, unsaved: &[Unsaved]) -> Result<(), Failure> {
+        let Some(runs) = self.runs.as_mut() else { return Ok(()) };
+        let mut pages = Vec::new();
+        for one in unsaved {
+            pages.extend(one.snapshot.pages.iter().map(|page| (&one.target, page.encode(&one.target))));
+        }
+        if self.refused_until <= Instant::now() {
+            let records: Vec<_> = self.postponed.values().chain(pages.iter().map(|(_, page)| page)).cloned().collect();
+            let Err(error) = runs.write(records).await else {
+                self.postponed.clear();
+                return Ok(());
+            };
+            let failure =
+                Failure::of(format_args!("write to topic {} in {}", runs.topic.name, self.context.target()), &error);
+            if error.is_retriable() && !error.is_unknown_topic() {
+                return Err(failure);
+            }
+            // A user that was set up for MirrorMaker may have no rights to this topic. Its records must flow regardless.
+            tracing::warn!("{}; until then, translated offsets may repeat records", failure.text);
+            self.refused_until = Instant::now() + REFUSED_PAUSE;
+        }
+        self.postponed.extend(pages.into_iter().map(|(partition, page)| (partition.clone(), page)));
+        Ok(())
+    }
+
+    async fn commit(&self, unsaved: &[Unsaved]) -> Result<(), Failure> {
+        let alias = &self.context.settings.policy.source;
+        let latest: BTreeMap<_, _> =
+            unsaved.iter().filter_map(|one| Some((&one.source, one.snapshot.cursor?))).collect();
+        let offsets: Vec<_> =
+            latest.iter().map(|(name, cursor)| (source_partition(alias, name), source_offset(cursor))).collect();
+        if offsets.is_empty() {
+            return Ok(());
+        }
+        let (done, result) = oneshot::channel();
+        // If the worker has gone, the sender is dropped with the request, which the next line notices.
+        let _ = self.commits.send(Commit { offsets, done }).await;
+        let result = result.await.unwrap_or_else(|_| Err("the worker has stopped".to_owned()));
+        result.map_err(|why| Failure::transient(format!("cannot store source offsets: {why}; check the offset topic")))
+    }
+}
+
+impl SyncWriter {
+    pub(super) fn start(context: &Context) -> Result<SyncWriter, SettingError> {
+        let endpoint = context.syncs_endpoint(Role::SourceProducer, Role::TargetProducer)?;
+        let writer = Writer::new(InternalTopic::syncs(context)?, endpoint);
+        let (wanted, receiver) = watch::channel(Syncs::new());
+        let mut task = JoinSet::new();
+        task.spawn(write_syncs(writer, receiver, context.report.clone()));
+        Ok(SyncWriter { wanted, task })
+    }
+
+    /// Replaces syncs that have not been written yet with newer ones.
+    pub(super) fn update(&self, syncs: impl Iterator<Item = (bool, OffsetSync)>) {
+        let syncs: Syncs = syncs.map(|(is_latest, sync)| ((sync.partition.clone(), is_latest), sync)).collect();
+        if !syncs.is_empty() {
+            self.wanted.send_modify(|wanted| wanted.extend(syncs));
+        }
+    }
+
+    /// Waits briefly for the remaining syncs.
+    pub(super) async fn finish(mut self) {
+        drop(self.wanted);
+        let _ = tokio::time::timeout(LAST_SYNCS_WAIT, self.task.join_next()).await;
+    }
+}
+
+async fn write_syncs(mut writer: Writer, mut wanted: watch::Receiver<Syncs>, report: Report) {
+    let mut written = Syncs::new();
+    while wanted.changed().await.is_ok() {
+        let current = wanted.borrow_and_update().clone();
+        let changed = current.iter().filter(|(key, sync)| written.get(*key) != Some(*sync));
+        let records: Vec<_> = changed.map(|(_, sync)| sync.encode()).collect();
+        let result = writer.write(records).await;
+        let failure = |error| Failure::of(format_args!("write to topic {}", writer.topic.name), &error).logged();
+        if report.outcome("offset syncs", result.map_err(failure)).is_some() {
+            written = current;
+        } else {
+            tokio::time::sleep(RETRY_PAUSE).await;
+            wanted.mark_changed();
+        }
+    }
+}

@@ -1,0 +1,211 @@
+//! Two brokers, and the little of a worker that connectors and tasks need.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_client::{Admin, Consumer, ConsumerSettings, Edge, Isolation, NewTopic, Record, Settings};
+use ottla_mirror::{Commit, Config, Kind, Report, Task, run_connector, run_task};
+use ottla_mirroring::offsets::source_partition;
+use ottla_test_clients::Broker;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+
+/// Long enough for a machine that is busy with other tests.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The source cluster `a` and the target cluster `b`.
+pub(crate) struct Pair {
+    pub(crate) source: Cluster,
+    pub(crate) target: Cluster,
+    pub(crate) store: Store,
+    config: Config,
+    worker: Config,
+}
+
+pub(crate) struct Cluster {
+    pub(crate) bootstrap: [String; 1],
+    pub(crate) admin: Admin,
+    _broker: Broker,
+    _folder: tempfile::TempDir,
+}
+
+/// Connect's offset topic.
+#[derive(Clone, Default)]
+pub(crate) struct Store {
+    offsets: Arc<Mutex<BTreeMap<String, (Value, Value)>>>,
+    is_frozen: watch::Sender<bool>,
+}
+
+/// A connector or task. Dropping it kills it.
+pub(crate) struct Running {
+    pub(crate) report: Report,
+    stop: watch::Sender<bool>,
+    futures: JoinSet<()>,
+}
+
+pub(crate) struct Connector {
+    pub(crate) running: Running,
+    tasks: watch::Receiver<Option<Vec<Config>>>,
+}
+
+/// Repeats an attempt until it returns something.
+pub(crate) async fn until<T>(what: &str, mut attempt: impl AsyncFnMut() -> Option<T>) -> T {
+    let waiting = async {
+        loop {
+            match attempt().await {
+                Some(value) => return value,
+                None => tokio::time::sleep(Duration::from_millis(50)).await,
+            }
+        }
+    };
+    tokio::time::timeout(TIMEOUT, waiting).await.unwrap_or_else(|_| panic!("waited in vain for {what}"))
+}
+
+impl Pair {
+    /// Starts both brokers. `settings` are lines of `key=value` for all connectors.
+    pub(crate) async fn start(settings: &str) -> Pair {
+        let (source, target) = (Cluster::start().await, Cluster::start().await);
+        let text = format!(
+            "source.cluster.alias=a\ntarget.cluster.alias=b\nreplication.factor=1\noffset-syncs.topic.replication.factor=1
+            checkpoints.topic.replication.factor=1\nheartbeats.topic.replication.factor=1
+            source.cluster.bootstrap.servers={}\ntarget.cluster.bootstrap.servers={}\n{settings}",
+            source.bootstrap[0], target.bootstrap[0]
+        );
+        let entries = text.lines().filter_map(|line| line.trim().split_once('='));
+        let config = entries.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+        let worker = Config::from([("bootstrap.servers".to_owned(), target.bootstrap[0].clone())]);
+        Pair { source, target, store: Store::default(), config, worker }
+    }
+
+    pub(crate) fn connector(&self, kind: Kind) -> Connector {
+        let (sender, tasks) = watch::channel(None);
+        let mut running = Running::new();
+        let (config, worker, report) = (self.config.clone(), self.worker.clone(), running.report.clone());
+        running.futures.spawn(async move { run_connector(kind, &config, &worker, sender, report).await.unwrap() });
+        Connector { running, tasks }
+    }
+
+    pub(crate) fn task(&self, kind: Kind, keys: Config) -> Running {
+        let (commits, requests) = mpsc::channel(1);
+        let mut running = Running::new();
+        let task = Task {
+            kind,
+            config: self.config.clone().into_iter().chain(keys).collect(),
+            worker: self.worker.clone(),
+            offsets: self.store.offsets.lock().values().cloned().collect(),
+            commits,
+            stop: running.stop.subscribe(),
+            report: running.report.clone(),
+        };
+        running.futures.spawn(async move { run_task(task).await.unwrap() });
+        running.futures.spawn(self.store.clone().serve(requests));
+        running
+    }
+
+    /// Waits until a topic's copy has as many records as the topic, checks that they are equal, and returns both.
+    pub(crate) async fn wait_until_equal(
+        &self,
+        topic: &str,
+        partitions: usize,
+    ) -> (Vec<Vec<Record>>, Vec<Vec<Record>>) {
+        let (source, target) = until(topic, async || {
+            let source = self.source.read(topic, partitions).await?;
+            let target = self.target.read(&format!("a.{topic}"), partitions).await?;
+            source.iter().zip(&target).all(|(one, copy)| one.len() <= copy.len()).then_some((source, target))
+        })
+        .await;
+        let content = |one: &Record| (one.timestamp, one.key.clone(), one.value.clone(), one.headers.clone());
+        for (one, copy) in source.iter().zip(&target) {
+            assert!(
+                one.iter().map(content).eq(copy.iter().map(content)),
+                "{} records became {}",
+                one.len(),
+                copy.len()
+            );
+        }
+        (source, target)
+    }
+}
+
+impl Cluster {
+    async fn start() -> Cluster {
+        let folder = tempfile::tempdir().unwrap();
+        let broker = Broker::start_configured(folder.path(), &["auto.create.topics.enable=false".to_owned()]).unwrap();
+        let bootstrap = [broker.bootstrap().to_owned()];
+        let admin = Admin::connect(&bootstrap, Settings { timeout: TIMEOUT, ..Settings::default() }).await.unwrap();
+        Cluster { bootstrap, admin, _broker: broker, _folder: folder }
+    }
+
+    pub(crate) async fn create(&mut self, name: &str, partitions: i32, config: &[(&str, &str)]) {
+        let config = config.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        let topic = NewTopic { name: name.to_owned(), partitions: Some(partitions), replication_factor: None, config };
+        self.admin.create_topic(&topic).await.unwrap();
+        until(name, async || self.admin.topic(name).await.unwrap()).await;
+    }
+
+    /// Returns the committed records of each partition, once the topic exists and has no open transaction.
+    pub(crate) async fn read(&self, topic: &str, partitions: usize) -> Option<Vec<Vec<Record>>> {
+        let open = async |isolation| {
+            let settings = ConsumerSettings { isolation, ..ConsumerSettings::default() };
+            Consumer::read_topic(&self.bootstrap, settings, topic, Edge::Beginning).await.ok()
+        };
+        let ends = open(Isolation::ReadUncommitted).await?.end_offsets().await.ok()?;
+        let mut consumer = open(Isolation::ReadCommitted).await?;
+        let mut records = vec![Vec::new(); partitions];
+        while !consumer.has_reached(&ends) {
+            for record in consumer.next().await.ok()? {
+                records[record.partition as usize].push(record);
+            }
+        }
+        Some(records)
+    }
+}
+
+impl Store {
+    /// Holds back all commits, or lets them through again.
+    pub(crate) fn freeze(&self, is_frozen: bool) {
+        self.is_frozen.send_replace(is_frozen);
+    }
+
+    pub(crate) fn offset(&self, topic: &str, partition: i32) -> Option<i64> {
+        self.offsets.lock().get(&source_partition("a", &(topic.to_owned(), partition)).to_string())?.1["offset"]
+            .as_i64()
+    }
+
+    pub(crate) fn set_offset(&self, topic: &str, partition: i32, offset: i64) {
+        let partition = source_partition("a", &(topic.to_owned(), partition));
+        self.offsets.lock().insert(partition.to_string(), (partition, json!({"offset": offset})));
+    }
+
+    async fn serve(self, mut requests: mpsc::Receiver<Commit>) {
+        while let Some(Commit { offsets, done }) = requests.recv().await {
+            self.is_frozen.subscribe().wait_for(|is_frozen| !is_frozen).await.unwrap();
+            self.offsets.lock().extend(offsets.into_iter().map(|entry| (entry.0.to_string(), entry)));
+            let _ = done.send(Ok(()));
+        }
+    }
+}
+
+impl Running {
+    fn new() -> Running {
+        Running { report: Report::default(), stop: watch::Sender::new(false), futures: JoinSet::new() }
+    }
+
+    pub(crate) async fn stop(self) {
+        self.stop.send_replace(true);
+        self.futures.join_all().await;
+    }
+
+    pub(crate) async fn problem(&self) -> String {
+        until("a problem", async || self.report.problem().borrow().clone()).await
+    }
+}
+
+impl Connector {
+    pub(crate) async fn first_task(&mut self) -> Config {
+        until("a task", async || self.tasks.borrow().as_ref()?.first().cloned()).await
+    }
+}

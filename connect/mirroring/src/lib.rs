@@ -1,0 +1,28 @@
+//! The decisions of the native mirror, which replaces the three connectors of MirrorMaker 2. `ottla-mirror` runs them.
+//!
+//! | modules | subject |
+//! |---|---|
+//! | [`kind`], [`settings`], [`client`], [`worker`] | connectors, tasks and their configuration; which settings need Java |
+//! | [`filter`], [`policy`], [`topics`] | which topics are mirrored, under which names, with which configuration |
+//! | [`batches`], [`copier`] | the way of a batch from the source to the target |
+//! | [`progress`], [`offsets`], [`recovery`] | continuing after a restart without losing or repeating a record |
+//! | [`runs`], [`translation`], [`formats`] | translating the offsets of groups |
+
+pub mod batches;
+pub mod client;
+pub mod copier;
+pub mod filter;
+pub mod formats;
+pub mod kind;
+pub mod offsets;
+pub mod policy;
+pub mod progress;
+pub mod recovery;
+pub mod runs;
+pub mod settings;
+pub mod topics;
+pub mod translation;
+pub mod worker;
+
+pub use kind::{Kind, PartitionName};
+pub use settings::{Config, Definition, START_FROM_GROUP, SettingError, Settings, unsupported, validate};

@@ -1,0 +1,115 @@
+//! A source task's entries in Connect's offset topic.
+//!
+//! Java stores the offset of the last mirrored record. The native mirror adds its [`Cursor`] in a field that Java
+//! ignores, and drops when it writes the entry. So a cursor is present only if the native mirror was the last writer.
+
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, TopicId};
+use serde_json::{Value, json};
+
+use crate::kind::{Kind, PartitionName};
+use crate::progress::Cursor;
+use crate::runs::{Run, TopicIds};
+
+/// The field that holds the cursor.
+const CURSOR: &str = "ottla";
+/// The first word of an encoded cursor.
+const VERSION: &str = "1";
+
+/// What is known about a partition when a task starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stored {
+    /// The partition has never been mirrored, or its offset was reset.
+    Nothing,
+    /// The next offset to read, as Java or a user has set it.
+    Position(Offset),
+    /// The complete state of an earlier native task.
+    Cursor(Cursor),
+}
+
+/// Returns Connect's source partition for a partition of the cluster with this alias, with the keys in Java's order.
+pub fn source_partition(alias: &str, (topic, partition): &PartitionName) -> Value {
+    json!({"cluster": alias, "partition": partition, "topic": topic})
+}
+
+/// Returns the partition that one of Connect's source partitions names, if it belongs to the cluster with this alias.
+pub fn partition_name(alias: &str, partition: &Value) -> Option<PartitionName> {
+    let name = (partition["topic"].as_str()?.to_owned(), i32::try_from(partition["partition"].as_i64()?).ok()?);
+    (partition["cluster"] == alias).then_some(name)
+}
+
+/// Returns Connect's source offset for a cursor.
+pub fn source_offset(cursor: &Cursor) -> Value {
+    let Cursor { ids, position, target_end, producer, epoch, sequence, page, run } = cursor;
+    let numbers = [
+        position.0,
+        target_end.0,
+        producer.0,
+        epoch.0.into(),
+        sequence.0.into(),
+        *page,
+        run.source.0,
+        run.target.0,
+        run.count,
+    ];
+    let numbers = numbers.map(|number| number.to_string()).join(" ");
+    json!({"offset": position.0 - 1, CURSOR: format!("{VERSION} {} {} {numbers}", ids.source, ids.target)})
+}
+
+/// Interprets Connect's source offset. A cursor is ignored if a user has changed the offset next to it.
+pub fn stored(offset: &Value) -> Stored {
+    let Some(position) = offset["offset"].as_i64().map(|last| Offset(last.saturating_add(1))) else {
+        return Stored::Nothing;
+    };
+    match offset[CURSOR].as_str().and_then(parse_cursor) {
+        Some(cursor) if cursor.position == position => Stored::Cursor(cursor),
+        _ if position <= Offset::ZERO => Stored::Nothing,
+        _ => Stored::Position(position),
+    }
+}
+
+/// Checks an entry that a user wants to store, by Java's rules. Any entry may be deleted.
+///
+/// # Errors
+/// Names the missing or invalid field.
+pub fn validate(kind: Kind, partition: &Value, offset: Option<&Value>) -> Result<(), String> {
+    let Some(offset) = offset.filter(|offset| !offset.is_null()) else { return Ok(()) };
+    let strings = match kind {
+        Kind::Source => ["cluster", "topic"],
+        Kind::Checkpoint => ["group", "topic"],
+        Kind::Heartbeat => ["sourceClusterAlias", "targetClusterAlias"],
+    };
+    if let Some(key) = strings.into_iter().find(|key| !partition[key].is_string()) {
+        return Err(format!("source partition {partition} must have a string under the key '{key}'"));
+    }
+    let is_number = partition["partition"].as_u64().is_some_and(|number| i32::try_from(number).is_ok());
+    if kind != Kind::Heartbeat && !is_number {
+        return Err(format!("source partition {partition} must have a partition number under the key 'partition'"));
+    }
+    match (kind, offset["offset"].as_i64()) {
+        (Kind::Source, Some(0..)) | (_, Some(0)) => Ok(()),
+        (Kind::Source, _) => {
+            Err(format!("source offset {offset} must have a non-negative integer under the key 'offset'"))
+        }
+        _ => Err(format!("source offset {offset} must have the value 0 under the key 'offset'")),
+    }
+}
+
+fn parse_cursor(text: &str) -> Option<Cursor> {
+    let mut words = text.strip_prefix(VERSION)?.strip_prefix(' ')?.split(' ');
+    let mut id = || words.next()?.parse().ok().map(TopicId);
+    let ids = TopicIds { source: id()?, target: id()? };
+    // The bound keeps sums of these numbers from overflowing.
+    let number = |word: &str| word.parse().ok().filter(|number| (0..1 << 61).contains(number));
+    let numbers: Vec<i64> = words.map(number).collect::<Option<_>>()?;
+    let [position, target_end, producer, epoch, sequence, page, source, target, count] = numbers.try_into().ok()?;
+    Some(Cursor {
+        ids,
+        position: Offset(position),
+        target_end: Offset(target_end),
+        producer: ProducerId(producer),
+        epoch: ProducerEpoch(epoch.try_into().ok()?),
+        sequence: Sequence(sequence.try_into().ok()?),
+        page,
+        run: Run { source: Offset(source), target: Offset(target), count },
+    })
+}

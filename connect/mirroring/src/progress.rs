@@ -1,0 +1,108 @@
+//! How far one partition has been mirrored, and what of that must be saved.
+//!
+//! A save writes pages first and the cursor second. So the runs before a stored cursor are always stored, and those
+//! after it can be [recovered](crate::recovery) from the two logs.
+
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence};
+
+use crate::runs::{PAGE_RUNS_MAX, Page, Run, TopicIds};
+
+/// The state from which a partition continues after a restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Cursor {
+    /// The topics that the offsets belong to.
+    pub ids: TopicIds,
+    /// The source offset before which all records are mirrored.
+    pub position: Offset,
+    /// The target offset before which all records of `producer` are accounted for.
+    pub target_end: Offset,
+    /// The producer id. It outlives the task, so that the target rejects late writes of an earlier task.
+    pub producer: ProducerId,
+    /// The epoch of the producer id.
+    pub epoch: ProducerEpoch,
+    /// The sequence number of the next record.
+    pub sequence: Sequence,
+    /// The number of the page to continue with.
+    pub page: i64,
+    /// The last run, with which that page begins.
+    pub run: Run,
+}
+
+/// A cursor, and the runs that have not been saved.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Progress {
+    pub(crate) cursor: Cursor,
+    /// The pages that were closed since the last snapshot.
+    closed: Vec<Page>,
+    open: Page,
+    /// Whether the open page has changed since the last snapshot.
+    is_open_changed: bool,
+}
+
+impl Progress {
+    /// Continues from a stored cursor.
+    pub fn resume(cursor: Cursor) -> Progress {
+        let open = Page { ids: cursor.ids, number: cursor.page, runs: vec![cursor.run] };
+        Progress { cursor, closed: Vec::new(), open, is_open_changed: false }
+    }
+
+    /// Starts from a new cursor, whose run has yet to be saved.
+    pub(crate) fn begin(cursor: Cursor) -> Progress {
+        Progress { is_open_changed: true, ..Progress::resume(cursor) }
+    }
+
+    /// Returns the current cursor.
+    pub fn cursor(&self) -> Cursor {
+        // A restarted task knows only the last run. It may rewrite the open page only if that loses no other run.
+        let page = self.open.number + i64::from(1 < self.open.runs.len());
+        Cursor { page, ..self.cursor }
+    }
+
+    /// Moves to another source offset, after the source has rejected the position.
+    pub fn seek(&mut self, position: Offset) {
+        self.cursor.position = position;
+    }
+
+    /// Continues with an unused producer id, after the target has rejected the current one.
+    pub fn replace_producer(&mut self, producer: ProducerId) {
+        (self.cursor.producer, self.cursor.epoch, self.cursor.sequence) = (producer, ProducerEpoch(0), Sequence(0));
+    }
+
+    /// Starts a new epoch, or takes the `unused` producer id if there is none left.
+    ///
+    /// A broker recognizes a duplicate by its sequence numbers alone. Continuing an earlier task's epoch is therefore safe
+    /// only if both tasks give each sequence number to the same record. That fails if the source may have removed
+    /// records, or if the position has moved. In a new epoch, a late write of the earlier task can only repeat records.
+    pub fn fence(&mut self, unused: ProducerId) {
+        match self.cursor.epoch.0.checked_add(1) {
+            Some(next) => (self.cursor.epoch, self.cursor.sequence) = (ProducerEpoch(next), Sequence(0)),
+            None => self.replace_producer(unused),
+        }
+    }
+
+    /// Records that a run is on the target.
+    pub(crate) fn advance(&mut self, run: Run) {
+        let last = self.open.runs.last_mut().expect("a page has a run");
+        if !last.absorb(run) {
+            let ascends = last.source_end() <= run.source && last.target_end() <= run.target;
+            if !ascends || PAGE_RUNS_MAX <= self.open.runs.len() {
+                let next = Page { ids: self.open.ids, number: self.open.number + 1, runs: Vec::new() };
+                let closed = std::mem::replace(&mut self.open, next);
+                self.closed.extend(self.is_open_changed.then_some(closed));
+            }
+            self.open.runs.push(run);
+        }
+        self.is_open_changed = true;
+        self.cursor.run = *self.open.runs.last().expect("a page has a run");
+        (self.cursor.position, self.cursor.target_end) = (run.source_end(), run.target_end());
+    }
+
+    /// Returns the pages that have changed since the last call, in the order in which they must be written.
+    pub fn take_pages(&mut self) -> Vec<Page> {
+        let mut pages = std::mem::take(&mut self.closed);
+        if std::mem::take(&mut self.is_open_changed) {
+            pages.push(self.open.clone());
+        }
+        pages
+    }
+}

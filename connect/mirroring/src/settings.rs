@@ -1,0 +1,267 @@
+//! Parses a connector's configuration into [`Settings`].
+//!
+//! `definitions` is the table of keys. `support` decides which configurations need the Java runtime. The settings of
+//! Kafka clients are in [`crate::client`].
+
+mod definitions;
+mod support;
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+use std::time::Duration;
+
+use ottla_records::Codec;
+
+use crate::client::{self, Role};
+use crate::filter::{Filter, Patterns};
+use crate::kind::Kind;
+use crate::policy::Policy;
+pub use definitions::{DEFINITIONS, Definition};
+pub use support::unsupported;
+
+/// The configuration of a worker, a connector, a task or a client.
+pub type Config = BTreeMap<String, String>;
+
+/// The setting that names a source group at whose committed offsets partitions without a stored offset start.
+pub const START_FROM_GROUP: &str = "ottla.initial.offsets.group";
+
+const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
+
+/// Why a setting cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{key}: {message}")]
+pub struct SettingError {
+    /// The key.
+    pub key: String,
+    /// The rule, the value found and the remedy.
+    pub message: String,
+}
+
+impl SettingError {
+    /// Creates an error about this key.
+    pub fn new(key: impl Into<String>, message: impl Into<String>) -> SettingError {
+        SettingError { key: key.into(), message: message.into() }
+    }
+}
+
+/// The settings of a connector or a task. An interval is `None` if the activity is disabled.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// Whether the connector does anything.
+    pub is_enabled: bool,
+    /// The maximum number of tasks.
+    pub tasks_max: usize,
+    /// The cluster aliases and the names of topics.
+    pub policy: Policy,
+    /// How long one round of administrative requests may take.
+    pub admin_timeout: Duration,
+    /// The topic filter.
+    pub topics: Filter,
+    /// Whether heartbeats are mirrored regardless of the topic filter.
+    pub mirrors_heartbeats: bool,
+    /// The replication factor of mirrored topics; `None` for the brokers' default.
+    pub replication_factor: Option<i16>,
+    /// How often topics are listed.
+    pub refresh_topics: Option<Duration>,
+    /// How often topic configurations are compared.
+    pub sync_configs: Option<Duration>,
+    /// The topic configuration keys that are not mirrored.
+    pub excluded_configs: Patterns,
+    /// Whether the source's defaults are set on mirrored topics.
+    pub uses_source_defaults: bool,
+    /// How often ACLs are mirrored.
+    pub sync_acls: Option<Duration>,
+    /// Whether aborted and open transactions are left out.
+    pub reads_committed: bool,
+    /// Whether a partition without a valid position starts at its end instead of its beginning.
+    pub starts_at_end: bool,
+    /// See [`START_FROM_GROUP`].
+    pub start_group: Option<String>,
+    /// Whether runs and offset syncs are written.
+    pub emits_syncs: bool,
+    /// Whether the offset syncs are on the target cluster.
+    pub has_syncs_on_target: bool,
+    /// The replication factor of the offset syncs.
+    pub syncs_replication_factor: Option<i16>,
+    /// The group filter.
+    pub groups: Filter,
+    /// How often groups are listed.
+    pub refresh_groups: Option<Duration>,
+    /// How often offsets are translated.
+    pub emit_checkpoints: Option<Duration>,
+    /// The replication factor of the checkpoints.
+    pub checkpoints_replication_factor: Option<i16>,
+    /// How often translated offsets are committed on the target.
+    pub sync_groups: Option<Duration>,
+    /// How often a heartbeat is written.
+    pub emit_heartbeats: Option<Duration>,
+    /// The replication factor of the heartbeats.
+    pub heartbeats_replication_factor: Option<i16>,
+}
+
+impl Settings {
+    /// Parses a configuration.
+    ///
+    /// # Errors
+    /// Returns the first invalid value.
+    pub fn parse(config: &Config) -> Result<Settings, SettingError> {
+        let (settings, errors) = read(config);
+        errors.into_iter().next().map_or(Ok(settings), Err)
+    }
+
+    /// Returns the name that a source topic has on the target, or `None` if the topic is not mirrored.
+    pub fn mirrored_name(&self, topic: &str) -> Option<String> {
+        let is_selected = self.topics.selects(topic) || (self.mirrors_heartbeats && self.policy.is_heartbeats(topic));
+        let is_mirrored = is_selected && !self.policy.is_internal(topic) && !self.policy.is_cycle(topic);
+        is_mirrored.then(|| self.policy.remote_topic(topic))
+    }
+
+    /// Returns the name of MirrorMaker's offset syncs topic.
+    pub fn syncs_topic(&self) -> String {
+        let other = if self.has_syncs_on_target { &self.policy.source } else { &self.policy.target };
+        self.policy.syncs_topic(other)
+    }
+}
+
+/// Returns every reason why the native mirror rejects a connector's configuration.
+pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
+    let (settings, mut errors) = read(config);
+    if kind == Kind::Checkpoint && settings.is_enabled {
+        if !settings.emits_syncs {
+            let message = "must be true, because offsets cannot be translated without offset syncs";
+            errors.push(SettingError::new("emit.offset-syncs.enabled", message));
+        }
+        if settings.emit_checkpoints.is_none() {
+            let message = "must be true; to turn the connector off, stop or delete it";
+            errors.push(SettingError::new("emit.checkpoints.enabled", message));
+        }
+    }
+    errors.extend(support::all_unsupported(config));
+    errors.sort_by(|one, other| one.key.cmp(&other.key));
+    errors.dedup_by(|one, other| one.key == other.key);
+    errors
+}
+
+/// Returns the codec that records are recompressed with, if a producer's settings name one.
+///
+/// # Errors
+/// If the codec is unknown.
+pub fn codec(producer: &Config) -> Result<Option<Codec>, SettingError> {
+    let Some(name) = producer.get("compression.type") else { return Ok(None) };
+    let message = format!("must be none, gzip, snappy, lz4 or zstd; got \"{name}\"");
+    let codec = Codec::ALL.into_iter().find(|codec| codec.name() == name.trim());
+    codec.map(Some).ok_or_else(|| SettingError::new("compression.type", message))
+}
+
+/// Splits a value of Kafka's type `LIST`.
+pub fn list(value: &str) -> impl Iterator<Item = &str> {
+    value.split(',').map(str::trim).filter(|entry| !entry.is_empty())
+}
+
+/// Parses all settings. The result has an arbitrary value wherever there is an error.
+fn read(config: &Config) -> (Settings, Vec<SettingError>) {
+    let consumer = client::config(Role::SourceConsumer, config, &Config::new());
+    let consumer_has = |key: &str, value: &str| consumer.get(key).is_some_and(|one| one.trim() == value);
+    let mut reader = Reader { config, errors: Vec::new() };
+    let separator = reader.text("replication.policy.separator").to_owned();
+    let separates_internal = reader.boolean("replication.policy.internal.topic.separator.enabled");
+    let policy = Policy {
+        source: reader.text("source.cluster.alias").to_owned(),
+        target: reader.text("target.cluster.alias").to_owned(),
+        keeps_names: reader.text("replication.policy.class") == IDENTITY_POLICY,
+        internal_separator: if separates_internal { separator.clone() } else { ".".to_owned() },
+        separator,
+    };
+    let settings = Settings {
+        is_enabled: reader.boolean("enabled"),
+        tasks_max: if config.contains_key("tasks.max") { reader.number("tasks.max", 1) } else { 1 },
+        policy,
+        admin_timeout: Duration::from_millis(reader.number::<u32>("admin.timeout.ms", 1).into()),
+        topics: Filter { include: reader.patterns("topics"), exclude: reader.patterns("topics.exclude") },
+        mirrors_heartbeats: reader.boolean("heartbeats.replication.enabled"),
+        replication_factor: reader.replication_factor("replication.factor"),
+        refresh_topics: reader.interval("refresh.topics"),
+        sync_configs: reader.interval("sync.topic.configs"),
+        excluded_configs: reader.patterns("config.properties.exclude"),
+        uses_source_defaults: !reader.is_target("use.defaults.from"),
+        sync_acls: reader.interval("sync.topic.acls"),
+        reads_committed: !consumer_has("isolation.level", "read_uncommitted"),
+        starts_at_end: consumer_has("auto.offset.reset", "latest"),
+        start_group: Some(reader.text(START_FROM_GROUP).to_owned()).filter(|group| !group.is_empty()),
+        emits_syncs: reader.boolean("emit.offset-syncs.enabled"),
+        has_syncs_on_target: reader.is_target("offset-syncs.topic.location"),
+        syncs_replication_factor: reader.replication_factor("offset-syncs.topic.replication.factor"),
+        groups: Filter { include: reader.patterns("groups"), exclude: reader.patterns("groups.exclude") },
+        refresh_groups: reader.interval("refresh.groups"),
+        emit_checkpoints: reader.interval("emit.checkpoints"),
+        checkpoints_replication_factor: reader.replication_factor("checkpoints.topic.replication.factor"),
+        sync_groups: reader.interval("sync.group.offsets"),
+        emit_heartbeats: reader.interval("emit.heartbeats"),
+        heartbeats_replication_factor: reader.replication_factor("heartbeats.topic.replication.factor"),
+    };
+    (settings, reader.errors)
+}
+
+/// Reads typed values and collects the errors.
+struct Reader<'a> {
+    config: &'a Config,
+    errors: Vec<SettingError>,
+}
+
+impl<'a> Reader<'a> {
+    fn text(&self, key: &str) -> &'a str {
+        let default = || DEFINITIONS.iter().find(|definition| definition.name == key)?.default;
+        self.config.get(key).map(|value| value.trim()).or_else(default).unwrap_or_default()
+    }
+
+    fn reject(&mut self, key: &str, rule: &str) {
+        self.errors.push(SettingError::new(key, format!("{rule}; got \"{}\"", self.text(key))));
+    }
+
+    fn boolean(&mut self, key: &str) -> bool {
+        self.text(key).to_ascii_lowercase().parse().unwrap_or_else(|_| {
+            self.reject(key, "must be true or false");
+            true
+        })
+    }
+
+    fn number<T: FromStr + PartialOrd + std::fmt::Display>(&mut self, key: &str, min: T) -> T {
+        self.text(key).parse().ok().filter(|number| min <= *number).unwrap_or_else(|| {
+            self.reject(key, &format!("must be a whole number of at least {min}"));
+            min
+        })
+    }
+
+    fn replication_factor(&mut self, key: &str) -> Option<i16> {
+        let factor = self.text(key).parse().unwrap_or(0);
+        if factor == 0 || factor < -1 {
+            self.reject(key, "must be a number of replicas, or -1 for the brokers' default");
+        }
+        (0 < factor).then_some(factor)
+    }
+
+    /// Reads the pair `<activity>.enabled` and `<activity>.interval.seconds`. As in Java, a negative interval disables
+    /// the activity.
+    fn interval(&mut self, activity: &str) -> Option<Duration> {
+        /// Keeps an interval of 0 from becoming a busy loop.
+        const INTERVAL_MIN: Duration = Duration::from_millis(100);
+        let is_enabled = self.boolean(&format!("{activity}.enabled"));
+        let seconds: i64 = self.number(&format!("{activity}.interval.seconds"), -1);
+        let seconds = u64::try_from(seconds.min(i32::MAX.into())).ok().filter(|_| is_enabled)?;
+        Some(Duration::from_secs(seconds).max(INTERVAL_MIN))
+    }
+
+    fn is_target(&mut self, key: &str) -> bool {
+        if !["source", "target"].contains(&self.text(key)) {
+            self.reject(key, "must be source or target");
+        }
+        self.text(key) == "target"
+    }
+
+    fn patterns(&mut self, key: &str) -> Patterns {
+        Patterns::parse(self.text(key)).unwrap_or_else(|message| {
+            self.errors.push(SettingError::new(key, message));
+            Patterns::default()
+        })
+    }
+}

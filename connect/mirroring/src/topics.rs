@@ -1,0 +1,58 @@
+//! Decides which configuration and which ACLs a mirrored topic gets.
+
+use std::collections::BTreeMap;
+
+use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+
+use crate::settings::Settings;
+
+/// Where the value of a source topic's configuration key comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// It was set at run time, on the topic or on its brokers.
+    Dynamic,
+    /// The broker's configuration file.
+    Static,
+    /// Kafka's default.
+    Default,
+}
+
+/// Returns what to do with one key of a source topic on the target: `Some(Some(value))` sets it, `Some(None)` deletes
+/// it, and `None` leaves it alone.
+fn decide_key<'a>(settings: &Settings, key: &str, value: &'a str, origin: Origin) -> Option<Option<&'a str>> {
+    match origin {
+        _ if settings.excluded_configs.matches(key) => None,
+        Origin::Static => None,
+        Origin::Default if !settings.uses_source_defaults => Some(None),
+        Origin::Default | Origin::Dynamic => Some(Some(value)),
+    }
+}
+
+/// Returns the changes that bring a target topic's overrides in line with its source. `None` deletes a key. For a new
+/// topic, `target` is empty.
+pub fn plan_config(
+    settings: &Settings,
+    source: &BTreeMap<String, (String, Origin)>,
+    target: &BTreeMap<String, String>,
+) -> BTreeMap<String, Option<String>> {
+    let changes = source.iter().filter_map(|(key, (value, origin))| {
+        let wanted = decide_key(settings, key, value, *origin)?;
+        (wanted != target.get(key).map(String::as_str)).then(|| (key.clone(), wanted.map(str::to_owned)))
+    });
+    changes.collect()
+}
+
+/// Returns the target's rule for a rule of the source, if it has one. Only the mirror may write to a mirrored topic, so
+/// permissions to write are dropped, and "all" becomes "read".
+pub fn mirrored_rule(settings: &Settings, rule: &Rule) -> Option<Rule> {
+    if (rule.pattern.resource_type, rule.pattern.pattern_type) != (ResourceType::Topic, PatternType::Literal) {
+        return None;
+    }
+    let operation = match (rule.permission, rule.operation) {
+        (Permission::Allow, Operation::Write) => return None,
+        (Permission::Allow, Operation::All) => Operation::Read,
+        (_, operation) => operation,
+    };
+    let pattern = Pattern { name: settings.mirrored_name(&rule.pattern.name)?, ..rule.pattern };
+    Some(Rule { pattern, operation, ..rule.clone() })
+}

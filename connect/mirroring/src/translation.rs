@@ -1,0 +1,125 @@
+//! Translates a group's committed offset from the source to the target.
+//!
+//! The translation of an offset is the target offset after the last record that was mirrored from before it. Records
+//! are mirrored in order, so any known record gives a translation that skips nothing. If the last such record is known,
+//! the translation repeats nothing either. Missing or stale knowledge therefore repeats records and never skips them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use ottla_vocabulary::Offset;
+
+use crate::formats::{Checkpoint, Fields, OffsetSync};
+use crate::kind::PartitionName;
+use crate::runs::{Page, Run, TopicIds};
+
+/// The number of offset syncs at which a partition's older ones are thinned out. Java keeps half as many.
+const SYNCS_MAX: usize = 128;
+
+/// A pair of positions: every record from `source` on is mirrored at `target` or later.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Translation {
+    /// The committed offset, or the nearest known position before it if the history in between is missing.
+    pub source: Offset,
+    /// The offset at which the group continues on the target.
+    pub target: Offset,
+}
+
+/// The contents of the runs topic: the pages of each target partition, in the order in which they were written.
+#[derive(Debug, Default)]
+pub struct Pages(BTreeMap<PartitionName, Vec<StoredPage>>);
+
+/// The contents of the offset syncs topic: for each source partition, the positions after some records, ascending.
+#[derive(Debug, Default)]
+pub struct Syncs(BTreeMap<PartitionName, Vec<Translation>>);
+
+/// A page that is kept encoded, which takes a sixth of the memory.
+#[derive(Debug)]
+struct StoredPage {
+    slot: u8,
+    ids: TopicIds,
+    first: Run,
+    last: Run,
+    value: Box<[u8]>,
+}
+
+impl Pages {
+    /// Applies a record of the runs topic. Malformed records are ignored.
+    pub fn replay(&mut self, key: &[u8], value: &[u8]) {
+        let (Some(partition), Some(page)) = (Fields(key).partition(), Page::decode(value)) else { return };
+        let (slot, first, last) = (page.slot(), page.runs[0], page.runs[page.runs.len() - 1]);
+        let pages = self.0.entry(partition).or_default();
+        pages.retain(|stored| stored.slot != slot);
+        pages.push(StoredPage { slot, ids: page.ids, first, last, value: value.into() });
+    }
+}
+
+impl Syncs {
+    /// Applies a record of the offset syncs topic. Malformed records are ignored.
+    pub fn replay(&mut self, key: &[u8], value: &[u8]) {
+        let is_valid = |sync: &OffsetSync| [sync.source, sync.target].iter().all(|one| (0..i64::MAX).contains(&one.0));
+        let Some(sync) = OffsetSync::decode(key, value).filter(is_valid) else { return };
+        let after = Translation { source: sync.source.next(), target: sync.target.next() };
+        let syncs = self.0.entry(sync.partition).or_default();
+        // Syncs have no topic ids. Offsets that go back are the only sign that a topic was recreated.
+        if syncs.last().is_some_and(|last| after.target < last.target) {
+            syncs.clear();
+        }
+        syncs.retain(|earlier| earlier.source < after.source);
+        syncs.push(after);
+        if SYNCS_MAX <= syncs.len() {
+            let kept = syncs.iter().enumerate().filter(|(index, _)| index % 2 == 0 || SYNCS_MAX / 2 <= *index);
+            *syncs = kept.map(|(_, sync)| *sync).collect();
+        }
+    }
+}
+
+/// Translates an offset that is committed for a source partition, whose copy is in `target_topic`. Returns `None`
+/// if no mirrored record is known from before the offset.
+pub fn translate(
+    (pages, syncs): (&Pages, &Syncs),
+    partition: &PartitionName,
+    (target_topic, ids): (&str, TopicIds),
+    committed: Offset,
+) -> Option<Translation> {
+    let all_pages = pages.0.get(&(target_topic.to_owned(), partition.1)).map_or(&[][..], Vec::as_slice);
+    let pages = || all_pages.iter().filter(|page| page.ids.agree(ids));
+    let mut candidates = Vec::new();
+    // If a later page begins at an earlier target offset, the target may have lost what the earlier page describes.
+    let mut target_max = Offset(i64::MAX);
+    for page in pages().rev() {
+        candidates.extend(page.translate(committed).filter(|found| found.target <= target_max));
+        target_max = target_max.min(page.first.target);
+    }
+    // Syncs cover what Java has mirrored. One that no page follows may belong to a deleted topic.
+    let precedes_a_page =
+        |sync: &Translation| pages().any(|page| sync.source <= page.first.source && sync.target <= page.first.target);
+    let syncs = syncs.0.get(partition).into_iter().flatten();
+    let sync = syncs.rev().find(|sync| sync.source <= committed);
+    candidates.extend(sync.filter(|sync| all_pages.is_empty() || precedes_a_page(sync)));
+    // The earliest of several copies: a later copy may be incomplete, or follow records of other producers.
+    let found = candidates.into_iter().max_by_key(|found| (found.source, Reverse(found.target)))?;
+    // Thinning removes whole pages. Within a page and after the last one, no record lies between the two positions.
+    let is_within = pages().any(|page| (page.first.source..=page.last.source_end()).contains(&committed));
+    let is_after = pages().next_back().is_some_and(|last| last.first.source <= committed);
+    Some(if is_within || is_after { Translation { source: committed, ..found } } else { found })
+}
+
+impl StoredPage {
+    fn translate(&self, committed: Offset) -> Option<Translation> {
+        let run = match committed {
+            _ if committed < self.first.source => return None,
+            _ if self.last.source < committed => self.last,
+            _ => Page::decode(&self.value)?.runs.into_iter().rfind(|run| run.source < committed).unwrap_or(self.first),
+        };
+        let count = run.count.min(committed.0 - run.source.0);
+        Some(Translation { source: Offset(run.source.0 + count), target: Offset(run.target.0 + count) })
+    }
+}
+
+/// Returns whether a checkpoint should replace the previous one of its group and partition. It should not if it is
+/// equal, or if it goes back only because the history has been thinned out.
+pub fn supersedes(new: &Checkpoint, found: Translation, previous: &Checkpoint) -> bool {
+    let is_less_precise = found.source < new.source && previous.source <= new.source && new.target < previous.target;
+    new != previous && !is_less_precise
+}

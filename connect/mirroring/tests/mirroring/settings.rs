@@ -1,0 +1,124 @@
+//! Settings: which need Java, which are invalid, and what they mean for topics, ACLs and stored offsets.
+
+use std::collections::BTreeMap;
+
+use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+use ottla_mirroring::client::{self, Role};
+use ottla_mirroring::offsets::{self, Stored};
+use ottla_mirroring::recovery::{Logs, Recovery, decide_recovery};
+use ottla_mirroring::topics::{Origin, mirrored_rule, plan_config};
+use ottla_mirroring::{Kind, Settings, unsupported, validate};
+use ottla_vocabulary::{Offset, ProducerId};
+use serde_json::json;
+
+use crate::config;
+
+#[test]
+fn a_setting_is_either_honored_or_named() {
+    let supported = r#"connector.class=org.apache.kafka.connect.mirror.MirrorSourceConnector
+        replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy
+        topics=orders, payments-\d+
+        source.cluster.sasl.mechanism=${strimzidir:/opt/kafka:mechanism}
+        source.cluster.ssl.truststore.type=PEM
+        source.cluster.ssl.truststore.location=/ca.pem
+        target.cluster.config.storage.replication.factor=1
+        source.consumer.fetch.max.bytes=1000
+        producer.override.compression.type=zstd"#;
+    assert_eq!(unsupported(&config(supported)), None);
+    for line in [
+        "replication.policy.class=com.example.Policy",
+        "topics=(?!test).*",
+        "groups=a*+a",
+        "transforms=route",
+        "value.converter=org.apache.kafka.connect.json.JsonConverter",
+        "errors.tolerance=all",
+        "source.cluster.sasl.mechanism=OAUTHBEARER",
+        "source.cluster.ssl.endpoint.identification.algorithm=",
+        "consumer.client.rack=a",
+        "producer.override.interceptor.classes=com.example.Tracer",
+        "sync.group.ofsets.enabled=true",
+    ] {
+        let found = unsupported(&config(&format!("{supported}\n{line}"))).map(|error| error.key);
+        assert_eq!(found.as_deref(), line.split('=').next(), "{line}");
+    }
+    let jks = unsupported(&config("target.cluster.ssl.keystore.location=/user.jks")).unwrap();
+    assert_eq!(jks.key, "ssl.keystore.type");
+}
+
+#[test]
+fn every_invalid_value_is_reported() {
+    let text = "tasks.max=0\nreplication.factor=0\nsync.group.offsets.enabled=yes\nemit.checkpoints.enabled=false";
+    let errors: Vec<String> = validate(Kind::Checkpoint, &config(text)).iter().map(ToString::to_string).collect();
+    let expected = [
+        "emit.checkpoints.enabled: must be true; to turn the connector off, stop or delete it",
+        "replication.factor: must be a number of replicas, or -1 for the brokers' default; got \"0\"",
+        "sync.group.offsets.enabled: must be true or false; got \"yes\"",
+        "tasks.max: must be a whole number of at least 1; got \"0\"",
+    ];
+    assert_eq!(errors, expected);
+}
+
+#[test]
+fn the_most_specific_client_setting_wins() {
+    let connector = config(
+        "source.cluster.bootstrap.servers=a\nsource.cluster.client.id=ignored\nconsumer.retries=1
+        source.consumer.retries=2\nproducer.override.acks=1",
+    );
+    let worker = config("bootstrap.servers=b\ngroup.id=g\nproducer.acks=0\nproducer.linger.ms=5");
+    assert_eq!(client::config(Role::SourceConsumer, &connector, &worker), config("bootstrap.servers=a\nretries=2"));
+    assert_eq!(client::config(Role::Writer, &connector, &worker), config("bootstrap.servers=b\nacks=1\nlinger.ms=5"));
+}
+
+#[test]
+fn the_target_gets_the_overrides_of_the_source() {
+    let source = [
+        ("retention.ms", Origin::Dynamic),
+        ("segment.ms", Origin::Dynamic),
+        ("min.insync.replicas", Origin::Dynamic),
+        ("segment.bytes", Origin::Static),
+        ("flush.ms", Origin::Default),
+    ];
+    let source = BTreeMap::from(source.map(|(key, origin)| (key.to_owned(), ("1".to_owned(), origin))));
+    let target = config("segment.ms=1\nsegment.bytes=2\nflush.ms=2");
+    let plan = |text| format!("{:?}", plan_config(&Settings::parse(&config(text)).unwrap(), &source, &target));
+    assert_eq!(plan(""), r#"{"flush.ms": None, "retention.ms": Some("1")}"#);
+    assert_eq!(plan("use.defaults.from=source"), r#"{"flush.ms": Some("1"), "retention.ms": Some("1")}"#);
+}
+
+#[test]
+fn nobody_gets_the_right_to_write_to_a_mirrored_topic() {
+    let settings = Settings::parse(&config("topics=orders")).unwrap();
+    let rule = |name: &str, permission, operation| Rule {
+        pattern: Pattern { resource_type: ResourceType::Topic, pattern_type: PatternType::Literal, name: name.into() },
+        principal: "User:alice".into(),
+        host: "*".into(),
+        operation,
+        permission,
+    };
+    for (permission, operation, expected) in [
+        (Permission::Allow, Operation::Write, None),
+        (Permission::Allow, Operation::All, Some(Operation::Read)),
+        (Permission::Deny, Operation::All, Some(Operation::All)),
+    ] {
+        let expected = expected.map(|operation| rule("source.orders", permission, operation));
+        assert_eq!(mirrored_rule(&settings, &rule("orders", permission, operation)), expected);
+    }
+    assert_eq!(mirrored_rule(&settings, &rule("other", Permission::Allow, Operation::Read)), None);
+}
+
+#[test]
+fn a_cursor_counts_only_next_to_its_own_offset() {
+    let logs = Logs { ids: Default::default(), source_start: Offset(0), initial: None, target_end: Offset(9) };
+    let Recovery::Ready(progress, None) = decide_recovery(Stored::Position(Offset(42)), logs, ProducerId(7)) else {
+        panic!("a position needs no comparison");
+    };
+    let mut offset = offsets::source_offset(&progress.cursor());
+    assert_eq!((&offset["offset"], offsets::stored(&offset)), (&json!(41), Stored::Cursor(progress.cursor())));
+    offset["offset"] = json!(9);
+    assert_eq!(offsets::stored(&offset), Stored::Position(Offset(10)));
+
+    let partition = offsets::source_partition("a", &("orders".into(), 0));
+    assert_eq!(offsets::validate(Kind::Source, &partition, Some(&offset)), Ok(()));
+    assert!(offsets::validate(Kind::Source, &partition, Some(&json!({"offset": -1}))).is_err());
+    assert!(offsets::validate(Kind::Checkpoint, &partition, Some(&json!({"offset": 0}))).is_err());
+}
