@@ -218,6 +218,10 @@ impl State {
         if let Some(answer) = self.fixed.get(&format!("{method} {}", path.join("/"))) {
             return Some(answer.clone());
         }
+        self.serve(method, namespace, path, body)
+    }
+
+    fn serve(&mut self, method: &Method, namespace: Option<&str>, path: &[&str], body: &Value) -> Option<Value> {
         match (method.as_str(), path) {
             ("GET", ["kafkatopics" | "kafkausers"]) => {
                 let is_listed = |topic: &&Value| namespace.is_none_or(|name| topic["metadata"]["namespace"] == name);
