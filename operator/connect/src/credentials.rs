@@ -50,7 +50,10 @@ impl<'a> Credentials<'a> {
             while let Some((before, after)) = rest.split_once(names::SECRET_PLACEHOLDER)
                 && let Some((inner, after)) = after.split_once('}')
             {
-                resolved = resolved + before + &self.replacement(inner, setting, references);
+                resolved += before;
+                // Outside quotes, the entry is JAAS text itself, like the one in the Secret of a KafkaUser.
+                let is_jaas_value = setting.ends_with("sasl.jaas.config") && has_open_quote(&resolved);
+                resolved += &self.replacement(inner, setting, is_jaas_value, references);
                 rest = after;
             }
             *value = resolved + rest;
@@ -61,11 +64,17 @@ impl<'a> Credentials<'a> {
     }
 
     /// Returns the text for one placeholder. `inner` is what follows the provider's name.
-    fn replacement(&mut self, inner: &str, setting: &str, references: &mut References<'_>) -> String {
+    fn replacement(
+        &mut self,
+        inner: &str,
+        setting: &str,
+        is_jaas_value: bool,
+        references: &mut References<'_>,
+    ) -> String {
         let directory = self.directory;
         let field = format!("the setting {setting}");
         let file = match inner.split_once(':') {
-            Some((secret, key)) => self.copy(secret, key, &field, references),
+            Some((secret, key)) => self.copy(secret, key, &field, is_jaas_value, references),
             None if self.files.contains_key(inner) => inner.to_owned(),
             None if inner.strip_prefix('/').is_some_and(|file| self.files.contains_key(file)) => {
                 return format!("{directory}{inner}");
@@ -83,7 +92,14 @@ impl<'a> Credentials<'a> {
     }
 
     /// Copies an entry of a Secret, whose name may start with the namespace. Returns the name of the file.
-    fn copy(&mut self, secret: &str, key: &str, field: &str, references: &mut References<'_>) -> String {
+    fn copy(
+        &mut self,
+        secret: &str,
+        key: &str,
+        field: &str,
+        is_jaas_value: bool,
+        references: &mut References<'_>,
+    ) -> String {
         let (namespace, name) = secret.split_once('/').unwrap_or((&self.workers.namespace, secret));
         if namespace != self.workers.namespace {
             let message = format!(
@@ -96,7 +112,7 @@ impl<'a> Credentials<'a> {
         let (object, mut file) = (ObjectKind::Secret.named(name), names::copied_file(name, key));
         let Some(mut value) = references.entry(&object, key, field) else { return file };
         references.track(&object, key, &value);
-        if field.ends_with("sasl.jaas.config") {
+        if is_jaas_value {
             (file, value) = (format!("_jaas_{file}"), escape_for_jaas(&value));
         }
         self.files.insert(file.clone(), value);
@@ -158,6 +174,20 @@ fn glob(pattern: &str) -> Option<Regex> {
         }
     }
     Regex::new(&format!("^(?:{expression})$")).ok()
+}
+
+/// Returns whether JAAS text ends inside a quoted value.
+fn has_open_quote(text: &str) -> bool {
+    let (mut quote, mut letters) = (None, text.chars());
+    while let Some(letter) = letters.next() {
+        match (quote, letter) {
+            (None, '"' | '\'') => quote = Some(letter),
+            (Some(_), '\\') => drop(letters.next()),
+            _ if quote == Some(letter) => quote = None,
+            _ => {}
+        }
+    }
+    quote.is_some()
 }
 
 /// Escapes a value for a quoted JAAS option. Without this, a quote in a password would end the option.

@@ -143,3 +143,20 @@ fn connectors_of_a_mirror_hold_no_password_and_wait_for_the_workers_to_have_it()
     assert!(jaas.contains(r#"password="${strimzidir:/opt/kafka/credentials:_jaas_reader_password}""#), "{jaas}");
     assert_eq!(namespace.entry("my-mirrormaker2-credentials", "_jaas_reader_password"), r#"se\"cr\\et"#);
 }
+
+#[test]
+fn only_a_quoted_jaas_value_is_escaped() {
+    let (whole, entry) = (r#"Module required password="x";"#, "${strimzisecrets:user:jaas}");
+    for (setting, file, expected) in [
+        (entry.to_owned(), "user_jaas", whole),
+        (format!(r#"Module required a="\"" {entry}"#), "user_jaas", whole),
+        (format!(r#"Module required a="'" b="{entry}";"#), "_jaas_user_jaas", r#"Module required password=\"x\";"#),
+    ] {
+        let (mut namespace, mut connect) = running(connect(&json!({})));
+        namespace.secret("user", &[("jaas", whole)]);
+        let login = json!({"type": "custom", "sasl": true, "config": {"sasl.jaas.config": setting}});
+        change(&mut connect, &json!({"authentication": login}));
+        namespace.converge(&mut connect);
+        assert_eq!(namespace.entry("my-connect-credentials", file), expected);
+    }
+}
