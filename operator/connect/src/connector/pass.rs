@@ -1,7 +1,8 @@
 //! One pass over a connector: a fixed sequence of stages, each of which makes at most one call.
 //!
 //! A refused call does not end the pass, so a connector with an invalid new configuration can still be stopped or
-//! restarted. A call without a response does end it, because the following calls would wait just as long.
+//! restarted. A call without a response does end it, because the following calls would wait just as long. So does a
+//! refused stop or pause, because the following calls could start the connector.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -159,13 +160,13 @@ impl Pass {
         match stage {
             Stage::Config => Some(Call::Config),
             Stage::Status => self.config.is_some().then_some(Call::Status),
-            // UNASSIGNED and RESTARTING pass by themselves, unless the connector hangs while it starts. Only a stop
-            // ends that.
-            Stage::Halt => match (wanted, state?) {
-                (State::Paused, "RUNNING" | "FAILED") => Some(Call::Pause),
-                (State::Stopped, "STOPPED") => None,
+            Stage::Halt if self.config.is_none() => None,
+            // A connector that is starting, or whose state is unknown, is halted too: it may run at any moment, and
+            // one that hangs while it starts has no status at all.
+            Stage::Halt => match (wanted, state) {
+                (State::Running, _) | (_, Some("STOPPED")) | (State::Paused, Some("PAUSED")) => None,
+                (State::Paused, _) => Some(Call::Pause),
                 (State::Stopped, _) => Some(Call::Stop),
-                _ => None,
             },
             Stage::Configure => self.decide_configuration(now),
             Stage::ExplainClass => self.is_class_unknown.then_some(Call::Plugins),
@@ -315,7 +316,7 @@ impl Pass {
             Stage::ExplainClass | Stage::StatusAgain | Stage::Topics => {}
         }
         // Without the configuration, the next stages would take the connector for missing.
-        if stage == Stage::Config || matches!(error, RestError::Unanswered(_)) {
+        if matches!(stage, Stage::Config | Stage::Halt) || matches!(error, RestError::Unanswered(_)) {
             self.stage = STAGES.len();
         }
     }

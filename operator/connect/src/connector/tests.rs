@@ -1,5 +1,7 @@
 //! Runs passes against a model of a worker, with a fake clock.
 
+mod failures;
+
 use std::collections::BTreeMap;
 
 use ottla_crds::Kind;
