@@ -142,6 +142,12 @@ impl<'a> Connect<'a> {
             for version in versions {
                 self.wake(&connectors::cluster_of(version), Part::Connector(id.name.clone()));
             }
+            // Without a label, only a survey finds the cluster that still runs the connector.
+            if versions.first().is_some_and(|old| connectors::cluster_of(old).name.is_empty()) {
+                let clusters = self.clusters.borrow();
+                let hosts = clusters.keys().filter(|host| host.namespace == id.namespace && !host.kind.is_mirror());
+                hosts.for_each(|host| self.wake(host, Part::Api));
+            }
             return;
         }
         self.wake(id, Part::Workers);

@@ -146,8 +146,11 @@ impl Supervisor {
             let context = self.context(resource.namespace(), api, &references, Sources::default());
             Work::Mirror(WorkerResource { status: Value::Null, ..resource.clone() }, connectors, context)
         } else {
-            let is_own =
-                |one: &&KafkaConnector| self.connect_of(one).is_ok_and(|connect| std::ptr::eq(connect, resource));
+            let is_own = |one: &&KafkaConnector| match self.connect_of(one) {
+                Ok(connect) => std::ptr::eq(connect, resource),
+                // Such a resource is invalid, and what ran before a mistake keeps running.
+                Err(why) => why == Unserved::NoLabel && one.namespace() == resource.namespace(),
+            };
             let wanted: BTreeSet<String> =
                 self.manifests.connectors.iter().filter(is_own).map(|one| one.name().into()).collect();
             Work::Connect(api.manages_connectors.then_some(wanted))

@@ -156,7 +156,11 @@ impl Connect<'_> {
             return Ok(true);
         }
         match kubernetes::of_kind(&self.context.client, Some(namespace), *kind).get(name).await {
-            Ok(resource) => Ok(cluster_of(&resource) != *cluster),
+            // A resource without the label is invalid, and what ran before a mistake keeps running.
+            Ok(resource) => {
+                let named = cluster_of(&resource);
+                Ok(!named.name.is_empty() && named != *cluster)
+            }
             Err(error) if kubernetes::is_absent(&error) => Ok(!kubernetes::is_unknown_kind(&error)),
             Err(error) => Err(error).attempt(|| format!("read KafkaConnector {namespace}/{name}")),
         }

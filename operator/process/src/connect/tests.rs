@@ -64,6 +64,7 @@ async fn a_connector_is_deleted_only_if_fresh_reads_show_that_it_is_unwanted() {
     for (case, service, resource, host, deletions) in [
         ("its resource is gone", Service::Managed, absent.clone(), kafka_connect("true"), 1),
         ("its resource names another cluster", Service::Managed, connector("d", "1"), kafka_connect("true"), 1),
+        ("its resource names no cluster", Service::Managed, connector("", "1"), kafka_connect("true"), 0),
         ("the cache lags", Service::Managed, connector("c", "1"), kafka_connect("true"), 0),
         ("the read is forbidden", Service::Managed, failure(403, "x"), kafka_connect("true"), 0),
         ("the definition is missing", Service::Managed, failure(404, ""), kafka_connect("true"), 0),
