@@ -22,7 +22,8 @@ use crate::status::{self, Report};
 use crate::trouble::{self, Trouble};
 use crate::{configuration, image, inspect, roll, validate};
 
-/// The interval between plans while something is awaited that no watch reports: a Secret, a Job, or a deadline.
+/// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
+/// end of another resource's workers.
 const POLL_MS: i64 = 10_000;
 
 /// The inputs of [`plan_workers`].
@@ -132,9 +133,9 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     let targets: Vec<_> = plan.actions.iter().map(Action::target).collect();
     plan.actions.extend(rack_labels.into_iter().filter(|action| !targets.contains(&action.target())));
     plan.notes = findings.notes.iter().map(|note| note.message.clone()).collect();
-    let is_missing =
-        findings.refusals.iter().any(|one| matches!(one.reason, Reason::MissingResource | Reason::ForeignObject));
-    plan.again_at = (is_missing || !plan.waits.is_empty()).then_some(Timestamp(now.0 + POLL_MS));
+    let unwatched = [Reason::MissingResource, Reason::ForeignObject, Reason::ResourceConflict];
+    let is_polled = findings.refusals.iter().any(|one| unwatched.contains(&one.reason));
+    plan.again_at = (is_polled || !plan.waits.is_empty()).then_some(Timestamp(now.0 + POLL_MS));
     planned.api = api(resource, workers.as_ref(), world);
     let (workers, api) = (workers.as_ref(), planned.api.as_ref());
     plan.status =

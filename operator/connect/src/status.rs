@@ -67,7 +67,9 @@ pub(crate) fn of_workers(report: &Report<'_>) -> Value {
         status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
     }
     if let Some(workers) = report.workers {
-        status["replicas"] = json!(workers.replicas);
+        // Pods that are no longer wanted count until they are gone, because they still hold their group.
+        let present = i32::try_from(roll::pods(workers.names(), report.world).len()).unwrap_or(i32::MAX);
+        status["replicas"] = json!(workers.replicas.max(present));
         status["labelSelector"] = json!(ottla_plan::names::selector_text(&workers.names().selector()));
         if workers.kind.is_mirror() {
             status["runtime"] = json!(workers.runtime.name());

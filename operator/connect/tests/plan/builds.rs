@@ -107,3 +107,12 @@ fn a_job_that_has_lost_its_digest_runs_again() {
     namespace.converge(&mut connect);
     assert!(namespace.get(ObjectKind::Job, JOB)["status"].is_null());
 }
+
+#[test]
+fn workers_that_a_build_keeps_running_are_counted() {
+    let (mut namespace, mut connect) = built();
+    change(&mut connect, &build(2));
+    change(&mut connect, &json!({"replicas": 0}));
+    namespace.converge(&mut connect);
+    assert_eq!((images(&namespace).len(), &connect.status["replicas"]), (3, &json!(3)));
+}

@@ -73,6 +73,8 @@ fn workers_conflict_only_on_the_same_cluster() {
     let on_port = |port: u16| connect(&format!("spec: {{bootstrapServers: 'localhost:{port}'}}"));
     assert_eq!(of_newer(on_port(9092), on_port(9192)), "");
     assert_eq!(of_newer(connect("spec: {replicas: 0}"), connect("{}")), "");
+    let still_running = connect("{spec: {replicas: 0}, status: {replicas: 3}}");
+    assert!(of_newer(still_running, connect("{}")).starts_with("refused ResourceConflict"));
 }
 
 #[test]
