@@ -5,7 +5,7 @@
 
 use k8s_openapi::jiff;
 use ottla_crds::WorkerResource;
-use ottla_plan::finding::{Findings, Subject};
+use ottla_plan::finding::{Findings, Reason, Subject};
 use ottla_plan::status::{condition, dated, unready, warnings};
 use ottla_plan::{Action, Plan, Wait, World, world};
 use ottla_vocabulary::Timestamp;
@@ -86,8 +86,11 @@ pub(crate) fn of_workers(report: &Report<'_>) -> Value {
 /// Builds the status of a paused resource.
 pub(crate) fn paused(resource: &WorkerResource, now: Timestamp) -> Value {
     let mut status = fields(resource);
-    status["conditions"] =
-        dated(vec![json!({"type": "ReconciliationPaused", "status": "True"})], &resource.status, now);
+    let mut conditions = vec![json!({"type": "ReconciliationPaused", "status": "True"})];
+    // This condition is the only record of which resource has lost a conflict.
+    let lost = condition(&resource.status, "NotReady").filter(|one| one["reason"] == Reason::ResourceConflict.name());
+    conditions.extend(lost.cloned());
+    status["conditions"] = dated(conditions, &resource.status, now);
     status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
     status
 }

@@ -70,10 +70,13 @@ fn precedence(resource: &WorkerResource) -> impl Ord {
     let is_accepted = observed.is_some()
         && observed == resource.metadata.generation
         && !refusals.contains(&Reason::InvalidResource.name());
+    // Nothing validates the edits of a paused resource.
+    let is_paused = ottla_plan::status::condition(&resource.status, "ReconciliationPaused").is_some();
     let created = resource.metadata.creation_timestamp.as_ref().map(|time| time.0);
     (
         has_lost,
         has_lost || !is_accepted,
+        is_accepted && is_paused,
         created.is_none(),
         created,
         resource.namespace(),

@@ -124,3 +124,13 @@ fn a_kafka_and_workers_of_the_same_name_do_not_see_each_other() {
     assert!(namespace.plan(&mirror).plan.is_settled());
     assert!(steps(&plan_of_kafka(&namespace)).iter().all(|step| !step.contains("connect") && !step.contains("mirror")));
 }
+
+#[test]
+fn a_pause_does_not_erase_a_lost_conflict() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    connect.status["conditions"] = json!([{"type": "NotReady", "status": "True", "reason": "ResourceConflict"}]);
+    annotate(&mut connect, "strimzi.io/pause-reconciliation", "true");
+    namespace.converge(&mut connect);
+    assert_state(&connect, "ReconciliationPaused", "");
+    assert_eq!(connect.status["conditions"][1]["reason"], "ResourceConflict");
+}

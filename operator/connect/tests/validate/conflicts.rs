@@ -91,6 +91,9 @@ fn an_edit_does_not_push_aside_a_resource_that_runs() {
     assert_eq!(refused(state(1, lost), state(2, ready)), [true, false]);
     assert_eq!(refused(state(2, ready), state(1, lost)), [false, true]);
     assert_eq!(refused(state(1, ready), state(1, ready)), [false, true]);
+    let paused = "{type: ReconciliationPaused, status: 'True'}";
+    assert_eq!(refused(state(1, paused), state(1, ready)), [true, false]);
+    assert_eq!(refused(state(2, ready), state(1, paused)), [true, false]);
 }
 
 #[test]
