@@ -90,6 +90,13 @@ pub fn plan_workers(inputs: &Inputs<'_>) -> WorkersPlan {
 }
 
 impl WorkersPlan {
+    /// Returns whether the resource is refused because of another one. Its connectors must then be left alone: workers
+    /// that share a group see each other's connectors, and would delete them.
+    pub fn is_conflicting(&self) -> bool {
+        let unready = ottla_plan::status::condition(&self.plan.status, "NotReady");
+        unready.is_some_and(|unready| unready["reason"] == Reason::ResourceConflict.name())
+    }
+
     /// Updates the status with the outcome of the actions.
     pub fn conclude(&mut self, resource: &WorkerResource, progress: &Progress, now: Timestamp) {
         let Plan { status, objects, actions, waits, .. } = &mut self.plan;

@@ -31,6 +31,8 @@ pub enum Unserved {
     NotEnabled,
     /// The KafkaConnect has no replicas.
     NoWorkers,
+    /// The KafkaConnect conflicts with another resource.
+    Conflict,
     /// No worker is ready, for this reason.
     Unready(String),
 }
@@ -64,6 +66,13 @@ pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Va
         Unserved::NoWorkers => {
             Problem::stalled("NoWorkers", format!("KafkaConnect {cluster} has 0 replicas; raise its spec.replicas"))
         }
+        Unserved::Conflict => Problem::stalled(
+            Reason::ResourceConflict.name(),
+            format!(
+                "KafkaConnect {cluster} conflicts with another resource, so its connectors are left as they are; its \
+                 status has the remedy"
+            ),
+        ),
         Unserved::Unready(why) => {
             Problem::passing("WorkersNotReady", format!("no worker of KafkaConnect {cluster} is ready: {why}"))
         }

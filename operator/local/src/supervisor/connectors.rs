@@ -23,6 +23,7 @@ pub(super) struct Group {
     /// The status from the last plan.
     pub(super) planned: Value,
     api: Option<Api>,
+    is_conflicting: bool,
     /// The wanted connectors of a mirror.
     connectors: Option<Vec<Connector>>,
     /// The status of those connectors, or null until a job has seen them.
@@ -33,13 +34,14 @@ pub(super) struct Group {
 impl Group {
     pub(super) fn adopt(&mut self, plan: &WorkersPlan) {
         (self.planned, self.api) = (plan.plan.status.clone(), plan.api.clone());
+        self.is_conflicting = plan.is_conflicting();
         if self.connectors != plan.connectors || self.ready_api().is_none() {
             (self.connectors, self.mirrored) = (plan.connectors.clone(), Value::Null);
         }
     }
 
     fn ready_api(&self) -> Option<&Api> {
-        self.api.as_ref().filter(|api| 0 < api.ready)
+        self.api.as_ref().filter(|api| 0 < api.ready && !self.is_conflicting)
     }
 }
 
@@ -160,9 +162,11 @@ impl Supervisor {
 
     fn connector_job(&self, original: &KafkaConnector) -> Result<Job, Unserved> {
         let connect = self.connect_of(original)?;
-        let api = match self.groups.get(&key_of(connect)).and_then(|group| group.api.as_ref()) {
+        let group = self.groups.get(&key_of(connect));
+        let api = match group.and_then(|group| group.api.as_ref()) {
             Some(api) if !api.manages_connectors => return Err(Unserved::NotEnabled),
             Some(api) if api.replicas == 0 => return Err(Unserved::NoWorkers),
+            _ if group.is_some_and(|group| group.is_conflicting) => return Err(Unserved::Conflict),
             Some(api) if 0 < api.ready => api,
             _ => return Err(Unserved::Unready("its status says why".to_owned())),
         };
@@ -185,5 +189,22 @@ impl Supervisor {
         let objects = references.iter().filter_map(|key| self.state.object(home, key)).collect();
         // The files of changed Secrets are written before the jobs start.
         Context { label_selector: api.label_selector.clone(), objects, secrets_delay: Duration::ZERO, sources }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_workers_of_a_conflicting_resource_are_not_called() {
+        for (reason, is_called) in [("InvalidResourceException", true), ("ResourceConflict", false)] {
+            let (url, label_selector) = (String::new(), String::new());
+            let api = Api { url, label_selector, replicas: 1, ready: 1, manages_connectors: true };
+            let (mut plan, mut group) = (WorkersPlan { api: Some(api), ..WorkersPlan::default() }, Group::default());
+            plan.plan.status = json!({"conditions": [{"type": "NotReady", "status": "True", "reason": reason}]});
+            group.adopt(&plan);
+            assert_eq!(group.ready_api().is_some(), is_called, "{reason}");
+        }
     }
 }

@@ -58,13 +58,13 @@ impl Link {
         let is_unready_for = |reason: Reason| unready.is_some_and(|unready| unready["reason"] == reason.name());
         let why = unready.and_then(|unready| unready["message"].as_str()).unwrap_or("its pods are starting");
         let is_paused = condition(&plan.plan.status, "ReconciliationPaused").is_some();
-        let is_conflicting = is_unready_for(Reason::ResourceConflict);
+        let is_conflicting = plan.is_conflicting();
         let service = match &plan.api {
             _ if is_paused || is_unready_for(Reason::ForeignObject) => Service::Suspended,
             Some(api) if !api.manages_connectors => Service::Unserved(Unserved::NotEnabled),
             Some(api) if api.replicas == 0 => Service::Unserved(Unserved::NoWorkers),
-            // Workers that share a group see each other's connectors, and would delete them.
-            Some(api) if 0 < api.ready && !is_conflicting => Service::Managed,
+            _ if is_conflicting => Service::Unserved(Unserved::Conflict),
+            Some(api) if 0 < api.ready => Service::Managed,
             _ => Service::Unserved(Unserved::Unready(why.to_owned())),
         };
         let reachable = plan.api.as_ref().filter(|api| 0 < api.ready && service != Service::Suspended);
