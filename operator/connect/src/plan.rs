@@ -170,8 +170,14 @@ fn decide(
     references.report(findings);
     let jmx = jmx_login(inputs, workers, inquiry, findings);
     let image = build.image.clone().unwrap_or_default();
-    let wanted = Wanted { workers, settings, configuration, image, build_record: build.record, logins, jmx };
+    let mut wanted = Wanted { workers, settings, configuration, image, build_record: build.record, logins, jmx };
     let template = render::pod_template(&wanted);
+    if workers.kind.is_mirror() && !roll::is_complete(workers, &template, world) {
+        // Connectors are updated after the workers. Until then, they name the files of the previous spec.
+        let mut files = stored_entries(workers.names().credentials(), inquiry);
+        files.append(&mut wanted.configuration.credentials);
+        wanted.configuration.credentials = files;
+    }
     let stop = roll::decide_stop(workers, &template, world);
     let started = if stop.is_some() { 0 } else { workers.replicas };
     let mut objects = Vec::from_iter(build.account.clone());
@@ -238,8 +244,7 @@ fn jmx_login(
     findings: &mut Findings,
 ) -> Option<Entries> {
     workers.jmx.filter(|jmx| jmx.has_password)?;
-    let stored = inquiry.object(&ObjectKind::Secret.named(workers.names().jmx_secret()));
-    let mut stored = stored.map(|secret| references::entries(ObjectKind::Secret, secret)).unwrap_or_default();
+    let mut stored = stored_entries(workers.names().jmx_secret(), inquiry);
     let entry = |key: &str| {
         let value = stored.remove(key).map_or_else(|| (inputs.password)().map(String::into_bytes), Ok)?;
         Ok((key.to_owned(), value))
@@ -250,6 +255,12 @@ fn jmx_login(
         findings.refuse_as(&Subject::Workers, Reason::MissingResource, message);
     };
     login.map_err(refuse).ok()
+}
+
+/// Returns the entries that one of the operator's Secrets has now.
+fn stored_entries(secret: String, inquiry: &Inquiry<'_>) -> Entries {
+    let stored = inquiry.object(&ObjectKind::Secret.named(secret));
+    stored.map(|secret| references::entries(ObjectKind::Secret, secret)).unwrap_or_default()
 }
 
 /// Describes the REST API from the observed objects, so that connectors are served even while the resource is refused.

@@ -28,6 +28,12 @@ pub(crate) fn are_current(workers: &Workers, template: &Value, world: &World) ->
     pods(workers.names(), world).into_iter().all(|(_, pod)| world::annotation(pod, shared::REVISION) == revision)
 }
 
+/// Returns whether all wanted workers are up, and were created from this template.
+pub(crate) fn is_complete(workers: &Workers, template: &Value, world: &World) -> bool {
+    let is_running = |ordinal| world.named(ObjectKind::Pod, &workers.names().pod(ordinal)).is_some_and(is_up);
+    are_current(workers, template, world) && (0..workers.replicas).all(is_running)
+}
+
 /// Returns the wait during which the StatefulSet must have no replicas, if there is one.
 ///
 /// Workers of different runtimes cannot join one group. Workers of different groups or topics would all run the same

@@ -160,3 +160,20 @@ fn only_a_quoted_jaas_value_is_escaped() {
         assert_eq!(namespace.entry("my-connect-credentials", file), expected);
     }
 }
+
+#[test]
+fn a_mirror_keeps_the_files_that_its_connectors_name_until_the_workers_have_restarted() {
+    let (mut namespace, mut mirror) = running(mirror());
+    namespace.secret("other", &[("password", "second")]);
+    mirror.spec["mirrors"][0]["source"]["authentication"]["passwordSecret"]["secretName"] = json!("other");
+    let secret = "my-mirrormaker2-credentials";
+    namespace.new_status = starting();
+    namespace.converge(&mut mirror);
+    let files = ["_jaas_reader_password", "_jaas_other_password"];
+    assert_eq!(files.map(|file| namespace.entry(secret, file)), ["first", "second"]);
+    namespace.new_status = ready();
+    namespace.patch(&ObjectKind::Pod.named("my-mirrormaker2-0"), &json!({"status": ready()}));
+    assert!(namespace.converge(&mut mirror).pop().unwrap().connectors.is_some());
+    assert_eq!(files.map(|file| namespace.get(ObjectKind::Secret, secret)["data"][file].is_string()), [false, true]);
+    assert_eq!(namespace.restarted.len(), 2);
+}
