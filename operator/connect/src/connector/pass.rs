@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::diagnosis::{self, Problem, Warning};
 use super::requests::{OF_RESTART, OF_TASK_RESTART, OffsetsRequest, Request, Requests};
-use super::restarts::{Memory, NextRestart, Restarts, Secrets, decide_restart};
+use super::restarts::{Memory, NextRestart, Secrets, decide_restart};
 use super::{Call, Context, ListedOffsets, RestError};
 use crate::model::{Connector, State};
 
@@ -133,7 +133,7 @@ impl Pass {
         self.stage += 1;
         match reply {
             Ok(body) => self.on_success(stage, call, body, now),
-            Err(error) => self.on_failure(stage, call, &error),
+            Err(error) => self.on_failure(stage, call, &error, now),
         }
     }
 
@@ -280,8 +280,8 @@ impl Pass {
             Stage::RestartTask => report.answered.extend(annotations(self.requests.restart_task.take())),
             Stage::SecretsRestart => report.memory.secrets.iter_mut().for_each(|secrets| secrets.changed = None),
             Stage::AutoRestart => {
-                let count = report.memory.restarts.map_or(1, |restarts| restarts.count.saturating_add(1));
-                (report.memory.restarts, report.was_auto_restarted) = (Some(Restarts { count, last: now }), true);
+                report.memory.count_restart(now);
+                report.was_auto_restarted = true;
             }
             Stage::Topics => {
                 let topics = body[&self.wanted.name]["topics"].as_array().into_iter().flatten();
@@ -292,8 +292,12 @@ impl Pass {
         }
     }
 
-    fn on_failure(&mut self, stage: Stage, call: &Call, error: &RestError) {
+    fn on_failure(&mut self, stage: Stage, call: &Call, error: &RestError, now: Timestamp) {
         let report = &mut self.report;
+        // The back-off applies to attempts. Only a rebalance is certain to have done nothing, and to end soon.
+        if stage == Stage::AutoRestart && !error.is_transient() {
+            report.memory.count_restart(now);
+        }
         let warning = |reason| Warning { reason, message: diagnosis::failed_call(call, error) };
         match stage {
             // A new connector has no status for a moment.

@@ -44,6 +44,12 @@ pub(super) enum NextRestart {
 }
 
 impl Memory {
+    /// Records an automatic restart.
+    pub(super) fn count_restart(&mut self, now: Timestamp) {
+        let count = self.restarts.map_or(1, |restarts| restarts.count.saturating_add(1));
+        self.restarts = Some(Restarts { count, last: now });
+    }
+
     /// Reads the status of a KafkaConnector.
     pub(super) fn of_connector(status: &Value) -> Memory {
         let secrets = &status["secrets"];

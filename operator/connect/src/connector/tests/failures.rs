@@ -17,3 +17,18 @@ fn a_connector_that_should_halt_gets_no_new_configuration_before_it_has() {
         assert_eq!(bench.writes(), expected, "{state}, and {call} fails");
     }
 }
+
+#[test]
+fn an_automatic_restart_that_fails_backs_off_unless_the_workers_only_rebalance() {
+    for (error, expected) in [
+        (refused(500, "busy"), json!(3)),
+        (RestError::Unanswered("timeout".to_owned()), json!(3)),
+        (refused(409, "rebalance"), Value::Null),
+    ] {
+        let mut bench = Bench::settled(&json!({"autoRestart": {"enabled": true}}));
+        bench.worker.is_task_failed = true;
+        bench.worker.errors.insert("restart the failed instances", error);
+        bench.run_until(10);
+        assert_eq!(bench.resource.status["autoRestart"]["count"], expected);
+    }
+}
