@@ -1,6 +1,8 @@
 //! Decides the restarts that nobody requests: after a failure, and after a Secret has changed. Connect does neither by
 //! itself. Both depend on earlier passes, so their state is kept in the status of the resource.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::jiff;
 use ottla_plan::status::text_of;
 use ottla_plan::{Object, fingerprint, world};
@@ -29,6 +31,7 @@ pub(super) struct Restarts {
 /// The last seen state of the Secrets that a connector's configuration names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Secrets {
+    /// `name=fingerprint` of each, separated by commas.
     revision: String,
     /// When a change was noticed for which the connector has not been restarted yet.
     pub(super) changed: Option<Timestamp>,
@@ -99,13 +102,17 @@ impl Secrets {
             return None;
         }
         // More people can read a status than a Secret. Without the uid, they could test guesses of a password.
-        let salted = secrets.iter().map(|secret| json!([secret.body["data"], world::uid(&secret.body)]));
-        let revision = fingerprint::of_value(&salted.collect())[..16].to_owned();
-        Some(match last {
-            Some(last) if last.revision == revision => last,
-            Some(_) => Secrets { revision, changed: Some(now) },
-            None => Secrets { revision, changed: None },
-        })
+        let entry = |secret: &&Object| {
+            let salted = fingerprint::of_value(&json!([secret.body["data"], world::uid(&secret.body)]));
+            format!("{}={}", secret.key.name, &salted[..16])
+        };
+        let revision = secrets.iter().map(entry).collect::<Vec<_>>().join(",");
+        let Some(last) = last else { return Some(Secrets { revision, changed: None }) };
+        let before: BTreeMap<&str, &str> = last.revision.split(',').filter_map(|entry| entry.split_once('=')).collect();
+        let mut entries = revision.split(',').filter_map(|entry| entry.split_once('='));
+        let is_changed = entries.any(|(name, present)| before.get(name).is_some_and(|old| *old != present));
+        let changed = if is_changed { Some(now) } else { last.changed };
+        Some(Secrets { revision, changed })
     }
 
     /// Returns when the workers have the changed Secrets, so that the connector can be restarted.

@@ -32,3 +32,25 @@ fn an_automatic_restart_that_fails_backs_off_unless_the_workers_only_rebalance()
         assert_eq!(bench.resource.status["autoRestart"]["count"], expected);
     }
 }
+
+#[test]
+fn naming_another_secret_causes_no_second_restart() {
+    let config = json!({"config.providers.secrets.class": "io.strimzi.kafka.KubernetesSecretConfigProvider"});
+    let sources = Sources::of(&WorkerResource::new(Kind::KafkaConnect, "streams", "c", json!({"config": config})));
+    let secret =
+        |name: &str, key: &str| Object { key: ObjectKind::Secret.named(name), body: json!({"data": {"k": key}}) };
+    for (key, expected) in [
+        ("same", "update the configuration"),
+        ("changed", "update the configuration, restart the connector and its tasks"),
+    ] {
+        let mut bench = Bench::new(&json!({"config": {"one": "${secrets:a:k}"}}));
+        let (objects, sources) = (vec![secret("a", "same")], sources.clone());
+        bench.context = Context { objects, sources, secrets_delay: SECRETS_DELAY, ..Context::default() };
+        bench.run_until(1);
+        assert_eq!(bench.writes(), "create the connector");
+        bench.context.objects = vec![secret("a", key), secret("b", "new")];
+        bench.change(&json!({"config": {"one": "${secrets:a:k}", "two": "${secrets:b:k}"}}));
+        bench.run_until(10);
+        assert_eq!(bench.writes(), expected);
+    }
+}
