@@ -58,6 +58,12 @@ pub(crate) fn build(
     if platform.machine().is_none() {
         let volumes = workers.external_volumes.iter().chain(templates.pod_spec.spec.volumes.iter().flatten());
         volumes.for_each(|volume| references.check_volume(volume));
+        for mount in &templates.container.volume_mounts {
+            let volume = templates.pod_spec.spec.volumes.iter().flatten().find(|volume| volume.name == mount.name);
+            if let Some((volume, path)) = volume.zip(mount.sub_path.as_deref()) {
+                references.track_file(volume, path);
+            }
+        }
     }
 
     let mut files = Keys::from([(names::PROPERTIES_FILE.to_owned(), text(&properties))]);

@@ -97,19 +97,21 @@ impl<'a> References<'a> {
 
     /// Checks that a volume can be mounted. Its content is not tracked, because Kubernetes updates the files.
     pub(crate) fn check_volume(&mut self, volume: &Volume) {
-        let (object, items, optional) = match (&volume.secret, &volume.config_map) {
-            (Some(source), _) => {
-                let name = source.secret_name.as_deref().unwrap_or_default();
-                (ObjectKind::Secret.named(name), &source.items, source.optional)
-            }
-            (_, Some(source)) => (ObjectKind::ConfigMap.named(&source.name), &source.items, source.optional),
-            _ => return,
-        };
+        let Some((object, items, optional)) = source_of(volume) else { return };
         let field = format!("the volume {}", volume.name);
         if !self.may_lack(&object, optional) && self.entries(&object, &field).is_some() {
-            for KeyToPath { key, .. } in items.iter().flatten() {
+            for KeyToPath { key, .. } in items {
                 self.entry(&object, key, &field);
             }
+        }
+    }
+
+    /// Tracks the file of a volume that is mounted with `subPath`. Kubernetes never updates such a file.
+    pub(crate) fn track_file(&mut self, volume: &Volume, path: &str) {
+        let Some((object, items, _)) = source_of(volume) else { return };
+        let key = items.iter().find(|item| item.path == path).map_or(path, |item| item.key.as_str());
+        if let Some(value) = self.find(&object).and_then(|body| entries(object.kind, body).remove(key)) {
+            self.track(&object, key, &value);
         }
     }
 
@@ -149,6 +151,19 @@ impl<'a> References<'a> {
     fn may_lack(&self, object: &ObjectKey, optional: Option<bool>) -> bool {
         optional == Some(true) || self.inquiry.world.why_unreadable(object).is_some()
     }
+}
+
+/// Returns the Secret or ConfigMap of a volume, the entries that the volume lists, and whether it is optional.
+fn source_of(volume: &Volume) -> Option<(ObjectKey, &[KeyToPath], Option<bool>)> {
+    let (object, items, optional) = match (&volume.secret, &volume.config_map) {
+        (Some(source), _) => {
+            let name = source.secret_name.as_deref().unwrap_or_default();
+            (ObjectKind::Secret.named(name), &source.items, source.optional)
+        }
+        (_, Some(source)) => (ObjectKind::ConfigMap.named(&source.name), &source.items, source.optional),
+        _ => return None,
+    };
+    Some((object, items.as_deref().unwrap_or_default(), optional))
 }
 
 /// Decodes the entries of a Secret or ConfigMap.

@@ -177,3 +177,17 @@ fn a_mirror_keeps_the_files_that_its_connectors_name_until_the_workers_have_rest
     assert_eq!(files.map(|file| namespace.get(ObjectKind::Secret, secret)["data"][file].is_string()), [false, true]);
     assert_eq!(namespace.restarted.len(), 2);
 }
+
+#[test]
+fn a_changed_volume_restarts_workers_only_if_kubernetes_does_not_update_its_file() {
+    for (sub_path, restarts) in [(json!("password"), 3), (Value::Null, 0)] {
+        let mut mount = json!({"name": "login", "mountPath": "/mnt/login", "subPath": sub_path});
+        mount.as_object_mut().unwrap().retain(|_, value| !value.is_null());
+        let pod = json!({"volumes": [{"name": "login", "secret": {"secretName": "reader"}}]});
+        let template = json!({"pod": pod, "connectContainer": {"volumeMounts": [mount]}});
+        let (mut namespace, mut connect) = running(connect(&json!({"template": template})));
+        namespace.secret("reader", &[("password", "second")]);
+        namespace.converge(&mut connect);
+        assert_eq!(namespace.restarted, ALL[..restarts]);
+    }
+}
