@@ -108,3 +108,9 @@ fn a_user_name_cannot_end_its_jaas_value() {
     let jaas = &ottla_connect_plan::client::properties(&workers.connection, None)["sasl.jaas.config"];
     assert!(jaas.contains(r#" username="a\" b\\" password="#), "{jaas}");
 }
+
+#[test]
+fn a_placeholder_that_no_worker_resolves_is_refused() {
+    let text = check(Kind::KafkaConnector, true, &["spec: {config: {password: '${strimzisecrets:db:password}'}}"]);
+    assert!(text.contains("spec.config.password must not use the provider strimzisecrets"), "{text}");
+}
