@@ -76,6 +76,11 @@ impl Jobs {
         for (key, job) in jobs {
             let slot = match old.remove(&key) {
                 Some(slot) if slot.job == job => slot,
+                // With its old list, the running job would delete the connectors that were just added.
+                Some(Slot { job: Job { work: Work::Connect(_), .. }, task: Some(task), .. }) => {
+                    task.abort();
+                    Slot { job, due: Some(Instant::now()), task: None }
+                }
                 other => Slot { job, due: Some(Instant::now()), task: other.and_then(|slot| slot.task) },
             };
             self.slots.insert(key, slot);
@@ -178,4 +183,23 @@ async fn run(key: Key, api: RestApi, work: Work) -> Done {
         done.again_after = outcome.again_after;
     }
     done
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_deletion_does_not_outlive_its_list_of_wanted_connectors() {
+        let wanting = |name: &str| {
+            let work = Work::Connect(Some([name.to_owned()].into()));
+            let key = (Kind::KafkaConnect, "streams".to_owned(), "c".to_owned());
+            BTreeMap::from([(key, Job { url: "http://127.0.0.1:1".to_owned(), work })])
+        };
+        let mut jobs = Jobs::default();
+        jobs.want(wanting("old"));
+        jobs.start_due(&Manifests::default());
+        jobs.want(wanting("new"));
+        assert!(jobs.running.join_next().await.unwrap().unwrap_err().is_cancelled());
+    }
 }
