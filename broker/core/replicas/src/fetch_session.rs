@@ -8,11 +8,12 @@ use std::sync::Arc;
 
 use ottla_commit_log::{Files, SpanOf};
 use ottla_vocabulary::{NodeId, Offset, TopicName};
-use ottla_waiting::{Account, Disk, Disks, Inbox, Work};
+use ottla_waiting::{Disk, Disks, Inbox};
 use ottla_wire::ErrorCode;
-use parking_lot::Mutex;
 
-use crate::partition::{Fetched, Follower, Partition, PartitionRequest, Place, Read, Scope, TopicKey, Watch};
+use crate::partition::{
+    Fetched, Follower, Partition, PartitionRequest, Place, QueuedRead, Read, Scope, TopicKey, Watch,
+};
 use crate::replicas::Replicas;
 
 /// The maximum number of partitions with records in one response. Each span keeps its file open until the client has
@@ -50,8 +51,8 @@ struct Position<F: Files> {
     watch: Option<Watch>,
     /// A follower's second watch, on the high watermark.
     watch_committed: Option<Watch>,
-    /// Receives the result of a read that is running on a disk thread.
-    reading: Option<Reading<F>>,
+    /// The read that waits for a disk thread, or runs on one.
+    reading: Option<Arc<QueuedRead<F>>>,
     /// The read result since the last response.
     found: Option<Found<F>>,
     /// The high watermark and log start offset last sent to the client.
@@ -61,7 +62,6 @@ struct Position<F: Files> {
     first_high_watermark: Option<Offset>,
 }
 
-type Reading<F> = Arc<Mutex<Option<Fetched<F>>>>;
 type Found<F> = (Read, Option<(Disk, SpanOf<F>)>);
 
 /// The response for one partition.
@@ -451,7 +451,7 @@ impl<F: Files> Position<F> {
         (inbox, key): (&Arc<Inbox>, u32),
     ) -> Option<Fetched<F>> {
         if let Some(reading) = &self.reading {
-            let fetched = reading.lock().take()?;
+            let fetched = reading.take()?;
             self.reading = None;
             return Some(fetched);
         }
@@ -459,20 +459,8 @@ impl<F: Files> Position<F> {
         let idle = partition.idle(asked, scope);
         let fetched = idle.or_else(|| partition.now(disks, |one| one.fetch(asked, scope, bytes_max, at_least_one)));
         if fetched.is_none() {
-            let place = Reading::<F>::default();
-            self.reading = Some(Arc::clone(&place));
-            let (partition, asked, inbox) = (Arc::clone(partition), self.asked.clone(), Arc::clone(inbox));
-            let (disks, runtime) = (disks.clone(), Arc::clone(disks.runtime()));
-            let account = Account::current();
-            runtime.spawn(Box::pin(async move {
-                partition.opened().await;
-                let disk = partition.disk();
-                let read = move || {
-                    *place.lock() = Some(partition.fetch(&asked, scope, bytes_max, at_least_one));
-                    inbox.put(key);
-                };
-                Account::within(account.as_ref(), || disks.queue(disk, Work::Serve, read));
-            }));
+            let notify = (Arc::clone(inbox), key);
+            self.reading = Some(partition.fetch_later(disks, asked.clone(), scope, bytes_max, at_least_one, notify));
         }
         fetched
     }

@@ -8,6 +8,7 @@
 
 mod compact;
 mod followers;
+mod queued_reads;
 mod read;
 mod relocate;
 mod replicate;
@@ -26,6 +27,8 @@ use ottla_wire::ErrorCode;
 
 pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
+pub(crate) use self::queued_reads::QueuedRead;
+use self::queued_reads::QueuedReads;
 pub(crate) use self::read::{Fetched, Watch};
 pub use self::read::{Isolation, ListedOffset, OffsetSpec, PartitionRequest, Place, Read, Scope, TopicKey};
 pub(crate) use self::relocate::{Lacking, NotRelocated, end_of, follow};
@@ -53,6 +56,7 @@ pub struct Partition<F: Files> {
     followers: Lock<Followers>,
     /// Wakes followers' fetches when the log grows.
     appended: Watched<()>,
+    queued_reads: Lock<QueuedReads<F>>,
     /// A sync is running or queued on a disk thread.
     is_syncing: AtomicBool,
     /// An append of fetched records is running or queued on a disk thread.
@@ -257,6 +261,7 @@ impl<F: Files> Partition<F> {
             status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),
             followers: Lock::new(ranks::FOLLOWERS, followers),
             appended: Watched::new(ranks::APPENDED, (), Offset::ZERO),
+            queued_reads: Lock::new(ranks::PUBLISHED_STATE, QueuedReads::new()),
             is_syncing: AtomicBool::new(false),
             is_taking: AtomicBool::new(false),
         }

@@ -12,7 +12,7 @@ use ottla_wire::{
 };
 
 use crate::nearest::Racks;
-use crate::world::{Came, World, batch, later, produced, read, reply};
+use crate::world::{Came, World, batch, later, produced, read, reply, values};
 
 #[test]
 fn a_request_for_a_producer_id_times_out_with_a_retriable_error() {
@@ -154,4 +154,22 @@ fn retries_for_missing_topics_do_not_pile_up_at_a_hanging_controller() {
     assert_eq!(world.node.image().topics.len(), 1);
     world.ask(&metadata, 12);
     assert_eq!(world.node.image().topics.len(), 2);
+}
+
+#[test]
+fn the_reads_of_fetches_that_gave_up_do_not_pile_up_at_a_hanging_disk() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("orders", 1), 0);
+    assert_eq!(world.produce("orders", &batch(&["a"], None), -1), Some((ErrorCode::None, 0)));
+    world.runtime.hang(Disk(1), Work::Serve, true);
+    for _ in 0..20 {
+        let token = later(&world.fetch("orders", 0, (0, -1), 0));
+        world.pass(5001);
+        assert_eq!(values(&world.late(token).unwrap()), Ok(Vec::new()));
+    }
+    assert_eq!(world.runtime.queued(Disk(1), Work::Serve), 2, "one read, and the probe that detects the hang");
+    let token = later(&world.fetch("orders", 0, (0, -1), 0));
+    world.runtime.hang(Disk(1), Work::Serve, false);
+    assert_eq!(values(&world.late(token).unwrap()), Ok(vec!["a".to_owned()]));
 }

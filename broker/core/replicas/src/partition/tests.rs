@@ -53,3 +53,30 @@ fn an_append_is_committed_even_if_the_log_start_has_just_moved() {
     append();
     assert!(partition.is_committed(Offset(1), LeaderEpoch(0)));
 }
+
+#[test]
+fn abandoned_reads_are_forgotten_while_the_disk_hangs() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let asked = PartitionRequest {
+        place: Place { topic: TopicKey::Name("flights".into()), partition: PartitionIndex(0) },
+        offset: Offset::ZERO,
+        log_start: Offset::ZERO,
+        bytes_max: 1000,
+        current_epoch: LeaderEpoch::NONE,
+        last_fetched_epoch: LeaderEpoch::NONE,
+    };
+    let scope = Scope { isolation: Isolation::ReadUncommitted, any_replica: false };
+    let inbox = Arc::new(ottla_waiting::Inbox::default());
+    let read = |key| partition.fetch_later(&disks, asked.clone(), scope, 1000, true, (Arc::clone(&inbox), key));
+    runtime.hang(partition.disk(), Work::Serve, true);
+    let first = read(0);
+    (1..1000).for_each(|key| drop(read(key)));
+    let last = read(1000);
+    runtime.run();
+    assert!(partition.queued_reads.with(|reads| reads.capacity()) < 20);
+    runtime.resume_all();
+    runtime.run();
+    assert_eq!(inbox.take(), [0, 1000]);
+    assert!(first.take().is_some() && last.take().is_some());
+}

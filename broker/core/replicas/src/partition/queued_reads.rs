@@ -1,0 +1,99 @@
+//! Reads for fetches that wait for a thread of the partition's disk.
+//!
+//! The fetch owns its read, and the partition holds only a weak reference and queues one job at a time. However often
+//! clients give up and retry while a disk hangs, the memory used is proportional to the fetches that still wait.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
+
+use ottla_commit_log::Files;
+use ottla_waiting::{Account, Disks, Inbox, Work};
+use parking_lot::Mutex;
+
+use super::{Fetched, Partition, PartitionRequest, Scope};
+
+/// The reads of one partition, oldest first. Exactly one job is on its way to the disk unless this is empty.
+pub(super) type QueuedReads<F> = VecDeque<Weak<QueuedRead<F>>>;
+
+/// A call of [`Partition::fetch`] that runs later. Dropping it cancels the read.
+#[derive(Debug)]
+pub(crate) struct QueuedRead<F: Files> {
+    asked: PartitionRequest,
+    scope: Scope,
+    bytes_max: u32,
+    at_least_one: bool,
+    /// The inbox and the key that announce the result.
+    notify: (Arc<Inbox>, u32),
+    account: Option<Account>,
+    result: Mutex<Option<Fetched<F>>>,
+}
+
+impl<F: Files> QueuedRead<F> {
+    /// Takes the result, if the read has finished.
+    pub(crate) fn take(&self) -> Option<Fetched<F>> {
+        self.result.lock().take()
+    }
+
+    fn run(&self, partition: &Partition<F>, disks: &Disks) {
+        let start = disks.runtime().now().instant;
+        let fetched = partition.fetch(&self.asked, self.scope, self.bytes_max, self.at_least_one);
+        *self.result.lock() = Some(fetched);
+        self.notify.0.put(self.notify.1);
+        if let Some(account) = &self.account {
+            account.charge(start);
+        }
+    }
+}
+
+impl<F: Files> Partition<F> {
+    /// Runs [`Partition::fetch`] on a disk thread once the log is open, and then puts the key into the inbox.
+    pub(crate) fn fetch_later(
+        self: &Arc<Self>,
+        disks: &Disks,
+        asked: PartitionRequest,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+        notify: (Arc<Inbox>, u32),
+    ) -> Arc<QueuedRead<F>> {
+        let (account, result) = (Account::current(), Mutex::new(None));
+        let read = Arc::new(QueuedRead { asked, scope, bytes_max, at_least_one, notify, account, result });
+        let is_first = self.queued_reads.with(|reads| {
+            let is_first = reads.is_empty();
+            if reads.len() == reads.capacity() {
+                reads.retain(|read| 0 < read.strong_count());
+                reads.reserve(reads.len()); // so that the cost of the scan is amortized
+            }
+            reads.push_back(Arc::downgrade(&read));
+            is_first
+        });
+        if is_first {
+            let (this, later) = (Arc::clone(self), disks.clone());
+            disks.runtime().spawn(Box::pin(async move {
+                this.opened().await;
+                this.queue_next_read(&later);
+            }));
+        }
+        read
+    }
+
+    /// Queues a job for the oldest read. Each job queues the next, so the partitions of a disk take turns.
+    fn queue_next_read(self: &Arc<Self>, disks: &Disks) {
+        let (this, later) = (Arc::clone(self), disks.clone());
+        disks.queue(self.disk(), Work::Serve, move || {
+            let (read, has_more) = this.queued_reads.with(|reads| {
+                let read = std::iter::from_fn(|| reads.pop_front()).find_map(|read| read.upgrade());
+                if reads.is_empty() {
+                    reads.shrink_to_fit();
+                }
+                (read, !reads.is_empty())
+            });
+            if has_more {
+                this.queue_next_read(&later);
+            }
+            if let Some(read) = read {
+                read.run(&this, &later);
+            }
+        });
+    }
+}
