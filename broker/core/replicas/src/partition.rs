@@ -17,7 +17,7 @@ mod transactions;
 mod write;
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::{ArcSwap, Guard};
 use ottla_commit_log::{Files, Log};
@@ -61,6 +61,8 @@ pub struct Partition<F: Files> {
     is_syncing: AtomicBool,
     /// An append of fetched records is running or queued on a disk thread.
     is_taking: AtomicBool,
+    /// A refresh is queued on a disk thread, and has not started.
+    is_refresh_queued: AtomicBool,
 }
 
 /// An open log with its sync state and transaction guards.
@@ -264,6 +266,7 @@ impl<F: Files> Partition<F> {
             queued_reads: Lock::new(ranks::PUBLISHED_STATE, QueuedReads::new()),
             is_syncing: AtomicBool::new(false),
             is_taking: AtomicBool::new(false),
+            is_refresh_queued: AtomicBool::new(false),
         }
     }
 
@@ -325,6 +328,18 @@ impl<F: Files> Partition<F> {
         self.status().log_end
     }
 
+    /// Queues a refresh on a disk thread, unless one is still waiting there.
+    fn refresh_later(self: &Arc<Self>, disks: &Disks) {
+        if !self.is_refresh_queued.swap(true, Ordering::AcqRel) {
+            let this = Arc::clone(self);
+            disks.queue(self.disk(), Work::Serve, move || {
+                // Cleared first, because a change during the refresh needs another one.
+                this.is_refresh_queued.store(false, Ordering::Release);
+                this.refresh();
+            });
+        }
+    }
+
     /// Changes the phase and wakes all waiters.
     pub(crate) fn enter(&self, phase: Phase) {
         let ((), woken) = self.status.update_and_wake(|status| status.phase = phase);
@@ -353,11 +368,8 @@ impl<F: Files> Partition<F> {
         });
         drop(woken.and(self.appended.update_and_wake(|()| ()).1));
         if role.is_leader {
-            let this = Arc::clone(self);
             // A smaller ISR may raise the high watermark.
-            disks.queue(self.disk(), Work::Serve, move || {
-                this.refresh();
-            });
+            self.refresh_later(disks);
         }
     }
 

@@ -164,13 +164,6 @@ impl<F: Files> Partition<F> {
         if leads { self.followers.with(|followers| followers.nearest(near, asked.offset)) } else { None }
     }
 
-    fn refresh_later(self: &Arc<Self>, disks: &Disks) {
-        let this = Arc::clone(self);
-        disks.queue(self.disk(), Work::Serve, move || {
-            this.refresh();
-        });
-    }
-
     /// Returns the ISR to request from the controller, if it must change.
     pub(crate) fn propose(
         self: &Arc<Self>,

@@ -80,3 +80,16 @@ fn abandoned_reads_are_forgotten_while_the_disk_hangs() {
     assert_eq!(inbox.take(), [0, 1000]);
     assert!(first.take().is_some() && last.take().is_some());
 }
+
+#[test]
+fn refreshes_do_not_pile_up_while_the_disk_hangs() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    for _ in 0..2 {
+        runtime.hang(partition.disk(), Work::Serve, true);
+        (0..100).for_each(|_| partition.take_role(&disks, |_| ()));
+        assert_eq!(runtime.queued(partition.disk(), Work::Serve), 1);
+        runtime.resume_all();
+        runtime.run();
+    }
+}
