@@ -27,7 +27,8 @@ use crate::stream::Stream;
 const COPIED_BYTES_MAX: u64 = 32 * 1024;
 /// How much is read from a disk at a time before it is sent: enough for good throughput, but little memory.
 const FETCHED_BYTES: usize = 1 << 20;
-/// How long a peer may read nothing before it is disconnected. Its response holds memory meanwhile.
+/// How long a response may make no progress, because of the peer or the disk, before the connection is closed. The
+/// response holds memory and open files meanwhile.
 const STALL_MAX: Duration = Duration::from_secs(60);
 
 /// The size of a chunk to encrypt and send: four TLS records, which is as much as rustls buffers for a slow peer.
@@ -165,11 +166,12 @@ async fn read_onto<D: Descriptor>(
 /// Reads bytes on a thread of their disk. This also loads them into the page cache for `sendfile`.
 async fn fetch<D: Descriptor>(disks: &Disks, splice: &Splice<D>, position: u64, length: usize) -> io::Result<Vec<u8>> {
     let descriptor = splice.descriptor.clone();
-    let reading = disks.later(splice.disk, Work::Serve, move || {
+    let reading = disks.run_cancellable(splice.disk, Work::Serve, move || {
         let mut bytes = vec![0; length];
         descriptor.read_at(position, &mut bytes).map(|read| (read, bytes))
     });
-    let (read, bytes) = reading.await.map_err(io::Error::other)?;
+    let hangs = |_elapsed| io::Error::new(io::ErrorKind::TimedOut, "the disk did not return the records for a minute");
+    let (read, bytes) = tokio::time::timeout(STALL_MAX, reading).await.map_err(hangs)?.map_err(io::Error::other)?;
     if read < length { Err(short(splice)) } else { Ok(bytes) }
 }
 
@@ -387,6 +389,25 @@ mod tests {
         for (mut near, _far) in pairs {
             let reply = Reply::<crate::shell::OpenFile> { bytes: vec![0; 128 << 20], splices: Vec::new(), mute_ms: 0 };
             assert_eq!(send(&mut near, &disks(), reply).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_response_that_waits_for_a_hanging_disk_is_given_up_and_releases_its_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = ottla_disk::Disk::new(16).create(&folder.path().join("file")).unwrap();
+        // Nothing runs the jobs of this runtime.
+        let hanging = Disks::new(Arc::new(ottla_waiting::simulation::Simulated::new(1)));
+        let pairs = both_pairs().await;
+        tokio::time::pause();
+        for (mut near, _far) in pairs {
+            let read_bytes = Arc::new(AtomicUsize::new(0));
+            let descriptor = Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) };
+            let splice = Splice { at: 0, descriptor, position: 0, length: 100_000, disk: Disk(1) };
+            let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
+            let sent = tokio::time::timeout(2 * STALL_MAX, send(&mut near, &hanging, reply)).await;
+            assert_eq!(sent.expect("it gives up").unwrap_err().kind(), io::ErrorKind::TimedOut);
+            assert_eq!(Arc::strong_count(&read_bytes), 1, "no copy of the descriptor is left");
         }
     }
 
