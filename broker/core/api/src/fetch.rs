@@ -106,7 +106,14 @@ pub(crate) fn handle<F: Files>(
         let mut is_reading = progress.is_reading;
         loop {
             let until = if is_reading && deadline <= runtime.now().instant { read_deadline } else { deadline };
-            let is_late = before(runtime.sleep_until(until), session.changed()).await.is_none();
+            let expired = async {
+                if fetch.is_follower() && !is_reading {
+                    before(runtime.sleep_until(until), apis.node.replicas.follower_should_refetch(began)).await;
+                } else {
+                    runtime.sleep_until(until).await;
+                }
+            };
+            let is_late = before(expired, session.changed()).await.is_none();
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
             let progress = fetch.read(&apis, &context, &mut session);

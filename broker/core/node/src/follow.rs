@@ -98,6 +98,7 @@ impl<F: Files> Broker<F> {
         }
         let end = image.end;
         self.view.publish(image);
+        self.replicas.on_published(&delta);
         drop(self.life.advance(end, |_| ()));
         let deleted: Vec<TopicName> = delta.deleted.iter().map(|topic| topic.name.clone()).collect();
         if !deleted.is_empty() {

@@ -7,7 +7,7 @@
 //! Reading order:
 //!
 //! - Data path: [`Replicas`], [`partition`], [`produce`], [`fetch_sessions`].
-//! - Replication: `fetcher`, `in_sync`, `throttle`.
+//! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`.
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
 //! - Accounting: [`counts`], [`metrics`].
 
@@ -23,6 +23,7 @@ mod fetcher;
 mod in_sync;
 mod maintenance;
 pub mod metrics;
+mod new_leaderships;
 pub mod partition;
 pub mod produce;
 mod refusal_log;

@@ -29,6 +29,7 @@ use crate::cleaner::Schedule;
 use crate::counts::TrafficCounts;
 use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
 use crate::fetcher::Fetchers;
+use crate::new_leaderships::NewLeaderships;
 use crate::partition::{Followers, Partition, Phase};
 use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
@@ -53,6 +54,7 @@ pub struct Replicas<F: Files> {
     pub(crate) view: Arc<ClusterView>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) fetchers: Fetchers,
+    pub(crate) new_leaderships: NewLeaderships,
     pub(crate) assignments: Assignments,
     pub(crate) entropy: Arc<Entropy>,
     pub(crate) directories: Vec<Arc<Directory<F>>>,
@@ -115,6 +117,7 @@ impl<F: Files> Replicas<F> {
             view,
             peers,
             fetchers: Fetchers::new(),
+            new_leaderships: NewLeaderships::new(),
             assignments: Assignments::new(),
             entropy,
             directories: directories.collect(),

@@ -148,6 +148,35 @@ fn without_a_selector_leaders_serve_all_consumers() {
 }
 
 #[test]
+fn replicas_fetch_again_soon_after_their_leader_gets_another_partition() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut racks = Racks::new(folder.path(), "broker.session.timeout.ms=3600000");
+    racks.world.pass(2000);
+    let is_answered_within = |racks: &mut Racks, millis| {
+        let waiting = later(&racks.replicate(2, 0, (0, -1)));
+        racks.world.pass(millis);
+        racks.world.late(waiting).is_some()
+    };
+    let (replica, consumer) = (later(&racks.replicate(2, 0, (0, -1))), later(&racks.consume(0, "")));
+    racks.world.pass(100);
+    assert!(racks.world.late(replica).is_none());
+    let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![1, 2].into() }].into();
+    let topic = CreatableTopic {
+        name: "quakes".into(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments,
+        ..Default::default()
+    };
+    racks.world.ask(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 1000, validate_only: false }, 7);
+    assert!(racks.world.late(replica).is_some());
+    assert!(racks.world.late(consumer).is_none());
+    assert!(is_answered_within(&mut racks, 50), "the replica may not know the partition yet");
+    racks.world.pass(1000);
+    assert!(!is_answered_within(&mut racks, 499));
+}
+
+#[test]
 fn a_replica_that_waits_for_records_is_told_what_is_committed() {
     for (more, at_once) in [(RACKS, true), ("", false)] {
         let folder = tempfile::tempdir().unwrap();
