@@ -27,6 +27,9 @@ use crate::shell::Clocks;
 /// The number of threads for requests that were handed over to one disk. More would only wait for the same disk.
 const SERVING_MAX: usize = 4;
 
+/// The number of coordinators that load at once on one disk. With only one, a large partition would delay all others.
+const LOADING_MAX: usize = 4;
+
 /// The maximum number of threads that compact logs on one disk, whatever `log.cleaner.threads` says. Further passes
 /// take turns.
 const COMPACTING_MAX: usize = 8;
@@ -105,6 +108,7 @@ impl Threads {
             let threads_max = match work {
                 Work::Serve => SERVING_MAX,
                 Work::Compact => COMPACTING_MAX,
+                Work::Load => LOADING_MAX,
                 Work::Arrange | Work::Sync | Work::Upkeep | Work::Compute => 1,
             };
             Arc::new(Lane { threads_max, state: Mutex::default() })

@@ -120,7 +120,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         loop {
             self.partition.opened().await;
             let this = Arc::clone(&self);
-            self.disks.later(self.partition.disk(), Work::Serve, move || this.read()).await;
+            self.disks.later(self.partition.disk(), Work::Load, move || this.read()).await;
             match self.load_state() {
                 LoadState::Complete => break,
                 LoadState::Resigned => return,

@@ -44,11 +44,14 @@ pub enum Work {
     /// Long computations for clients. They need no disk, but are queued on the metadata log's disk. They run
     /// sequentially, so they use at most one processor.
     Compute,
+    /// Replaying the partition of a coordinator, which can take minutes. Runs concurrently.
+    Load,
 }
 
 impl Work {
     /// All kinds.
-    pub const ALL: [Work; 6] = [Work::Serve, Work::Arrange, Work::Sync, Work::Upkeep, Work::Compact, Work::Compute];
+    pub const ALL: [Work; 7] =
+        [Work::Serve, Work::Arrange, Work::Sync, Work::Upkeep, Work::Compact, Work::Compute, Work::Load];
 }
 
 /// The program that runs a core.

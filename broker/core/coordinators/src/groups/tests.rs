@@ -226,15 +226,16 @@ fn requests_wait_briefly_for_a_load_and_then_must_retry() {
     world.runtime.run();
     let before = world.partition.log_end();
 
-    world.runtime.hang(DiskId(1), Work::Serve, true);
+    world.runtime.hang(DiskId(1), Work::Load, true);
     world.lead();
     let coordinator = world.coordinators.host.at(PartitionIndex(0)).unwrap();
     let impatient = world.runtime.start(Arc::clone(&coordinator).ask(Request::List));
     world.pass(Duration::from_secs(1));
     assert_eq!(impatient.take(), Some(Err(ErrorCode::CoordinatorLoadInProgress)));
+    assert_eq!(world.runtime.queued(DiskId(1), Work::Load), 1, "the load takes none of the threads for requests");
     let patient = world.runtime.start(coordinator.ask(Request::List));
     world.coordinators.on_topics_deleted(&[TopicName::new("t").unwrap()]);
-    world.runtime.hang(DiskId(1), Work::Serve, false);
+    world.runtime.hang(DiskId(1), Work::Load, false);
     world.runtime.run();
     assert!(matches!(patient.take(), Some(Ok(_))));
     assert_eq!(world.partition.log_end(), before.next(), "the deleted topic's offset goes");
