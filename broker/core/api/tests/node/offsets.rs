@@ -4,11 +4,12 @@ use std::path::Path;
 
 use ottla_vocabulary::Timestamp;
 use ottla_waiting::{Disk, Work};
+use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_wire::{
-    DeleteGroupsRequest, DeleteGroupsResponse, DeleteTopicsRequest, OffsetCommitRequest, OffsetCommitResponse,
-    OffsetFetchRequest, OffsetFetchResponse,
+    CreatePartitionsRequest, CreatePartitionsResponse, DeleteGroupsRequest, DeleteGroupsResponse, DeleteTopicsRequest,
+    ErrorCode, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
 
 use crate::world::{World, read};
@@ -92,4 +93,19 @@ fn offsets_do_not_expire_for_an_hour_after_the_wall_clock_jumps() {
     assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
     world.pass(3_600_000);
     assert_eq!(committed(&mut world, "readers", Some(0)), [-1]);
+}
+
+#[test]
+fn the_topics_of_coordinators_get_no_more_partitions() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), 1, "");
+    assert_eq!(world.create("__transaction_state", 1), 0);
+    commit(&mut world, "readers", 0);
+    let topic = |name: &'static str| CreatePartitionsTopic { name: name.into(), count: 7, assignments: None };
+    let topics = ["__consumer_offsets", "__transaction_state", "flights"].into_iter().map(topic).collect();
+    let bytes = world.ask(&CreatePartitionsRequest { topics, timeout_ms: 1000, validate_only: false }, 3);
+    let response = read::<CreatePartitionsResponse<'_>>(&bytes, 3);
+    let codes: Vec<_> = response.results.iter().map(|result| ErrorCode::from_code(result.error_code)).collect();
+    assert_eq!(codes, [ErrorCode::InvalidPartitions, ErrorCode::InvalidPartitions, ErrorCode::None]);
+    assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
 }

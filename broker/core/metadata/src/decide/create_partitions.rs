@@ -62,6 +62,15 @@ fn create_partitions(
         );
         return Err(Refusal::new(ErrorCode::InvalidPartitions, message));
     }
+    // Kafka allows this, although coordinators find their state by the number of partitions.
+    if topic.name.is_internal() {
+        let message = format!(
+            "The internal topic {} must keep its {present} partition(s), but {} were requested. More partitions would \
+             separate groups and transactional ids from their stored state.",
+            topic.name, request.count
+        );
+        return Err(Refusal::new(ErrorCode::InvalidPartitions, message));
+    }
     let added = (request.count - present) as usize;
     if let Some(named) = &request.assignments
         && named.len() != added
