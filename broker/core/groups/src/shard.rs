@@ -4,7 +4,7 @@
 //! reply must wait until the log is committed up to its end at the time of the reply, because the reply may depend on a
 //! record that was just appended.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_metadata::Image;
@@ -16,7 +16,7 @@ use crate::classic::StaticRejoin;
 use crate::consumer::{Cluster, ConsumerGroup, Finish};
 use crate::group::Group;
 use crate::meters::{Event, Reporter};
-use crate::offsets::PendingOffsets;
+use crate::offsets::{Deletion, PendingOffsets};
 use crate::record::Record;
 use crate::request::{Committed, Join, Joined, Reply, Request};
 use crate::settings::{ConsumerGroupConfig, Settings};
@@ -65,8 +65,8 @@ pub(crate) enum Purpose<To> {
     Consumer { finish: Box<Finish>, then: Box<Purpose<To>> },
     /// An empty consumer group is deleted to make way for the classic group that this join creates.
     Join { join: Box<Join>, to: To },
-    /// A group is deleted, and these batches of its tombstones follow.
-    Deletion { rest: VecDeque<Vec<Record>>, to: To },
+    /// A group or some of its offsets are deleted, and more batches may follow.
+    Deletion(Deletion<To>),
 }
 
 /// The context of a protocol step: the time, the settings, and where timers and actions go.
@@ -226,7 +226,7 @@ impl<To> Shard<To> {
                 self.with_group(now, &group, |group, out| group.hand_over(out));
             }
             Purpose::Join { join, to } => self.join(now, *join, to),
-            Purpose::Deletion { rest, to } => self.continue_deletion(now, rest, to),
+            Purpose::Deletion(deletion) => self.continue_deletion(now, deletion),
             Purpose::Keep | Purpose::Expiry | Purpose::Rejoin(_) | Purpose::Consumer { .. } => {}
         }
         std::mem::take(&mut self.actions)
@@ -241,7 +241,7 @@ impl<To> Shard<To> {
                 return self.on_append_failed(now, error, Continuation(*then));
             }
             Purpose::Join { join, to } => self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error))),
-            Purpose::Deletion { to, .. } => self.out(now).reply(to, Reply::Delete(error)),
+            Purpose::Deletion(Deletion { to, failed, .. }) => self.out(now).reply(to, failed(error)),
             Purpose::Answer { to, reply, failed } => {
                 let reply = failed(&reply, error);
                 self.actions.push(Action::Reply { to, reply });

@@ -2,14 +2,16 @@
 
 use std::path::Path;
 
-use ottla_vocabulary::Timestamp;
+use ottla_vocabulary::{Offset, PartitionIndex, Timestamp, TopicId};
 use ottla_waiting::{Disk, Work};
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_wire::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_wire::{
     CreatePartitionsRequest, CreatePartitionsResponse, DeleteGroupsRequest, DeleteGroupsResponse, DeleteTopicsRequest,
-    ErrorCode, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
+    ErrorCode, OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
+    OffsetFetchRequest, OffsetFetchResponse,
 };
 
 use crate::world::{World, read};
@@ -61,6 +63,22 @@ fn a_group_whose_tombstones_exceed_one_batch_can_be_deleted() {
     let bytes = world.ask(&DeleteGroupsRequest { groups_names: vec![group.clone().into()].into() }, 2);
     assert_eq!(read::<DeleteGroupsResponse<'_>>(&bytes, 2).results.iter().next().unwrap().error_code, 0);
     assert!(committed(&mut world, &group, None).is_empty());
+}
+
+#[test]
+fn offsets_whose_tombstones_exceed_one_batch_can_be_deleted() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), 8, "message.max.bytes=100000");
+    let group = "g".repeat(30_000);
+    (0..8).for_each(|partition| commit(&mut world, &group, partition));
+    // Seven partitions, each named ten times.
+    let partitions = (0..70).map(|mention| OffsetDeleteRequestPartition { partition_index: mention % 7 }).collect();
+    let topics = vec![OffsetDeleteRequestTopic { name: "flights".into(), partitions }].into();
+    let bytes = world.ask(&OffsetDeleteRequest { group_id: group.clone().into(), topics }, 0);
+    assert_eq!(read::<OffsetDeleteResponse<'_>>(&bytes, 0).error_code, 0);
+    assert_eq!(committed(&mut world, &group, None), [5]);
+    let topic = TopicId(world.topic_id("__consumer_offsets"));
+    assert_eq!(world.node.replicas.get(topic, PartitionIndex(0)).unwrap().log_end(), Offset(8 + 7));
 }
 
 #[test]

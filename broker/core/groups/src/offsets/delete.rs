@@ -15,17 +15,25 @@ use crate::shard::{Action, Continuation, Purpose, Shard};
 /// An upper bound of a tombstone's size in a batch, excluding its key.
 const TOMBSTONE_OVERHEAD_BYTES: usize = 20;
 
+/// A request whose tombstones are appended in several batches. If one fails, the request can be repeated.
+#[derive(Debug)]
+pub(crate) struct Deletion<To> {
+    /// The batches that are still to be appended.
+    rest: VecDeque<Vec<Record>>,
+    pub(crate) to: To,
+    reply: Reply,
+    /// Builds the reply if an append fails.
+    pub(crate) failed: fn(ErrorCode) -> Reply,
+}
+
 impl<To> Shard<To> {
     pub(crate) fn delete_offsets(&mut self, now: Now, group: &GroupId, partitions: Vec<Partition>, to: To) {
         match self.plan_deletion(group, partitions) {
             Err(error) => self.out(now).reply(to, Reply::OffsetDelete(Err(error))),
-            Ok((records, answers)) if records.is_empty() => {
-                self.out(now).reply(to, Reply::OffsetDelete(Ok(answers)));
-            }
             Ok((records, answers)) => {
-                let reply = Reply::OffsetDelete(Ok(answers));
-                self.out(now)
-                    .append(records, Purpose::Answer { to, reply, failed: |_, error| Reply::OffsetDelete(Err(error)) });
+                let (rest, reply) = (self.split_tombstones(records).into(), Reply::OffsetDelete(Ok(answers)));
+                let failed = |error| Reply::OffsetDelete(Err(error));
+                self.continue_deletion(now, Deletion { rest, to, reply, failed });
             }
         }
     }
@@ -52,6 +60,8 @@ impl<To> Shard<To> {
         let subscribed = group.filter(|group| group.state != State::Empty).map(|group| group.subscribed_topics());
         let consumed = self.consumers.get(id).map(ConsumerGroup::subscribed_topics).unwrap_or_default();
         let mut records = Vec::new();
+        // Each tombstone repeats the group id, so a partition that is named many times must get only one.
+        let mut deleted = BTreeSet::new();
         let mut answers = Vec::with_capacity(partitions.len());
         for partition in partitions {
             let is_read = subscribed
@@ -63,7 +73,7 @@ impl<To> Shard<To> {
             }
             let place = (partition.topic.clone(), partition.partition);
             let is_committed = self.offsets.get(id).is_some_and(|offsets| offsets.contains_key(&place));
-            if is_committed || self.pending.contains(id, &place) {
+            if (is_committed || self.pending.contains(id, &place)) && deleted.insert(place.clone()) {
                 records.push(Record::Offset { group: id.clone(), topic: place.0, partition: place.1, committed: None });
             }
             answers.push((partition, ErrorCode::None));
@@ -87,14 +97,15 @@ impl<To> Shard<To> {
         let mut last = batches.pop().unwrap_or_default();
         last.extend(self.group_tombstones(id));
         batches.push(last);
-        self.continue_deletion(now, batches.into(), to);
+        let reply = Reply::Delete(ErrorCode::None);
+        self.continue_deletion(now, Deletion { rest: batches.into(), to, reply, failed: Reply::Delete });
     }
 
-    /// Appends the next batch of a group's deletion, or replies if none is left.
-    pub(crate) fn continue_deletion(&mut self, now: Now, mut rest: VecDeque<Vec<Record>>, to: To) {
-        match rest.pop_front() {
-            Some(records) => self.out(now).append(records, Purpose::Deletion { rest, to }),
-            None => self.out(now).reply(to, Reply::Delete(ErrorCode::None)),
+    /// Appends the next batch of a deletion, or replies if none is left.
+    pub(crate) fn continue_deletion(&mut self, now: Now, mut deletion: Deletion<To>) {
+        match deletion.rest.pop_front() {
+            Some(records) => self.out(now).append(records, Purpose::Deletion(deletion)),
+            None => self.out(now).reply(deletion.to, deletion.reply),
         }
     }
 

@@ -6,4 +6,5 @@ mod expire;
 mod fetch;
 mod pending;
 
+pub(crate) use self::delete::Deletion;
 pub(crate) use self::pending::PendingOffsets;

@@ -3,6 +3,8 @@
 // In a test, malformed input should panic.
 #![allow(clippy::unwrap_used)]
 
+use std::collections::VecDeque;
+
 use ottla_vocabulary::{Duration, LeaderEpoch, MemberId, Timestamp};
 
 use super::*;
