@@ -41,7 +41,7 @@ const RECORD_ERRORS_MAX: usize = 1000;
 /// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
 const OVERLAPPING_BATCHES_MAX: usize = 1000;
 
-/// The minimum timeout with acks 0 and 1. Kafka applies a request's timeout only to replication, so such a client may
+/// The minimum timeout with acks=1. Kafka applies a request's timeout only to replication, so such a client may
 /// send zero. A much higher value would keep batches in memory for a hanging disk after their clients have given up.
 const LOCAL_TIMEOUT_MS_MIN: i32 = 5000;
 

@@ -20,7 +20,7 @@ pub struct ProduceOptions {
     pub version: i16,
     /// When a batch is acknowledged.
     pub acks: Acks,
-    /// How long to wait for that.
+    /// How long to wait for that. A batch that is never acknowledged waits for its disk without a timeout.
     pub timeout: Duration,
     /// The condition for a transactional batch, which the crate `coordinators` sets.
     pub admission: Admission,
@@ -143,7 +143,14 @@ impl<F: Files> Replicas<F> {
                 }
                 Ok(appended.written)
             };
-            before(deadline, written).await.unwrap_or_else(|| Err(ErrorCode::RequestTimedOut.into()))
+            match options.acks {
+                // A timeout would close the connection and lose the batches behind this one. As in Kafka, the producer
+                // is held back instead, for as long as its connection may be idle.
+                Acks::None => written.await,
+                Acks::Leader | Acks::All => {
+                    before(deadline, written).await.unwrap_or_else(|| Err(ErrorCode::RequestTimedOut.into()))
+                }
+            }
         }));
         Produced { is_appended, outcome }
     }

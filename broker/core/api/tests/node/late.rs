@@ -77,6 +77,20 @@ fn a_short_timeout_does_not_apply_to_a_produce_with_acks_1() {
 }
 
 #[test]
+fn a_produce_with_acks_0_waits_for_its_disk_instead_of_closing_the_connection() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("orders", 1), 0);
+    world.runtime.hang(Disk(1), Work::Serve, true);
+    let token = later(&world.send_batch("orders", &batch(&["late"], None), 0));
+    world.pass(60_000);
+    assert!(world.answer(token).is_none());
+    world.runtime.hang(Disk(1), Work::Serve, false);
+    assert!(matches!(world.answer(token), Some(Came::Silent)));
+    assert_eq!(values(&reply(world.fetch("orders", 0, (0, -1), 0))), Ok(vec!["late".to_owned()]));
+}
+
+#[test]
 fn an_abandoned_request_is_not_decided_when_the_metadata_disk_recovers() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");
