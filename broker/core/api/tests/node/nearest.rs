@@ -6,9 +6,10 @@ use ottla_waiting::{Disk, Work};
 use ottla_wire::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::{
     AlterPartitionReassignmentsRequest, BrokerHeartbeatRequest, CreateTopicsRequest, CreateTopicsResponse, ErrorCode,
-    FetchRequest, FetchResponse,
+    FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse,
 };
 
 use crate::controller::{Other, listener};
@@ -330,4 +331,24 @@ fn resign(world: &mut World) {
     let image = world.node.image();
     let partition = image.topics.by_text("flights").unwrap().partition(ottla_vocabulary::PartitionIndex(0)).unwrap();
     assert_eq!(partition.leader.map(|leader| leader.0), Some(2));
+}
+
+#[test]
+fn a_leader_that_does_not_know_the_end_yet_finds_committed_records_by_time() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut racks = Racks::new(folder.path(), "");
+    racks.commit("a");
+    assert!(matches!(racks.world.send_batch("flights", &batch(&["b"], None), 1), Came::Reply(_)));
+    racks.remove_replica_3(); // the new epoch starts above the high watermark
+    let mut list = |timestamp| {
+        let partition = ListOffsetsPartition { partition_index: 0, current_leader_epoch: -1, timestamp };
+        let topics = vec![ListOffsetsTopic { name: "flights".into(), partitions: vec![partition].into() }].into();
+        let bytes = racks.world.ask(&ListOffsetsRequest { replica_id: -1, topics, ..Default::default() }, 8);
+        let topic = read::<ListOffsetsResponse<'_>>(&bytes, 8).topics.iter().next().unwrap();
+        let found = topic.partitions.iter().next().unwrap();
+        (ErrorCode::from_code(found.error_code), found.offset)
+    };
+    assert_eq!(list(-1), (ErrorCode::OffsetNotAvailable, -1));
+    assert_eq!(list(i64::MAX), (ErrorCode::OffsetNotAvailable, -1));
+    assert_eq!(list(0), (ErrorCode::None, 0));
 }

@@ -283,22 +283,21 @@ impl<F: Files> Partition<F> {
                 Isolation::ReadCommitted => log.last_stable_offset(),
             };
             let at = |offset: Offset, epoch: LeaderEpoch| ListedOffset { offset, epoch, ..ListedOffset::NOTHING };
-            let of_record = |log: &Log<F>, found: Option<ottla_commit_log::TimestampOffset>| match found {
-                Some(found) if found.offset < end => ListedOffset {
-                    offset: found.offset,
-                    timestamp: found.timestamp,
-                    epoch: log.epoch_of(found.offset).unwrap_or(LeaderEpoch::NONE),
-                },
-                _ => ListedOffset::NOTHING,
-            };
             // A new or restarted leader may have a lower high watermark than the one that clients have already seen
             // (KIP-207).
             let led_from = self.status().led_from().map(|led_from| led_from.max(found_end));
             let knows_end = 1 == role.replicas || led_from.is_some_and(|led_from| led_from <= log.high_watermark());
+            let of_record = |log: &Log<F>, found: Option<ottla_commit_log::TimestampOffset>| match found {
+                Some(found) if found.offset < end => Ok(ListedOffset {
+                    offset: found.offset,
+                    timestamp: found.timestamp,
+                    epoch: log.epoch_of(found.offset).unwrap_or(LeaderEpoch::NONE),
+                }),
+                _ if knows_end => Ok(ListedOffset::NOTHING),
+                _ => Err(ErrorCode::OffsetNotAvailable),
+            };
             match spec {
-                OffsetSpec::Latest | OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp if !knows_end => {
-                    Err(ErrorCode::OffsetNotAvailable)
-                }
+                OffsetSpec::Latest if !knows_end => Err(ErrorCode::OffsetNotAvailable),
                 OffsetSpec::Latest => Ok(at(end, role.epoch)),
                 OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
                     let start = log.log_start();
@@ -309,11 +308,11 @@ impl<F: Files> Partition<F> {
                 OffsetSpec::LatestTiered | OffsetSpec::EarliestPendingUpload => Ok(ListedOffset::NOTHING),
                 OffsetSpec::Time(time) => {
                     let found = log.offset_for_time(time).map_err(|error| read_code(&error, &self.name))?;
-                    Ok(of_record(log, found))
+                    of_record(log, found)
                 }
                 OffsetSpec::MaxTimestamp => {
                     let found = log.offset_of_max_timestamp().map_err(|error| read_code(&error, &self.name))?;
-                    Ok(of_record(log, found))
+                    of_record(log, found)
                 }
             }
         })
