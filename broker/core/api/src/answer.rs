@@ -95,6 +95,13 @@ pub struct Handled<D> {
     pub may_overlap: bool,
 }
 
+impl<D> From<MaybeReady<Answer<D>>> for Handled<D> {
+    /// Wraps an answer that must be sent before the next request is handled.
+    fn from(answer: MaybeReady<Answer<D>>) -> Handled<D> {
+        Handled { answer, may_overlap: false }
+    }
+}
+
 /// The return type of handlers that call the node: an answer that is available now or later.
 pub(crate) type Answered<F> = Result<MaybeReady<Answer<DescriptorOf<F>>>, Failure>;
 

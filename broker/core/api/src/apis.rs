@@ -4,7 +4,6 @@
 //! future, which owns its data and takes a fresh view of the broker's state after waiting.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use ottla_authorization::policy::Policy;
 use ottla_commit_log::Files;
@@ -126,26 +125,16 @@ impl<F: Files> Apis<F> {
     /// Like [`Apis::handle`], for a shell that can work on several requests of a connection at once.
     pub fn handle_pipelined(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Handled<DescriptorOf<F>> {
         self.node.count_request();
-        let (known, may_overlap) = (self.known(), AtomicBool::new(false));
-        let answer = match receive(now, peer, known.view(self), frame) {
-            Ok((context, body)) => {
-                let context = Context { may_overlap: Some(&may_overlap), ..context };
-                match known.image.quotas.is_empty() {
-                    true => self.dispatch(&context, body),
-                    false => self.handle_throttled(context, body),
-                }
-            }
-            Err(close) => MaybeReady::Now(Answer::Close(close)),
-        };
-        Handled { answer, may_overlap: may_overlap.into_inner() }
+        let known = self.known();
+        match receive(now, peer, known.view(self), frame) {
+            Ok((context, body)) if known.image.quotas.is_empty() => self.dispatch(&context, body),
+            Ok((context, body)) => self.handle_throttled(context, body),
+            Err(close) => MaybeReady::Now(Answer::Close(close)).into(),
+        }
     }
 
     /// Answers a request, consulting the policy if one applies to the peer.
-    pub(crate) fn dispatch<'a>(
-        self: &Arc<Self>,
-        context: &Context<'a>,
-        body: Body<'a>,
-    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    pub(crate) fn dispatch<'a>(self: &Arc<Self>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
         let authorization = &context.view.config.authorization;
         let is_super_user = || authorization.iter().any(|config| config.super_users.contains(&context.peer.principal));
         match &self.hooks.policy {
@@ -154,13 +143,9 @@ impl<F: Files> Apis<F> {
         }
     }
 
-    pub(crate) fn answer<'a>(
-        self: &Arc<Self>,
-        context: &Context<'a>,
-        body: Body<'a>,
-    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    pub(crate) fn answer<'a>(self: &Arc<Self>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
         request::answer(self, context, body)
-            .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))))
+            .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))).into())
     }
 
     /// Handles a closed connection. A broker that sent heartbeats over it may have died.

@@ -1,7 +1,6 @@
 //! The input of every handler besides the request: the client's identity and the broker's current state.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use ottla_authorization::ResourceType;
 use ottla_authorization::policy::{Action, Ruling};
@@ -63,8 +62,6 @@ pub(crate) struct Context<'a> {
     pub(crate) inquiry: Option<&'a Arc<Inquiry>>,
     /// Why the shell cannot use the configuration that the request sets for this node.
     pub(crate) veto: Option<&'a str>,
-    /// Set by a handler to become [`crate::Handled::may_overlap`]. A request that has already waited has none.
-    pub(crate) may_overlap: Option<&'a AtomicBool>,
 }
 
 /// Kafka's value for an authorized-operations field that was not requested.
@@ -232,7 +229,6 @@ impl OwnedContext {
             view,
             inquiry: self.inquiry.as_ref(),
             veto: self.veto.as_deref(),
-            may_overlap: None,
         }
     }
 }

@@ -13,7 +13,7 @@ use ottla_commit_log::Files;
 use ottla_waiting::{Lock, MaybeReady, Rank};
 use ottla_wire::ApiKey;
 
-use crate::answer::{Answer, Close, DescriptorOf};
+use crate::answer::{Answer, Close, DescriptorOf, Handled};
 use crate::apis::Apis;
 use crate::context::{Context, OwnedContext};
 use crate::request::Body;
@@ -96,18 +96,18 @@ impl<F: Files> Apis<F> {
         policy: &Arc<dyn Policy>,
         context: &Context<'_>,
         body: &Body<'_>,
-    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    ) -> Handled<DescriptorOf<F>> {
         let inquiry =
             Arc::new(Inquiry { policy: Arc::clone(policy), questions: Lock::new(RANK, Questions::default()) });
         let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
-        let mut answer = self.answer(&context, Body::new(body.frame, begin));
+        let Handled { mut answer, may_overlap } = self.answer(&context, Body::new(body.frame, begin));
         // A produce checks no rights after it has waited, so its records need not be copied.
         let may_defer = matches!(answer, MaybeReady::Later(_)) && context.head.api != ApiKey::Produce;
         if !may_defer && !inquiry.has_open_questions() {
-            return answer;
+            return Handled { answer, may_overlap };
         }
         let Some(frame) = self.undecided.hold_request(body.frame) else {
-            return MaybeReady::Now(Answer::Close(Close::Undecided));
+            return MaybeReady::Now(Answer::Close(Close::Undecided)).into();
         };
         let (this, late) = (Arc::clone(self), OwnedContext::of(&context));
         MaybeReady::Later(Box::pin(async move {
@@ -121,10 +121,11 @@ impl<F: Files> Apis<F> {
                 let config = this.node.config();
                 inquiry.ask(&late.peer.caller(&config, late.head, late.client_id.as_deref())).await;
                 let known = this.known();
-                answer =
-                    this.answer(&late.context(this.node.runtime().now(), known.view(&this)), Body::new(&frame, begin));
+                let context = late.context(this.node.runtime().now(), known.view(&this));
+                answer = this.answer(&context, Body::new(&frame, begin)).answer;
             }
             Answer::Close(Close::Undecided)
         }))
+        .into()
     }
 }

@@ -6,7 +6,6 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Files;
 use ottla_records::{BatchView, Codec};
@@ -19,7 +18,7 @@ use ottla_wire::produce_response::{
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
-use crate::answer::{Answer, Answered, Close, Failure, now};
+use crate::answer::{Answer, Close, DescriptorOf, Failure, Handled, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, millis};
@@ -69,7 +68,7 @@ pub(crate) fn handle<'a, F: Files>(
     context: &Context<'a>,
     request: &ProduceRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Result<Handled<DescriptorOf<F>>, Failure> {
     let acks = match request.acks {
         0 => Some(Acks::None),
         1 => Some(Acks::Leader),
@@ -100,34 +99,38 @@ pub(crate) fn handle<'a, F: Files>(
         admission: Admission::Unchecked,
         expansion: Expansion::new(is_compressed),
     };
-    let written = match transactional_id.filter(|_| is_transactional) {
-        Some(id) => Err(in_transaction(apis, id, topics, options.clone(), context.now)),
-        None => all_results(append(apis, context, topics, &options)),
+    let (written, may_overlap) = match transactional_id.filter(|_| is_transactional) {
+        Some(id) => (Err(in_transaction(apis, id, topics, options.clone(), context.now)), false),
+        None => {
+            let (outcomes, may_overlap) = append(apis, context, topics, &options);
+            (all_results(outcomes), may_overlap)
+        }
     };
     let throttle_ms = context.head.throttle_ms;
-    match written {
-        Ok(written) if options.acks == Acks::None => Ok(MaybeReady::Now(unanswered(&written, throttle_ms))),
-        Ok(written) => answer(context, written).map(now::<F>),
+    let answer = match written {
+        Ok(written) if options.acks == Acks::None => MaybeReady::Now(unanswered(&written, throttle_ms)),
+        Ok(written) => now::<F>(answer(context, written)?),
         Err(written) if options.acks == Acks::None => {
-            Ok(MaybeReady::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) })))
+            MaybeReady::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) }))
         }
         Err(written) => {
             let waiting = apis.node.replicas.begin_waiting();
-            Ok(apis.answer_later(context, written, move |context, written| {
+            apis.answer_later(context, written, move |context, written| {
                 drop(waiting);
                 answer(context, written)
-            }))
+            })
         }
-    }
+    };
+    Ok(Handled { answer, may_overlap })
 }
 
-/// Appends the batches of a request without transactions, and decides whether the next request may overlap with it.
+/// Appends the batches of a request without transactions. Also returns whether the next request may overlap with it.
 fn append<'a, F: Files>(
     apis: &Apis<F>,
     context: &Context<'_>,
     topics: Vec<TopicWork<'a, Job<&[u8]>>>,
     options: &ProduceOptions,
-) -> Vec<TopicWork<'a, MaybeReady<Outcome>>> {
+) -> (Vec<TopicWork<'a, MaybeReady<Outcome>>>, bool) {
     let mut appended = 0;
     let mut produce = |id, index, batch: Job<&[u8]>| match batch {
         Ok(batch) => {
@@ -142,10 +145,7 @@ fn append<'a, F: Files>(
     let batches: usize = outcomes.iter().map(|topic| topic.partitions.len().max(1)).sum();
     let is_unthrottled = context.head.throttle_ms == 0;
     let overlaps = appended == batches && batches <= OVERLAPPING_BATCHES_MAX && options.acks != Acks::None;
-    if let Some(may_overlap) = context.may_overlap {
-        may_overlap.store(overlaps && is_unthrottled, Ordering::Relaxed);
-    }
-    outcomes
+    (outcomes, overlaps && is_unthrottled)
 }
 
 /// Appends the batches of a request in which at least one batch is transactional.

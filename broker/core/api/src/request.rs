@@ -11,7 +11,7 @@ use ottla_controller::Controller;
 use ottla_vocabulary::Now;
 use ottla_wire::{ApiKey, Budget, Message, Reader, RequestHeader, WireError};
 
-use crate::answer::{Answered, Close, Failure, now};
+use crate::answer::{Answered, Close, DescriptorOf, Failure, Handled, now};
 use crate::apis::Apis;
 use crate::context::{Context, View};
 use crate::decided::Decided;
@@ -84,7 +84,7 @@ pub(crate) fn receive<'a>(
         return Err(Close::LongPrincipal(principal_bytes));
     }
     let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms: view.throttle_ms_min };
-    let context = Context { now, head, peer, client_id, view, inquiry: None, veto: None, may_overlap: None };
+    let context = Context { now, head, peer, client_id, view, inquiry: None, veto: None };
     Ok((context, Body::new(frame, reader.position())))
 }
 
@@ -92,10 +92,15 @@ fn read<'a, M: Message<'a>>(context: &Context<'a>, reader: &mut Reader<'a>) -> R
     M::read(reader, context.version())
 }
 
-/// Dispatches the APIs that are answered from the context alone, and passes all others to [`dispatch_to_node`].
-pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+/// Dispatches the APIs that are answered from the context alone, and Produce, which alone may overlap with the next
+/// request. Passes all others to [`dispatch_to_node`].
+pub(crate) fn answer<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    mut body: Body<'a>,
+) -> Result<Handled<DescriptorOf<F>>, Failure> {
     if let Some(refusal) = delegation_tokens::refusal(context) {
-        return refusal.map(now::<F>);
+        return refusal.map(now::<F>).map(Handled::from);
     }
     let Body { reader, budget, .. } = &mut body;
     let encoded = match context.head.api {
@@ -113,9 +118,10 @@ pub(crate) fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, m
         ApiKey::DescribeDelegationToken => delegation_tokens::describe(context, &read(context, reader)?, budget),
         ApiKey::SaslHandshake => sasl::refuse_handshake(context, &read(context, reader)?),
         ApiKey::SaslAuthenticate => sasl::refuse_authenticate(context, &read(context, reader)?),
-        _ => return dispatch_to_node(apis, context, body),
+        ApiKey::Produce => return produce::handle(apis, context, &read(context, reader)?, budget),
+        _ => return dispatch_to_node(apis, context, body).map(Handled::from),
     };
-    encoded.map(now::<F>)
+    encoded.map(now::<F>).map(Handled::from)
 }
 
 /// Dispatches the APIs that call the node, and hands all others to the controller.
@@ -140,7 +146,6 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
         ApiKey::ListGroups => group::list::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DeleteGroups => group::delete::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::OffsetDelete => group::offset_delete::handle(apis, context, &read(context, reader)?, budget),
-        ApiKey::Produce => produce::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::Fetch if context.is_at_controller() => {
             fetch::handle_metadata(apis, context, &read(context, reader)?, budget)
         }

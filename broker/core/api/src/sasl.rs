@@ -228,7 +228,7 @@ impl<F: Files> Apis<F> {
     }
 
     fn introduce(self: &Arc<Self>, context: &Context<'_>, body: Body<'_>) -> Step<DescriptorOf<F>> {
-        match request::answer(self, context, body) {
+        match request::answer(self, context, body).map(|handled| handled.answer) {
             Ok(MaybeReady::Now(Answer::Reply(reply))) => Step::Next(reply),
             Ok(_) => Step::Refused(None, "ApiVersions has no answer".to_owned()),
             Err(failure) => Step::Refused(None, failure.close(context.head).to_string()),

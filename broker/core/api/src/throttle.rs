@@ -15,7 +15,7 @@ use ottla_vocabulary::Instant;
 use ottla_waiting::{Account, MaybeReady};
 use ottla_wire::{ApiKey, ErrorCode, FetchRequest, Message, Reader};
 
-use crate::answer::{Answer, DescriptorOf};
+use crate::answer::{DescriptorOf, Handled};
 use crate::apis::Apis;
 use crate::context::Context;
 use crate::request::Body;
@@ -28,7 +28,7 @@ impl<F: Files> Apis<F> {
         self: &Arc<Self>,
         mut context: Context<'a>,
         body: Body<'a>,
-    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    ) -> Handled<DescriptorOf<F>> {
         let arrival = context.now.instant;
         if context.head.api == ApiKey::Produce
             && let Some(quota) = context.quota(Kind::Produce)
@@ -40,17 +40,18 @@ impl<F: Files> Apis<F> {
         };
         context.head = context.head.throttled(quota.charge(0.0, arrival));
         let account = self.account(&context);
-        let answer = Account::within(Some(&account), || self.dispatch(&context, body));
+        let Handled { answer, may_overlap } = Account::within(Some(&account), || self.dispatch(&context, body));
         account.charge(arrival);
-        let MaybeReady::Later(mut answer) = answer else { return answer };
+        let MaybeReady::Later(mut answer) = answer else { return Handled { answer, may_overlap } };
         let runtime = Arc::clone(self.node.runtime());
         // Only running time is charged, not waiting time.
-        MaybeReady::Later(Box::pin(poll_fn(move |task| {
+        let answer = MaybeReady::Later(Box::pin(poll_fn(move |task| {
             let resumed = runtime.now().instant;
             let polled = Account::within(Some(&account), || answer.as_mut().poll(task));
             account.charge(resumed);
             polled
-        })))
+        })));
+        Handled { answer, may_overlap }
     }
 
     /// Returns the account that charges time to the client's request quota, in percent of a second.

@@ -55,16 +55,7 @@ fn with_context<T>(api: ApiKey, version: i16, authorizer: &dyn Authorizer, act: 
     let peer = Peer::new(Principal::anonymous(), ([127, 0, 0, 1], 40_000).into(), listener);
     let now = Now { instant: Instant::from_millis(0), wall: Timestamp(0) };
     let head = Head { api, version, correlation_id: 5, throttle_ms: 0 };
-    act(&Context {
-        now,
-        head,
-        peer: &peer,
-        client_id: Some("test"),
-        view,
-        inquiry: None,
-        veto: None,
-        may_overlap: None,
-    })
+    act(&Context { now, head, peer: &peer, client_id: Some("test"), view, inquiry: None, veto: None })
 }
 
 fn read<'a, M: Message<'a>>(encoded: &'a Encoded, api: ApiKey, version: i16) -> M {

@@ -6,9 +6,10 @@ use ottla_waiting::{Disk, Work};
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::frame::request_frame;
 use ottla_wire::metadata_request::MetadataRequestTopic;
+use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::{
     CreateTopicsRequest, DeleteTopicsRequest, DeleteTopicsResponse, DescribeGroupsRequest, ErrorCode,
-    FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, MetadataRequest,
+    FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, MetadataRequest, ProduceRequest, Records,
 };
 
 use crate::nearest::Racks;
@@ -186,4 +187,25 @@ fn the_reads_of_fetches_that_gave_up_do_not_pile_up_at_a_hanging_disk() {
     let token = later(&world.fetch("orders", 0, (0, -1), 0));
     world.runtime.hang(Disk(1), Work::Serve, false);
     assert_eq!(values(&world.late(token).unwrap()), Ok(vec!["a".to_owned()]));
+}
+
+#[test]
+fn only_a_produce_whose_batches_are_appended_overlaps_with_the_next_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let racks = Racks::new(folder.path(), "");
+    let world = &racks.world;
+    // The fixture's own handlers throttle every request.
+    let apis = ottla_api::Apis::new(std::sync::Arc::clone(&world.node), ottla_api::Hooks::default());
+    let overlaps = |name: &'static str, acks| {
+        let batch = batch(&["a"], None);
+        let partition_data = vec![PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) }].into();
+        let topic_data = vec![TopicProduceData { name: name.into(), partition_data, ..Default::default() }].into();
+        let request = ProduceRequest { acks, timeout_ms: 1000, topic_data, ..Default::default() };
+        let frame = request_frame(&request, 9, 5, None).unwrap().into_bytes();
+        [&apis, &world.apis].map(|apis| apis.handle_pipelined(world.now, &world.peer, &frame[4..]).may_overlap)
+    };
+    assert_eq!([overlaps("flights", -1), overlaps("flights", 1)], [[true, false]; 2]);
+    assert_eq!([overlaps("flights", 0), overlaps("unknown", -1)], [[false; 2]; 2]);
+    world.runtime.hang(Disk(1), Work::Serve, true);
+    assert_eq!(overlaps("flights", -1), [false; 2]);
 }
