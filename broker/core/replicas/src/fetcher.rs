@@ -1,5 +1,6 @@
 //! Replicates partitions from their leaders. There is one task per leading broker, with one fetch in flight for all its
-//! partitions. It uses a fetch session (KIP-227), so a fetch names only the partitions that changed.
+//! partitions. It uses a fetch session (KIP-227), so a fetch names only the partitions that changed. Between scans
+//! of all local partitions, only those are checked that the leader has mentioned or that could not be fetched.
 //!
 //! [`crate::partition`] decides what to fetch, and appends what arrives.
 
@@ -30,6 +31,17 @@ impl Fetchers {
 
 type Key = (TopicId, PartitionIndex);
 
+/// The partitions that one broker leads.
+#[derive(Debug)]
+struct Followed<F: Files> {
+    /// Those that are fetched, with their positions. Only a response of the leader moves the end of a log.
+    wanted: BTreeMap<Key, (Arc<Partition<F>>, Wanted)>,
+    /// Those that are checked before the next fetch: they were in the last response, or cannot be fetched now.
+    unsettled: BTreeMap<Key, Arc<Partition<F>>>,
+    /// The end of the image at the last scan of all local partitions, and its time.
+    scanned: (Offset, Instant),
+}
+
 /// The client side of a fetch session.
 #[derive(Debug, Default)]
 struct Session {
@@ -37,6 +49,8 @@ struct Session {
     epoch: i32,
     /// The fetch position of each partition in the last request.
     told: BTreeMap<Key, Wanted>,
+    /// The partitions whose positions may differ from `told`.
+    checked: BTreeSet<Key>,
     /// Partitions that are not fetched before this time, because of an error.
     paused_until: BTreeMap<Key, Instant>,
     /// The number of responses that came without a session.
@@ -62,9 +76,12 @@ impl<F: Files> Replicas<F> {
     /// Replicates from one broker until it leads no partition with a replica here.
     async fn replicate_from(self: Arc<Self>, leader: NodeId) {
         let mut session = Session::default();
+        let scanned = (Offset::NONE, Instant::default());
+        let mut followed = Followed { wanted: BTreeMap::new(), unsettled: BTreeMap::new(), scanned };
         loop {
-            let wanted = self.wanted_from(leader, &mut session);
-            if wanted.is_empty() && session.paused_until.is_empty() {
+            self.scan_if_due(leader, &mut followed, &mut session);
+            self.check_unsettled(leader, &mut followed, &mut session);
+            if followed.wanted.is_empty() && session.paused_until.is_empty() {
                 let is_over = self.fetchers.0.with(|fetchers| {
                     let follows = |one: &Arc<Partition<F>>| one.status().role.leader == Some(leader);
                     let is_over = !self.all().iter().any(follows);
@@ -79,8 +96,8 @@ impl<F: Files> Replicas<F> {
             }
             let epoch = self.view.broker_epoch();
             let copied = match (self.view.address_of(leader), epoch) {
-                (Some(address), Some(epoch)) if !wanted.is_empty() => {
-                    self.fetch_once(&address, epoch, &mut session, wanted).await
+                (Some(address), Some(epoch)) if !followed.wanted.is_empty() => {
+                    self.fetch_once(&address, epoch, &mut session, &mut followed).await
                 }
                 // Logs are still being opened, or one of the two brokers is not registered. The leader needs the
                 // follower's broker epoch to detect that the follower restarted and may have lost records.
@@ -98,25 +115,41 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Returns what to fetch from a leader now.
-    fn wanted_from(&self, leader: NodeId, session: &mut Session) -> BTreeMap<Key, (Arc<Partition<F>>, Wanted)> {
-        let now = self.disks.runtime().now().instant;
+    /// Marks all partitions of a leader as unsettled: for a full fetch, after new metadata, and periodically.
+    fn scan_if_due(&self, leader: NodeId, followed: &mut Followed<F>, session: &mut Session) {
+        // The partitions reflect an image before it is published, so reading it first misses no change.
+        let (image_end, now) = (self.view.image().end, self.disks.runtime().now().instant);
+        let (scanned_end, scanned_at) = followed.scanned;
+        if !session.told.is_empty() && scanned_end == image_end && now < scanned_at + SCAN_INTERVAL {
+            return;
+        }
+        session.checked.extend(std::mem::take(&mut followed.wanted).into_keys());
+        let led = self.by_topic().into_iter().filter(|(_, one)| one.status().role.leader == Some(leader));
+        followed.unsettled = led.map(|(topic, one)| ((topic, one.index()), one)).collect();
+        followed.scanned = (image_end, now);
+    }
+
+    /// Updates what to fetch for the unsettled partitions. Those that cannot be fetched now stay unsettled.
+    fn check_unsettled(&self, leader: NodeId, followed: &mut Followed<F>, session: &mut Session) {
+        let (now, own) = (self.disks.runtime().now().instant, self.view.identity.node_id);
         session.paused_until.retain(|_, until| now < *until);
-        let (all, own) = (self.by_topic().into_iter(), self.view.identity.node_id);
         let is_throttled = self.throttles.follower.is_exceeded(now);
         // In-sync replicas are never throttled, because producers would wait for them.
         let must_wait = |one: &Partition<F>| {
             is_throttled && one.settings.load().throttled_from_leader.contains(one.index()) && !one.has_in_sync(own)
         };
-        let wanted = all.filter_map(|(topic, partition)| {
-            let key = (topic, partition.index());
-            let wanted = partition.wanted(leader).filter(|_| !session.paused_until.contains_key(&key))?;
-            if must_wait(&partition) {
-                return None;
+        followed.unsettled.retain(|key, partition| {
+            let wanted = partition.wanted(leader);
+            let wanted = wanted.filter(|_| !session.paused_until.contains_key(key) && !must_wait(partition));
+            let former = match wanted {
+                Some(wanted) => followed.wanted.insert(*key, (Arc::clone(partition), wanted)),
+                None => followed.wanted.remove(key),
+            };
+            if wanted.is_some() || former.is_some() {
+                session.checked.insert(*key);
             }
-            Some((key, (partition, wanted)))
+            wanted.is_none()
         });
-        wanted.collect()
     }
 
     /// Sends one fetch, and appends what arrives.
@@ -125,7 +158,7 @@ impl<F: Files> Replicas<F> {
         from: &Address,
         epoch: BrokerEpoch,
         session: &mut Session,
-        wanted: BTreeMap<Key, (Arc<Partition<F>>, Wanted)>,
+        Followed { wanted, unsettled, .. }: &mut Followed<F>,
     ) -> Result<(), PeerError> {
         let config = self.view.config();
         let replication = &config.replication;
@@ -136,7 +169,7 @@ impl<F: Files> Replicas<F> {
             max_wait_ms: i32::try_from(replication.fetch_wait_max.as_millis()).unwrap_or(i32::MAX),
             min_bytes: bytes(replication.fetch_bytes_min),
             max_bytes: bytes(replication.fetch_response_bytes_max),
-            ..session.request(&wanted, bytes(replication.fetch_bytes_max))
+            ..session.request(wanted, bytes(replication.fetch_bytes_max))
         };
         let answer = self.peers.send(from, &request, replication.socket_timeout).await?;
         let response: FetchResponse<'_> = answer.read()?;
@@ -149,6 +182,7 @@ impl<F: Files> Replicas<F> {
             for received in &topic.partitions {
                 let key = (TopicId(topic.topic_id), PartitionIndex(received.partition_index));
                 let Some((partition, asked)) = wanted.get(&key) else { continue };
+                unsettled.insert(key, Arc::clone(partition));
                 if received.records.as_ref().is_some_and(|records| !records.is_empty()) {
                     session.on_records(key);
                 }
@@ -215,6 +249,10 @@ impl<F: Files> Replicas<F> {
 /// The polling interval while there is nothing to fetch.
 const IDLE: Duration = Duration::from_millis(50);
 
+/// How often all local partitions are scanned without new metadata. That finds the changes that the leader does not
+/// cause: a failed directory, or a log start that retention has moved.
+const SCAN_INTERVAL: Duration = Duration::from_millis(500);
+
 /// The longest time that one fetch waits for slow disks.
 const DISK_WAIT_MAX: Duration = Duration::from_millis(100);
 
@@ -222,14 +260,24 @@ const DISK_WAIT_MAX: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_millis(200);
 
 impl Session {
-    /// Builds the next request: with all partitions for a new session, otherwise only with those that changed.
+    /// Builds the next request from the checked partitions that have changed. For a new session, that is all of them.
     fn request<P>(&mut self, wanted: &BTreeMap<Key, (P, Wanted)>, bytes_max: i32) -> FetchRequest<'static> {
-        let is_new = |(key, (_, wanted)): &(&Key, &(P, Wanted))| self.told.get(*key) != Some(wanted);
-        let mut changed: Vec<_> = wanted.iter().filter(is_new).collect();
-        self.served.retain(|key, _| wanted.contains_key(key));
-        changed.sort_by_key(|(key, _)| self.served.get(*key).copied());
+        let (mut changed, mut forgotten) = (Vec::new(), BTreeMap::<TopicId, Vec<i32>>::new());
+        for key in std::mem::take(&mut self.checked) {
+            let Some((_, wanted)) = wanted.get(&key) else {
+                self.served.remove(&key);
+                if self.told.remove(&key).is_some() {
+                    forgotten.entry(key.0).or_default().push(key.1.0);
+                }
+                continue;
+            };
+            if self.told.insert(key, *wanted) != Some(*wanted) {
+                changed.push((key, wanted));
+            }
+        }
+        changed.sort_by_key(|(key, _)| self.served.get(key).copied());
         let mut topics: Vec<(TopicId, Vec<FetchPartition>)> = Vec::new();
-        for ((topic, index), (_, wanted)) in changed {
+        for ((topic, index), wanted) in changed {
             let partition = FetchPartition {
                 partition: index.0,
                 current_leader_epoch: wanted.leader_epoch.0,
@@ -240,15 +288,10 @@ impl Session {
                 ..FetchPartition::default()
             };
             match topics.last_mut() {
-                Some((last, partitions)) if last == topic => partitions.push(partition),
-                _ => topics.push((*topic, vec![partition])),
+                Some((last, partitions)) if *last == topic => partitions.push(partition),
+                _ => topics.push((topic, vec![partition])),
             }
         }
-        let mut forgotten: BTreeMap<TopicId, Vec<i32>> = BTreeMap::new();
-        for (topic, index) in self.told.keys().filter(|key| !wanted.contains_key(*key)) {
-            forgotten.entry(*topic).or_default().push(index.0);
-        }
-        self.told = wanted.iter().map(|(key, (_, wanted))| (*key, *wanted)).collect();
         let topics = topics.into_iter().map(|(topic, partitions)| FetchTopic {
             topic_id: topic.0,
             partitions: partitions.into(),
@@ -304,6 +347,7 @@ mod tests {
         let wanted = BTreeMap::from(keys.map(|key| (key, ((), start))));
         let mut session = Session::default();
         for expected in keys.into_iter().cycle().take(7) {
+            session.checked.extend(keys);
             let request = session.request(&wanted, 1000);
             assert_eq!(request.topics.iter().map(|topic| topic.partitions.len()).sum::<usize>(), keys.len());
             let topic = request.topics.iter().next().unwrap();
@@ -312,5 +356,24 @@ mod tests {
             session.on_answer(0);
             session.on_records(first);
         }
+    }
+
+    #[test]
+    fn a_session_names_only_the_checked_partitions_that_moved_or_left() {
+        let keys = [0, 1, 2, 3].map(|index| (TopicId(Uuid::ONE), PartitionIndex(index)));
+        let (epoch, offset) = (LeaderEpoch(0), Offset(0));
+        let start = Wanted { leader_epoch: epoch, offset, last_epoch: epoch, log_start: offset };
+        let mut wanted = BTreeMap::from(keys.map(|key| (key, ((), start))));
+        let mut session = Session { checked: keys.into(), ..Session::default() };
+        session.request(&wanted, 1000);
+        session.on_answer(7);
+        wanted.insert(keys[1], ((), Wanted { offset: Offset(5), ..start }));
+        wanted.remove(&keys[2]);
+        session.checked.extend(&keys[..3]);
+        let request = session.request(&wanted, 1000);
+        let (named, forgotten) = (request.topics.iter().next(), request.forgotten_topics_data.iter().next());
+        assert_eq!(named.unwrap().partitions.iter().map(|one| one.partition).collect::<Vec<_>>(), [1]);
+        assert_eq!(forgotten.unwrap().partitions.iter().collect::<Vec<_>>(), [2]);
+        assert_eq!(session.told.len(), 3);
     }
 }
